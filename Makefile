@@ -74,8 +74,8 @@ check: ## the tests that `make test` leaves out
 	@sh testcluster/needs.sh
 	@$(ALL_TESTS) -run '$(LONG_TESTS)' $(LONG_PACKAGES)
 
-race:
-	$(GO) test -race -timeout 40m ./testcluster/... ./...
+race: ## all tests with the race detector, which makes them several times slower
+	$(ALL_TESTS) -race -timeout 120m ./testcluster/... ./...
 
 # The linter opens files with cgo at the path where they were compiled. With -trimpath, that can be another clone.
 lint: export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS))
