@@ -99,7 +99,9 @@ func (s *Store) options() *pebble.Options {
 		L0CompactionThreshold: 32, L0StopWritesThreshold: 64, LBaseMaxBytes: 1 << 30, FlushSplitBytes: fileBytes,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 	}
-	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	// Only small blobs are compressed: the tables of large ones are written by blobTable. Pebble keeps
+	// a block uncompressed if compression saves little, so random content costs nothing more to read.
+	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	for i := range o.TargetFileSizes {
 		o.TargetFileSizes[i] = fileBytes
 	}
