@@ -134,7 +134,7 @@ func (t *tx) administers(h Header) {
 	}
 	k, _ := keys.Get(t, h.Actor.Key)
 	a, _ := t.account(h.Actor.Account)
-	refuseIf(!a.Admin || k.API != APIPasteWizard || !slices.Contains(k.Scopes, TokenAdmin), storage.KindForbidden, "scope_missing")
+	refuseIf(!a.Admin || k.API != APIPasteWizard && k.API != APIIdentity || !slices.Contains(k.Scopes, TokenAdmin), storage.KindForbidden, "scope_missing")
 }
 
 // giveRole gives an account the role of an administrator.

@@ -59,6 +59,8 @@ const (
 type RecordActivity struct {
 	Kind string         `cbor:"1,keyasint"` // ActivityBackup or ActivityLogin
 	Node storage.NodeID `cbor:"2,keyasint"`
+	// Who is the person who logged in through a provider. It becomes the Text of the entry.
+	Who string `cbor:"7,keyasint,omitempty"`
 }
 
 // ObserveCluster reports what the leader sees: who leads, and all that is wrong. Apply records how this differs from
@@ -128,7 +130,7 @@ func (t *tx) recordActivity(_ Header, c RecordActivity) none {
 	invalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
 	n, known := t.cache.nodes[c.Node]
 	missingIf(!known)
-	t.record(Activity{Kind: c.Kind, Subject: n.Name})
+	t.record(Activity{Kind: c.Kind, Subject: n.Name, Text: c.Who})
 	if c.Kind == ActivityBackup {
 		table.Put(t, single(singleBackup), Backup{Date: t.now.Date, Node: n.Name})
 	}

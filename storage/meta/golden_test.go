@@ -191,7 +191,7 @@ func goldenValues() []any {
 }
 
 func allGoldenCommands() []Command {
-	return slices.Concat(goldenCommands(), goldenBinCommands(), goldenNoteCommands(), goldenReportCommands(), goldenObjectCommands(), goldenActivityCommands())
+	return slices.Concat(goldenCommands(), goldenBinCommands(), goldenNoteCommands(), goldenReportCommands(), goldenObjectCommands(), goldenActivityCommands(), goldenIdentityCommands())
 }
 
 // TestGoldenValues checks the stored form of answers, and that it can be read.
@@ -251,6 +251,7 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.S3":                   SetSettings{Patch: SettingsPatch{S3: &S3Patch{UploadDays: new(int64(30))}}},
 	"SetSettings.Patch.Contact":              SetSettings{Patch: SettingsPatch{Contact: new("ann@example.org")}},
 	"BlockContent.Name":                      BlockContent{CID: sized(5, 'x'), Block: true, Reason: "reported", Name: "guard.go"},
+	"RecordActivity.Who":                     RecordActivity{Kind: ActivityLogin, Node: "n1", Who: "ann@example.org"},
 	"CreateAccount.Numbered":                 CreateAccount{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Numbered: true},
 	"CreateLink.Chosen":                      CreateLink{ID: "my-talk", Account: "acc_1", Target: "https://example.org/", Created: testStart, Chosen: true},
 	"CreateBin.XL":                           CreateBin{Account: "acc_1", Random: RandomID{1}, CID: sized(5, 'x'), XL: true},

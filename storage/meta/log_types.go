@@ -106,6 +106,9 @@ var specs = index(
 
 	define(150, (*tx).recordActivity).from(LevelDates),
 	define(151, (*tx).observeCluster).from(LevelDates),
+
+	define(175, (*tx).admitIdentity).from(LevelDates),
+	define(176, (*tx).barIdentity).from(LevelDates),
 )
 
 // byCommand finds the specs by the Go types of the commands.

@@ -31,7 +31,7 @@ type declared interface {
 }
 
 // declaredRecords lists all declarations.
-var declaredRecords = []declared{keys, keyRequests, sessions, links, bins, collections, schemaDocs, buckets, bucketTexts, eventTargets, activities}
+var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, eventTargets, activities}
 
 // endingWith returns the records with a kind of removal, or nil.
 func endingWith(end byte) declared {

@@ -69,6 +69,9 @@ const (
 	tableSessionsOf     byte = 0x55 // key id, SHA-256 of the secret
 	tableKeysCreated    byte = 0x56 // key id, id of a key that it created
 
+	tableIdentities   byte = 0x5c // issuer, subject -> Identity
+	tableIdentitiesOf byte = 0x5d // account, issuer, subject
+
 	tableBlockedTargets byte = 0x60 // hash of a target that was taken down -> time
 	tableReports        byte = 0x61 // kind of item, its id -> Reported
 

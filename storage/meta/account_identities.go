@@ -1,0 +1,167 @@
+package meta
+
+import (
+	"slices"
+	"strings"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// APIIdentity is the value of [Key].API for the key of an [Identity]. No API accepts such a key, and it has no
+// secret. Logins, lists of credentials and revocation treat it like any other key.
+const APIIdentity = "oidc"
+
+// identityTextMax is the size in bytes of the longest issuer or subject.
+const identityTextMax = 255
+
+// Identity connects a person at an OpenID Connect provider with an account. The record stays when its key is
+// revoked, so that the person's next login does not connect the two again.
+type Identity struct {
+	Issuer  string `cbor:"1,keyasint"`
+	Subject string `cbor:"2,keyasint"`
+	Account string `cbor:"3,keyasint"`
+	Key     string `cbor:"4,keyasint"` // id of the key that opens the person's logins
+}
+
+// AdmitIdentity finds the key of a person whom the provider has authenticated, and stores the person's role. Applying
+// it returns the [Key]. An unknown identity is connected with the first of these accounts:
+//
+//  1. The account of the client that sent the command. This also replaces a revoked key.
+//  2. The account that has Email, unless it has another identity of this issuer.
+//  3. A new account, if NewAccount is set.
+type AdmitIdentity struct {
+	Issuer  string `cbor:"1,keyasint"`
+	Subject string `cbor:"2,keyasint"`
+	Admin   bool   `cbor:"3,keyasint,omitempty"` // the provider gives the role of an administrator
+
+	// The fields below count only when the identity is connected.
+
+	KeyID   string   `cbor:"4,keyasint"`
+	KeyName string   `cbor:"5,keyasint"`
+	KeyHash [32]byte `cbor:"6,keyasint"` // random, so that no secret leads to the key
+
+	Email           string `cbor:"7,keyasint,omitempty"` // verified by the provider
+	UnverifiedEmail string `cbor:"8,keyasint,omitempty"`
+	NewAccount      string `cbor:"9,keyasint,omitempty"`  // id for a new account
+	Name            string `cbor:"10,keyasint,omitempty"` // of a new account
+}
+
+// BarIdentity ends the logins of a person who has lost the right to log in, and removes the role that the provider
+// gave. Applying it returns nothing, and does nothing for an unknown identity.
+type BarIdentity struct {
+	Issuer  string `cbor:"1,keyasint"`
+	Subject string `cbor:"2,keyasint"`
+}
+
+// Error codes of [AdmitIdentity].
+const (
+	CodeIdentityUnknown = "identity_unknown" // no account is found, and none may be made
+	CodeIdentityRevoked = "identity_revoked"
+	CodeIdentityTaken   = "identity_taken" // it is connected with another account than the client's
+	CodeIdentityOther   = "identity_other" // the account with the address has another identity
+)
+
+func identityID(issuer, subject string) string { return issuer + "\x00" + subject }
+
+func identitiesOf(account, issuer string) keyBuilder {
+	return key(tableIdentitiesOf).str(account).str(issuer)
+}
+
+var identities = declare(records[Identity]{
+	Table: table.Table[Identity]{
+		Name: "identity", Letter: tableIdentities, Key: func(id string) []byte { return key(tableIdentities).str(id) },
+		ID: func(i Identity) string { return identityID(i.Issuer, i.Subject) },
+		Rows: func(i Identity) []table.Row {
+			return []table.Row{{Key: identitiesOf(i.Account, i.Issuer).str(i.Subject)}}
+		},
+		Indexes: map[byte]string{tableIdentitiesOf: "identities by account"},
+	},
+	looked: func(c *check, i Identity) {
+		if k, ok := table.Get[Key](c.r, keyKey(i.Key)); !ok || k.API != APIIdentity || k.Account != i.Account {
+			c.report("identity %q names %s, which is no key for an identity of account %s", i.Subject, i.Key, i.Account)
+		}
+	},
+})
+
+// identityKey returns the key of an identity, even a revoked one.
+func (t *tx) identityKey(issuer, subject string) (k Key, known bool) {
+	for _, field := range [][2]string{{"issuer", issuer}, {"subject", subject}} {
+		text := field[1]
+		invalidIf(text == "" || len(text) > identityTextMax || strings.ContainsRune(text, 0), field[0], "1 to 255 bytes, no zero byte")
+	}
+	i, known := identities.Get(t, identityID(issuer, subject))
+	if !known {
+		return Key{}, false
+	}
+	return keys.Must(t, i.Key), true
+}
+
+func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
+	k, known := t.identityKey(c.Issuer, c.Subject)
+	own := h.Actor.Account
+	switch {
+	case known && k.Revoked == 0:
+		refuseIf(own != "" && own != k.Account, storage.KindConflict, CodeIdentityTaken)
+	case own != "":
+		k = t.connectIdentity(h, c, own)
+	case known:
+		refuse(storage.KindForbidden, CodeIdentityRevoked, nil)
+	default:
+		k = t.connectIdentity(h, c, t.accountForIdentity(c))
+	}
+	refuseIf(t.owner(k.Account).Disabled, storage.KindUnauthenticated, "account_disabled")
+	return t.setIdentityRole(k, c.Admin)
+}
+
+// accountForIdentity returns the id of the account for a person's first login.
+func (t *tx) accountForIdentity(c AdmitIdentity) string {
+	if a, found := t.accountOf(c.Email); found && c.Email != "" {
+		// Providers give the address of somebody who has left to a new person, who has another subject.
+		others := identitiesOf(a.ID, c.Issuer)
+		refuseIf(len(table.Keys(t, others, table.Past(others), 1)) > 0, storage.KindConflict, CodeIdentityOther)
+		return a.ID
+	}
+	refuseIf(c.NewAccount == "", storage.KindForbidden, CodeIdentityUnknown)
+	t.accountFree(c.NewAccount)
+	a := Account{ID: c.NewAccount, Email: c.Email, UnverifiedEmail: c.UnverifiedEmail, Name: c.Name, Created: t.now.Date}
+	t.number(&a)
+	t.addAccount(a)
+	return a.ID
+}
+
+func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
+	k := Key{
+		ID: c.KeyID, Account: account, API: APIIdentity, Name: c.KeyName, Hash: c.KeyHash, Created: t.wholeSeconds(),
+		Scopes: []string{TokenRead, TokenWrite}, CreatedWith: t.creator(h), Index: t.keyIndex(),
+	}
+	t.keyFree(k)
+	keys.put(t, k)
+	identities.put(t, Identity{Issuer: c.Issuer, Subject: c.Subject, Account: account, Key: k.ID})
+	return k
+}
+
+// setIdentityRole gives the role of an administrator to an identity and its account, or takes it from both. The scope
+// of the key records that the provider gave the role. An account whose identity never had the scope keeps its role.
+func (t *tx) setIdentityRole(k Key, admin bool) Key {
+	if !admin && !slices.Contains(k.Scopes, TokenAdmin) {
+		return k
+	}
+	k.Scopes = []string{TokenRead, TokenWrite}
+	if admin {
+		k.Scopes = append(k.Scopes, TokenAdmin)
+	}
+	keys.put(t, k)
+	a := t.owner(k.Account)
+	a.Admin = admin
+	t.putAccount(a)
+	return k
+}
+
+func (t *tx) barIdentity(_ Header, c BarIdentity) none {
+	if k, known := t.identityKey(c.Issuer, c.Subject); known {
+		t.setIdentityRole(k, false)
+		t.endSessions(k.ID)
+	}
+	return none{}
+}
