@@ -15,6 +15,7 @@ import (
 	"ringbin/api/dashboard"
 	"ringbin/api/hashbin"
 	"ringbin/api/jsonbin"
+	"ringbin/api/logins"
 	"ringbin/api/operator"
 	"ringbin/api/paste69"
 	"ringbin/api/pastewizard"
@@ -85,11 +86,13 @@ func publicRoutes(s *node.Service) *root {
 		SignedURL: buckets.SignedURL,
 	})
 	operators, domain := operator.New(s), s.Config().S3Domain
+	provider := logins.New(s, pastewizard.AfterLogin, operator.AfterLogin)
 	count := func(r *http.Request) error { return web.CountStranger(r, s.Limits, s.Config().TrustedProxies) }
 	return &root{count: count, customers: open, dialects: []dialect{
 		{has: func(r *http.Request) bool { return s3.Has(r, domain) }, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // first, because buckets may have any name
 		{has: byPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, strangers: "operator"},
+		{has: byPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, strangers: "logins"},
 		{has: byPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, strangers: "dashboard"},
 		{has: dashboard.IsCompose, serve: desk.Compose, fail: desk.WriteError},
 		{has: byPath(isJSONBin), serve: bins.ServeHTTP, fail: bins.WriteError, strangers: accounts.APIJSONBin, keys: true},

@@ -78,12 +78,12 @@ func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
 }
 
 // RecordLogin records that the operator has logged in on this node. The operator must get in without a majority, too:
-// then only the node's log has the login.
-func (s *Service) RecordLogin(ctx context.Context) {
+// then only the node's log has the login. who is the person who came through the provider, or "" for the token.
+func (s *Service) RecordLogin(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, loginRecorded)
 	defer cancel()
-	err := s.state.Run(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.self()})
-	s.logger.Info("the operator has logged in", "recorded", err == nil)
+	err := s.state.Run(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.self(), Who: who})
+	s.logger.Info("the operator has logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }
 
 // observe reports what this leader sees of the cluster, if that has changed.

@@ -23,6 +23,7 @@ import (
 	"ringbin/node/accounts"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/openid"
 	"ringbin/node/ports"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -68,6 +69,8 @@ type Config struct {
 	GeoIPFile      string         // database of the countries of IP addresses; "": none
 	SMTP           SMTPConfig     // mail server for key requests; without a host no mail is sent
 	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For, -Proto and -Host are trusted; none: private networks if BehindTLS is set
+
+	OIDC openid.Config // the provider that people log in with; without an issuer there is none
 
 	CacheBytes     int64           // memory of the blob store for new and often read content; 0: 64 MiB
 	FreeFloorBytes int64           // with less free space uploads are refused; 0: max(5 %, 2 GiB); <0: off
@@ -163,6 +166,9 @@ func (c Config) validate() error {
 		return bad("bootstrap-expect", "needs join with the RPC addresses of the founders")
 	}
 	if field, want := c.SMTP.Fault(); field != "" {
+		return bad(field, want)
+	}
+	if field, want := c.OIDC.Fault(); field != "" {
 		return bad(field, want)
 	}
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {

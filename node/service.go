@@ -20,6 +20,7 @@ import (
 	"ringbin/node/limits"
 	"ringbin/node/notes"
 	"ringbin/node/objects"
+	"ringbin/node/openid"
 	"ringbin/node/pastes"
 	"ringbin/node/requestlog"
 	"ringbin/node/spool"
@@ -54,6 +55,7 @@ func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.ownURL()), Logger: n.logger,
+		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock),
 	})
 	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.confirmAt, bodies)
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)

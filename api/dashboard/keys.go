@@ -39,6 +39,7 @@ func KeyWords(c accounts.Credential) string {
 		accounts.KindHashBinKey: {"full access", "HashBin"}, accounts.KindPaste69Key: {"pastes and links", "Paste69"},
 		accounts.KindMasterKey: {"all JSON", "JSONBin"}, accounts.KindAccessKey: {"JSON", "JSONBin"},
 		accounts.KindToken: {"secret pastes", "PasteWizard"}, accounts.KindS3Key: {"buckets", "S3"}, accounts.KindLogin: {"login", ""},
+		accounts.KindIdentity: {"login with full access", "OpenID Connect"},
 	}[c.Kind]
 	name := words[0]
 	if len(c.Scopes) > 0 {

@@ -1781,7 +1781,7 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, login]}
+        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "Of PasteWizard's tokens, JSONBin's access keys and keys of S3"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "Of keys of S3 that are for some places only: BUCKET or BUCKET/PREFIX"}
@@ -1826,7 +1826,7 @@ components:
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
         account_id: {type: string, maxLength: 64, pattern: '^user_', description: "Another account's, if a token with the scope admin created it"}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, login]}
+        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
         name: {type: string}
         revoked: {type: boolean, description: "false: it still works"}
     Revocation:

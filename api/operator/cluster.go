@@ -297,5 +297,6 @@ func apiWords(kind accounts.KeyKind) string {
 	return map[accounts.KeyKind]string{
 		accounts.KindHashBinKey: "HashBin", accounts.KindPaste69Key: "Paste69", accounts.KindMasterKey: "JSONBin master key",
 		accounts.KindAccessKey: "JSONBin access key", accounts.KindToken: "PasteWizard", accounts.KindLogin: "login", accounts.KindS3Key: "S3",
+		accounts.KindIdentity: "OpenID Connect",
 	}[kind]
 }

@@ -1,5 +1,5 @@
 // Package operator is the web pages of the cluster's operator: nodes, accounts, reports, activity and settings.
-// They have a short login of their own, with the operator's token.
+// They have a short login of their own, with the operator's token or through the provider (package logins).
 package operator
 
 import (
@@ -83,8 +83,18 @@ func (p *Pages) enter(v *forms.Visit) (login string, err error) {
 	return "", nil
 }
 
+type loginPage struct {
+	Lost     bool   // the site is on plain HTTP, where browsers drop the cookie
+	Provider string // its name; "": only the token logs in
+}
+
 func (p *Pages) showLogin(v *forms.Visit) error {
-	return v.Show("login", "Log in as the operator", v.At.Untrusted)
+	return v.Show("login", "Log in as the operator", loginPage{Lost: v.At.Untrusted, Provider: p.s.Accounts.ProviderName(accounts.AsOperator)})
+}
+
+// AfterLogin returns the page that follows the operator's login, see [site.AfterLogin].
+func AfterLogin(to string) string {
+	return site.AfterLogin(to, site.OperatorPath, func(path string) bool { return IsPage(path) && path != loginPath })
 }
 
 // tokenRefused is the message for a wrong token.
@@ -101,9 +111,9 @@ func (p *Pages) login(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	p.s.RecordLogin(v.R.Context())
+	p.s.RecordLogin(v.R.Context(), "")
 	site.SetOperatorLogin(v.W, cookie, accounts.OperatorLife)
-	v.Next = site.AfterLogin(v.Field("to"), site.OperatorPath, func(path string) bool { return IsPage(path) && path != loginPath })
+	v.Next = AfterLogin(v.Field("to"))
 	return nil
 }
 

@@ -24,9 +24,9 @@ func (v *visit) identify() (err error) {
 
 func (v *visit) logins() site.Logins { return site.Logins{Accounts: v.service().Accounts} }
 
-// afterLogin returns the page that follows a login, see [site.AfterLogin]. It can be one that needs a
+// AfterLogin returns the page that follows a login, see [site.AfterLogin]. It can be one that needs a
 // login, or the first page, which offers more after one.
-func afterLogin(to string) string {
+func AfterLogin(to string) string {
 	return site.AfterLogin(to, site.DashboardPath, func(path string) bool {
 		return dashboard.IsPage(path) || slices.Contains([]string{"/", keysPath, tokensPath, logsPath}, path)
 	})
@@ -34,7 +34,7 @@ func afterLogin(to string) string {
 
 func (v *visit) showLogin() error {
 	to := v.query().input().text("to") // "" if it is not valid text
-	return v.render("login", "Log in", loginPage{To: afterLogin(to), Lost: v.at.Untrusted})
+	return v.render("login", "Log in", loginPage{To: AfterLogin(to), Lost: v.at.Untrusted})
 }
 
 // Messages of the login page for keys that are refused.
@@ -56,9 +56,9 @@ func (v *visit) login() error {
 	_, cookie, err := v.service().Accounts.OpenSession(v.r.Context(), key)
 	if err == nil {
 		site.SetLogin(v.w, cookie)
-		return v.redirect(http.StatusSeeOther, afterLogin(to))
+		return v.redirect(http.StatusSeeOther, AfterLogin(to))
 	}
-	page := loginPage{To: afterLogin(to), Lost: v.at.Untrusted}
+	page := loginPage{To: AfterLogin(to), Lost: v.at.Untrusted}
 	switch {
 	case storage.KindOf(err) == storage.KindUnauthenticated:
 		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.addr()); err != nil {

@@ -61,6 +61,9 @@ func TellEvent(e node.Event) EventWords {
 	case "backup":
 		return EventWords{"A backup was finished", "through " + e.Subject, ""}
 	case "operator_login":
+		if e.Text != "" {
+			return EventWords{"The operator logged in", e.Text + " on " + e.Subject, ""}
+		}
 		return EventWords{"The operator logged in", "on " + e.Subject, ""}
 	}
 	return EventWords{strings.ReplaceAll(e.Kind, "_", " "), e.Subject, ""} // written by a newer version

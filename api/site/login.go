@@ -19,6 +19,7 @@ import (
 const (
 	userCookie     = "__Host-ringbin"
 	operatorCookie = "__Host-ringbin-operator"
+	ticketCookie   = "__Host-ringbin-ticket" // while the browser is at the provider
 )
 
 // LoginCookie returns the value of the user's login cookie, or "".
@@ -45,6 +46,21 @@ func SetLogin(w http.ResponseWriter, value string) {
 func SetOperatorLogin(w http.ResponseWriter, value string, life time.Duration) {
 	cookie := &http.Cookie{
 		Name: operatorCookie, Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
+	}
+	if value == "" {
+		cookie.MaxAge = -1
+	}
+	http.SetCookie(w, cookie)
+}
+
+// TicketCookie returns the ticket of the login through the provider that this browser has begun, or "".
+func TicketCookie(r *http.Request) string { return cookieOf(r, ticketCookie) }
+
+// SetTicket sets the cookie for TicketCookie; "" deletes it. The browser comes back from another site, so it would not
+// send a cookie with SameSite=Strict.
+func SetTicket(w http.ResponseWriter, value string) {
+	cookie := &http.Cookie{
+		Name: ticketCookie, Value: value, Path: "/", MaxAge: int(accounts.TicketLife.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode,
 	}
 	if value == "" {
 		cookie.MaxAge = -1
@@ -138,6 +154,8 @@ type Visitor struct {
 
 	Own, Out       string // paths of the account page, and of the form for logging out
 	Home, HomeName string // the link to the page that follows a login
+
+	Provider string // name of the OpenID Connect provider for users; "": there is none
 }
 
 // Tab is a link in the row below the head.
@@ -151,7 +169,7 @@ const OperatorPath = "/admin"
 
 // Visitor describes a user. Nobody gets a link to the dashboard, too, which asks for the login.
 func (l Logins) Visitor(c accounts.Caller) Visitor {
-	v := Visitor{Home: DashboardPath, HomeName: "Dashboard"}
+	v := Visitor{Home: DashboardPath, HomeName: "Dashboard", Provider: l.Accounts.ProviderName(accounts.AsUser)}
 	if c.Account == "" {
 		return v
 	}

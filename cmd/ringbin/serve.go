@@ -76,6 +76,7 @@ func serveCommand() *cobra.Command {
 		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) that tells the countries of clicks")
 		mailFlags(f, &cfg.SMTP)
 	})
+	inGroup(f, "Logins through OpenID Connect", func(f *pflag.FlagSet) { providerFlags(f, &cfg.OIDC) })
 	inGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
 	inGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
 		memory.bind(f)

@@ -153,6 +153,11 @@ func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie s
 	if _, err := s.AuthenticateOperator(ctx, token); err != nil {
 		return "", err
 	}
+	return s.operatorCookie()
+}
+
+// operatorCookie returns the cookie of a new login of the operator.
+func (s *Service) operatorCookie() (string, error) {
 	keys, err := s.trust.SealKeys("", operatorLogins)
 	if err != nil {
 		return "", err

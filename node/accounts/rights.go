@@ -13,6 +13,7 @@ const (
 	KindAccessKey  KeyKind = "jsonbin_access_key"
 	KindToken      KeyKind = "pastewizard_token"
 	KindS3Key      KeyKind = "s3_key"
+	KindIdentity   KeyKind = "identity" // a person at the OpenID Connect provider
 	KindLogin      KeyKind = "login"
 )
 
@@ -28,6 +29,8 @@ func kindOf(k meta.Key) KeyKind {
 		return KindToken
 	case k.API == APIS3:
 		return KindS3Key
+	case k.API == meta.APIIdentity:
+		return KindIdentity
 	}
 	return KindHashBinKey
 }
@@ -101,8 +104,10 @@ func RequireSee(op string, c Caller) error {
 //     administers others.
 //   - Owners hand out access keys of JSONBin. These keys allow nothing outside JSONBin.
 //   - Keys of S3 lie in the configuration of backup programs. They allow nothing outside S3.
-//   - A key of HashBin spends the account's money. It is the only kind that does so in
+//   - A key of HashBin spends the account's money. It is the only key that does so in
 //     a login, and that manages the keys of all APIs.
+//   - An identity is the owner in person, and has the rights of a key of HashBin. It
+//     administers others only if the provider gave that role.
 var grants = map[KeyKind]struct{ request, login grant }{
 	KindHashBinKey: {request: grant{keys: true, buckets: true}, login: grant{
 		scopes: scopeRead | scopeWrite, keys: true, money: true, bins: true, buckets: true,
@@ -111,8 +116,9 @@ var grants = map[KeyKind]struct{ request, login grant }{
 	KindMasterKey:  {login: grant{scopes: scopeRead | scopeWrite, bins: true}},
 	KindAccessKey:  {},
 	KindS3Key:      {},
-	// A token allows at most its own scopes.
-	KindToken: {request: grant{scopes: scopeRead | scopeWrite | scopeAdmin}, login: grant{scopes: scopeRead | scopeWrite | scopeAdmin}},
+	// An identity and a token allow at most their own scopes.
+	KindIdentity: {login: grant{scopes: scopeRead | scopeWrite | scopeAdmin, keys: true, money: true, bins: true, buckets: true}},
+	KindToken:    {request: grant{scopes: scopeRead | scopeWrite | scopeAdmin}, login: grant{scopes: scopeRead | scopeWrite | scopeAdmin}},
 }
 
 // callerOf returns the caller that a valid key identifies. login reports whether the
@@ -123,7 +129,7 @@ func (s *Service) callerOf(k meta.Key, a meta.Account, login bool) Caller {
 	if login {
 		allowed = grants[kindOf(k)].login
 	}
-	if k.API == APIPasteWizard {
+	if k.API == APIPasteWizard || k.API == meta.APIIdentity {
 		allowed.scopes &= TokenScopesOf(k.Scopes)
 	}
 	// While the cluster's feature level is below LevelBuckets, tokens with the scope

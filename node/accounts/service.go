@@ -10,6 +10,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/counts"
+	"ringbin/node/openid"
 	"ringbin/node/secrets"
 	"ringbin/node/state"
 	"ringbin/storage/meta"
@@ -29,6 +30,8 @@ type Options struct {
 	MaxStale     time.Duration
 	PasteBaseURL string // base URL of the links to new keys
 	Logger       *slog.Logger
+	// Provider authenticates people by OpenID Connect. It may be nil.
+	Provider *openid.Provider
 }
 
 // Service authenticates callers and manages accounts, keys, tokens and sessions.
@@ -42,6 +45,7 @@ type Service struct {
 	maxStale     time.Duration
 	pasteBaseURL string
 	logger       *slog.Logger
+	provider     *openid.Provider
 }
 
 // Close waits until the mails under way are sent, and breaks them off when ctx ends. Requests for
@@ -51,7 +55,7 @@ func (s *Service) Close(ctx context.Context) { s.mails.close(ctx) }
 // New returns a Service.
 func New(o Options) *Service {
 	return &Service{
-		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail,
+		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail, provider: o.Provider,
 		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, logger: o.Logger,
 	}
 }

@@ -28,6 +28,11 @@ func (s *Service) OpenSession(ctx context.Context, secret string) (meta.Session,
 	if err != nil {
 		return meta.Session{}, "", err
 	}
+	return s.openSessionAs(ctx, c)
+}
+
+// openSessionAs opens a session with the key of an authenticated caller.
+func (s *Service) openSessionAs(ctx context.Context, c Caller) (meta.Session, string, error) {
 	cookie, now := ids.Random(sessionSymbols), s.state.Now()
 	made, err := state.Submit[meta.Session](ctx, s.state, c, meta.OpenSession{
 		Hash: sha256.Sum256([]byte(cookie)), Key: c.Key, Created: now, Expires: now + sessionLife.Milliseconds(),

@@ -1,0 +1,206 @@
+// Package logins serves the way to an OpenID Connect provider and back, for users and for the operator. It sets the
+// same cookies as the logins with a key or a token. Package accounts decides who gets in.
+package logins
+
+import (
+	"cmp"
+	"embed"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/site"
+	"ringbin/api/web"
+	"ringbin/node"
+	"ringbin/node/accounts"
+	"ringbin/storage"
+)
+
+//go:embed templates
+var files embed.FS
+
+// Paths of this package. Operators enter callbackPath at their provider, so it never changes.
+const (
+	userPath     = "/login/oidc"
+	operatorPath = userPath + "/operator"
+	connectPath  = userPath + "/connect"
+	callbackPath = userPath + "/callback"
+)
+
+// toMax is the size in bytes of the longest link to the page after a login. The ticket has to fit into a cookie.
+const toMax = 400
+
+// After returns the page that follows a login, for a link that anybody may have written.
+type After func(to string) string
+
+// Pages serves the logins through the provider.
+type Pages struct {
+	*web.Router
+
+	s      *node.Service
+	logins site.Logins
+	pages  *site.Pages
+	after  map[accounts.Purpose]After
+}
+
+// New returns the handler of the paths for which IsPage is true.
+func New(s *node.Service, afterUser, afterOperator After) *Pages {
+	parsed, err := site.Parse(files, "", nil)
+	if err != nil {
+		panic(err) // the templates are part of the program
+	}
+	p := &Pages{s: s, logins: site.Logins{Accounts: s.Accounts}, pages: parsed, after: map[accounts.Purpose]After{
+		accounts.AsUser: afterUser, accounts.AsOperator: afterOperator,
+		accounts.ToConnect: func(string) string { return site.DashboardPath + "/keys#saved" },
+	}}
+	p.Router = web.NewRouter("logins", p.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
+	p.Handle(http.MethodGet, userPath, p.login(accounts.AsUser))
+	p.Handle(http.MethodGet, operatorPath, p.login(accounts.AsOperator))
+	p.Handle(http.MethodPost, connectPath, p.connect)
+	p.Handle(http.MethodGet, callbackPath, p.callback)
+	return p
+}
+
+// IsPage reports whether a path belongs to this package.
+func IsPage(path string) bool { return path == userPath || strings.HasPrefix(path, userPath+"/") }
+
+func (p *Pages) address(r *http.Request) site.Address {
+	return site.AddressOf(r, p.s.Config(), p.s.Config().PasteBaseURL, p.s.Settings().PasteWizard.BaseURL)
+}
+
+// login returns the handler of the link on a login page. It is a link because browsers apply the page's
+// form-action 'self' also to the redirect that answers a form.
+func (p *Pages) login(purpose accounts.Purpose) web.Handler {
+	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+		query, base := r.URL.Query(), p.address(r).Base
+		// The provider sends the browser back to the site's address, so the ticket must be a cookie of that host. The
+		// parameter prevents a loop behind a proxy that hides the host.
+		if here := site.AddressOf(r, p.s.Config()).Base; !strings.HasPrefix(base+"/", here+"/") && !query.Has("moved") {
+			query.Set("moved", "1")
+			return site.Redirect(w, http.StatusSeeOther, base+r.URL.Path+"?"+query.Encode())
+		}
+		to := p.after[purpose](query.Get("to"))
+		if len(to) > toMax {
+			to = p.after[purpose]("")
+		}
+		location, err := p.begin(w, r, accounts.Caller{}, purpose, to)
+		if err != nil {
+			return p.refuse(w, r, accounts.Ticket{Purpose: purpose, To: to}, err)
+		}
+		return site.Redirect(w, http.StatusSeeOther, location)
+	}
+}
+
+// connect takes the form of the account page. It is a form so that other sites can't send it.
+func (p *Pages) connect(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	if !p.address(r).IsOwn(r) {
+		return &storage.Error{Op: "logins.connect", Kind: storage.KindForbidden, Text: site.CrossSite}
+	}
+	c, err := p.logins.User(r.Context(), r)
+	if err != nil {
+		return err
+	}
+	location, err := p.begin(w, r, c, accounts.ToConnect, p.after[accounts.ToConnect](""))
+	if err != nil {
+		return p.refuse(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
+	}
+	return p.onward(w, r, p.logins.Visitor(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
+}
+
+// begin gives the browser a ticket, and returns the URL at the provider.
+func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller, purpose accounts.Purpose, to string) (location string, err error) {
+	at := p.address(r)
+	if at.Untrusted {
+		return "", &storage.Error{Op: "logins.begin", Kind: storage.KindForbidden, Code: codePlainHTTP}
+	}
+	ticket, location, err := p.s.Accounts.BeginLogin(r.Context(), c, purpose, to, at.Base+callbackPath)
+	if err == nil {
+		site.SetTicket(w, ticket)
+	}
+	return location, err
+}
+
+// callback finishes a login. A callback that does not fit the ticket leaves it in the browser: the ticket may belong
+// to another tab, and links of strangers must not cancel a login.
+func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	ctx, query := r.Context(), r.URL.Query()
+	t, err := p.s.Accounts.OpenTicket(site.TicketCookie(r), query)
+	if err != nil {
+		return err
+	}
+	site.SetTicket(w, "")
+	var c accounts.Caller
+	if t.Purpose == accounts.ToConnect {
+		if c, err = p.logins.User(ctx, r); err != nil {
+			return p.refuse(w, r, t, err)
+		}
+	}
+	cookie, who, err := p.s.Accounts.FinishLogin(ctx, c, t, query)
+	if err != nil {
+		if t.Purpose == accounts.AsOperator && storage.CodeOf(err) == accounts.CodeRoleMissing {
+			site.SetOperatorLogin(w, "", 0)
+		}
+		return p.refuse(w, r, t, err)
+	}
+	next := p.address(r).Prefix + t.To
+	switch t.Purpose {
+	case accounts.AsOperator:
+		p.s.RecordLogin(ctx, who)
+		site.SetOperatorLogin(w, cookie, accounts.OperatorLife)
+		return p.onward(w, r, site.OperatorVisitor(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
+	case accounts.AsUser:
+		site.SetLogin(w, cookie)
+	case accounts.ToConnect: // the login goes on
+	}
+	return site.Redirect(w, http.StatusSeeOther, next)
+}
+
+// onward answers with a page that opens a URL at once. Unlike a redirect, this begins a new navigation on this site.
+// So form-action does not apply to it, and the browser sends the operator's cookie, which is SameSite=Strict.
+func (p *Pages) onward(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
+	w.Header().Set("Refresh", "0; url="+location)
+	return p.pages.Show(w, r, site.Page{Site: p.site(r, visitor), Name: "onward", Title: title, Body: struct{ Title, Location string }{title, location}})
+}
+
+func (p *Pages) site(r *http.Request, visitor site.Visitor) site.Site {
+	return site.Site{Base: p.address(r).Base, Now: p.s.Now(), Contact: p.s.Settings().Contact, Visitor: visitor}
+}
+
+// WriteError answers with the page of an error.
+func (p *Pages) WriteError(w http.ResponseWriter, r *http.Request, err error) {
+	if p.refuse(w, r, accounts.Ticket{}, err) != nil {
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+}
+
+// refusedPage explains why a login has failed, and leads back to its start.
+type refusedPage struct {
+	Message       string
+	Back, BackFor string // the link, and its text
+	RequestID     string
+}
+
+func (p *Pages) refuse(w http.ResponseWriter, r *http.Request, t accounts.Ticket, err error) error {
+	web.RecordOf(r).Err = err
+	frame := p.site(r, p.logins.Visitor(accounts.Caller{}))
+	back, backFor := "/login", "Back to the login"
+	switch t.Purpose {
+	case accounts.AsOperator:
+		back = site.OperatorPath + "/login"
+	case accounts.ToConnect:
+		back, backFor, t.To = site.DashboardPath+"/account", "Back to your account", ""
+	case accounts.AsUser:
+	}
+	if t.To != "" {
+		back += "?" + url.Values{"to": {t.To}}.Encode()
+	}
+	status, message := explain(err, t.Purpose, cmp.Or(frame.Visitor.Provider, "The provider"))
+	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+		web.SetRetryAfter(w.Header(), err)
+	}
+	return p.pages.Show(w, r, site.Page{Site: frame, Name: "refused", Title: "The login did not work", Status: status, Body: refusedPage{
+		Message: message, Back: frame.Path(back), BackFor: backFor, RequestID: w.Header().Get("X-Request-Id"),
+	}})
+}

@@ -1,0 +1,48 @@
+package logins
+
+import (
+	"strings"
+
+	"ringbin/api/site/forms"
+	"ringbin/node/accounts"
+	"ringbin/node/openid"
+	"ringbin/storage"
+)
+
+// codePlainHTTP is the error code for a site on which browsers keep no cookies of logins.
+const codePlainHTTP = "plain_http"
+
+// messages are the texts for people, by error code. PROVIDER stands for the provider's name, and OTHERWISE for
+// the login that needs no provider.
+var messages = map[string]string{
+	openid.CodeDown:     "PROVIDER can't be reached. Try again later. OTHERWISE",
+	openid.CodeUnusable: "The answer of PROVIDER is not valid here. The node's log has the cause for the operator. OTHERWISE",
+	openid.CodeDenied:   "PROVIDER has declined the login, or you have cancelled it",
+	openid.CodeStale:    "This login was used already, took too long, or began in another browser or tab. Begin it again",
+
+	accounts.CodeNoProvider:      "This login is not set up here. OTHERWISE",
+	accounts.CodeRoleMissing:     "PROVIDER does not give you the role that this login needs. Ask the people who manage PROVIDER",
+	accounts.CodeIdentityUnknown: "No account is connected with your login at PROVIDER. Log in with a key for full access and connect it on the page Account, or ask the operator. A mail address counts only if PROVIDER has verified it",
+	accounts.CodeIdentityRevoked: "Your login at PROVIDER was disconnected from its account. Log in with a key for full access and connect it on the page Account",
+	accounts.CodeIdentityOther:   "The account with your mail address belongs to another login at PROVIDER. If the account is yours, log in with a key for full access and connect this login on the page Account",
+	accounts.CodeIdentityTaken:   "Your login at PROVIDER is connected with another account. Revoke it there first, on the page Keys",
+
+	"account_disabled": "This account is disabled. Ask the operator",
+	"session_limit":    "You have as many logins as you may have: log out of one first",
+	"scope_missing":    "Only a login with a key for full access can connect PROVIDER",
+	codePlainHTTP:      "Browsers keep no login by plain HTTP. Open this site by HTTPS, or on the machine that it runs on",
+}
+
+// explain returns the status and the message for an error of a login.
+func explain(err error, purpose accounts.Purpose, provider string) (status int, message string) {
+	status, message = forms.Explain(err)
+	own, known := messages[storage.CodeOf(err)]
+	if !known {
+		return status, message
+	}
+	otherwise := "Keys work as usual, also to log in"
+	if purpose == accounts.AsOperator {
+		otherwise = "The operator's token works as usual"
+	}
+	return status, strings.NewReplacer("PROVIDER", provider, "OTHERWISE", otherwise).Replace(own)
+}

@@ -1,0 +1,220 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"net/url"
+	"strings"
+	"time"
+	"unicode"
+
+	"ringbin/cluster"
+	"ringbin/node/ids"
+	"ringbin/node/openid"
+	"ringbin/node/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// A login through the provider ends like a login with a secret: with a session, or with the operator's cookie. Between
+// its two requests the browser keeps an encrypted ticket. So any node can finish the login, and a stranger who only
+// begins logins stores nothing in the cluster.
+
+// TicketLife is how long a person has for the login at the provider.
+const TicketLife = 15 * time.Minute
+
+// loginTickets is the purpose for which [cluster.Trust] derives the keys that encrypt tickets.
+const loginTickets cluster.SealInfo = "ringbin/accounts/login-tickets/v1"
+
+// Purpose is the aim of a login through the provider.
+type Purpose string
+
+// The purposes of logins.
+const (
+	AsUser     Purpose = "user"     // open a session
+	AsOperator Purpose = "operator" // open the operator's pages
+	ToConnect  Purpose = "connect"  // connect the identity with the account that is logged in
+)
+
+// Error codes of logins through the provider, besides those of package openid.
+const (
+	CodeNoProvider      = "no_provider"
+	CodeRoleMissing     = "role_missing"
+	CodeIdentityUnknown = meta.CodeIdentityUnknown
+	CodeIdentityRevoked = meta.CodeIdentityRevoked
+	CodeIdentityTaken   = meta.CodeIdentityTaken
+	CodeIdentityOther   = meta.CodeIdentityOther
+)
+
+// Ticket is a login that has begun.
+type Ticket struct {
+	Purpose Purpose `json:"purpose"`
+	To      string  `json:"to"` // the page that follows the login
+
+	Attempt openid.Attempt `json:"attempt"`
+	Key     string         `json:"key,omitempty"` // for ToConnect: id of the key of the login that asked for it
+	Ends    int64          `json:"ends"`          // Unix milliseconds
+}
+
+// ProviderName returns the name of the provider if it is open for a purpose, or "".
+func (s *Service) ProviderName(p Purpose) string {
+	if s.provider == nil || p == AsOperator && (s.provider.OperatorRole == "" || !s.state.Settings().AdminAPI) {
+		return ""
+	}
+	return s.provider.Name
+}
+
+// requireProvider returns an error unless the caller may use the provider for a purpose. An identity has full
+// access, so only a caller who manages the account's keys may connect one.
+func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
+	if s.ProviderName(p) == "" {
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: CodeNoProvider}
+	}
+	if p != ToConnect {
+		return nil
+	}
+	if c.Account == "" {
+		return Unauthenticated(op, "session_missing")
+	}
+	if !c.ManagesKeys(c.Account) {
+		return ScopeMissing(op)
+	}
+	return nil
+}
+
+// BeginLogin begins a login through the provider, which will send the browser back to the URL callback. It returns
+// the encrypted ticket, and the URL that the browser must open. Besides the errors of [openid.Provider.Begin] it returns
+// KindNotFound (no_provider).
+func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callback string) (sealed, location string, err error) {
+	const op = "node.BeginLogin"
+	if err := s.requireProvider(op, c, p); err != nil {
+		return "", "", err
+	}
+	sealer, err := s.sealers(loginTickets)
+	if err != nil {
+		return "", "", err
+	}
+	t := Ticket{Purpose: p, To: to, Key: c.Key, Ends: s.state.Now() + TicketLife.Milliseconds()}
+	if t.Attempt, location, err = s.provider.Begin(ctx, callback); err != nil {
+		return "", "", err
+	}
+	text, err := json.Marshal(t)
+	if err != nil {
+		return "", "", storage.E(op, storage.KindInternal, err)
+	}
+	return base64.RawURLEncoding.EncodeToString(sealer.Seal(text, []byte(s.provider.Issuer))), location, nil
+}
+
+// OpenTicket decrypts the ticket for the query of a callback. It returns KindForbidden (login_stale) if the ticket is
+// missing, damaged or expired, or belongs to another login.
+func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err error) {
+	const op = "node.OpenTicket"
+	if err := s.requireProvider(op, Caller{}, AsUser); err != nil {
+		return t, err
+	}
+	sealer, err := s.sealers(loginTickets)
+	if err != nil {
+		return t, err
+	}
+	raw, _ := base64.RawURLEncoding.DecodeString(sealed) // a damaged text does not decrypt
+	text, _, damaged := sealer.Open(raw, []byte(s.provider.Issuer))
+	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.lasts(t.Ends, TicketLife) || !t.Attempt.Answers(query) {
+		return Ticket{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: openid.CodeStale}
+	}
+	return t, nil
+}
+
+// FinishLogin completes the login of a ticket from [Service.OpenTicket]. c is the user who is logged in; it counts only
+// for ToConnect. cookie is that of a session, or of the operator's login, or "" for ToConnect. who names the person.
+//
+// Besides the errors of [openid.Provider.Finish] and [meta.AdmitIdentity] it returns KindForbidden (role_missing). The
+// operator's login writes nothing, so it works without a majority.
+func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url.Values) (cookie, who string, err error) {
+	const op = "node.FinishLogin"
+	if t.Purpose != ToConnect {
+		c = Caller{}
+	} else if c.Key != t.Key { // somebody else has logged in since
+		return "", "", Unauthenticated(op, "session_invalid")
+	}
+	if err := s.requireProvider(op, c, t.Purpose); err != nil {
+		return "", "", err
+	}
+	person, err := s.provider.Finish(ctx, t.Attempt, query)
+	if err != nil {
+		return "", "", err
+	}
+	if t.Purpose == AsOperator {
+		if !person.Has(s.provider.OperatorRole) {
+			return "", "", s.roleMissing(person, s.provider.OperatorRole)
+		}
+		cookie, err = s.operatorCookie()
+		return cookie, labelOf(person), err
+	}
+	key, err := s.admitIdentity(ctx, c, person)
+	if err == nil && t.Purpose == AsUser {
+		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
+	}
+	return cookie, labelOf(person), err
+}
+
+// admitIdentity returns the key of a person's identity, and stores the roles that the provider reports now.
+func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
+	p := s.provider
+	if p.UserRole != "" && !person.Has(p.UserRole) && !person.Has(p.AdminRole) {
+		err := s.state.Run(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject})
+		return meta.Key{}, cmp.Or(err, s.roleMissing(person, p.UserRole))
+	}
+	address, verified := addressOf(person)
+	admit := meta.AdmitIdentity{
+		Issuer: p.Issuer, Subject: person.Subject, Admin: person.Has(p.AdminRole), KeyID: ids.New("key"),
+		KeyName: asName(cmp.Or(address, asName(person.Name), person.Subject) + " at " + p.Name),
+	}
+	_, _ = rand.Read(admit.KeyHash[:]) // never fails
+	if !verified {
+		admit.UnverifiedEmail = address
+	} else if p.FirstLogin != openid.FirstRefuse {
+		admit.Email = address
+	}
+	if p.FirstLogin == openid.FirstCreate {
+		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(asName(person.Name), asName(address), asName(person.Subject))
+	}
+	key, err := state.Submit[meta.Key](ctx, s.state, c, admit)
+	if storage.CodeOf(err) == CodeIdentityUnknown {
+		s.logger.Info("no account for a login through the provider", "subject", person.Subject, "email", address, "email_verified", verified)
+	}
+	return key, err
+}
+
+// roleMissing logs a refusal for the operator, who may have misspelled the role or its claim, and returns the error.
+func (s *Service) roleMissing(person openid.Person, role string) error {
+	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
+	return &storage.Error{Op: "node.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
+}
+
+// addressOf returns a person's mail address, or "" if no account could have it. Accounts are found by the address in
+// small letters. So an address does not count as verified if that turns a foreign letter into ASCII, as it does with
+// the Kelvin sign.
+func addressOf(person openid.Person) (address string, verified bool) {
+	if checkEmail("node.addressOf", person.Email) != nil {
+		return "", false
+	}
+	imitates := func(r rune) bool { return r > unicode.MaxASCII && unicode.ToLower(r) <= unicode.MaxASCII }
+	return person.Email, person.EmailVerified && !strings.ContainsFunc(person.Email, imitates)
+}
+
+// labelOf names a person for the operator's record. People can choose an unverified address, but not their subject.
+func labelOf(person openid.Person) string {
+	if address, verified := addressOf(person); verified {
+		return address
+	}
+	return asName(person.Subject)
+}
+
+// asName turns a text of the provider into one that [CleanText] accepts as the name of an account or a key, or into "".
+func asName(text string) string {
+	name := []rune(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " "))
+	return strings.TrimSpace(string(name[:min(len(name), accountNameMax, keyNameMax)]))
+}

@@ -1,0 +1,106 @@
+package openid
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// Values of [Config].FirstLogin: how a person whose identity is unknown gets an account.
+const (
+	FirstRefuse = "refuse" // only by connecting it in a login with a key
+	FirstMatch  = "match"  // also by a verified mail address that an account has
+	FirstCreate = "create" // and otherwise as a new account
+)
+
+// Limits of the options, in bytes.
+const (
+	issuerMax     = 255
+	secretFileMax = 8 << 10
+)
+
+// Config describes the provider and what its claims allow. Without an Issuer there is no provider.
+type Config struct {
+	Issuer           string
+	ClientID         string
+	ClientSecretFile string   // read for each login, so that a new secret needs no restart
+	Name             string   // on the buttons; "": the host of Issuer
+	Scopes           []string // requested in addition to openid; nil: profile and email
+	FirstLogin       string   // "": FirstMatch
+
+	RolesClaim   string // "": groups
+	UserRole     string // needed to log in to an account; "": no role is needed
+	AdminRole    string // makes an administrator of PasteWizard; "": the provider makes none
+	OperatorRole string // needed to log in as the operator; "": the provider logs in no operator
+}
+
+func (c Config) withDefaults() Config {
+	if u, err := url.Parse(c.Issuer); err == nil {
+		c.Name = cmp.Or(c.Name, u.Hostname())
+	}
+	if c.Scopes == nil {
+		c.Scopes = []string{"profile", "email"}
+	}
+	c.FirstLogin, c.RolesClaim = cmp.Or(c.FirstLogin, FirstMatch), cmp.Or(c.RolesClaim, "groups")
+	return c
+}
+
+// Fault returns the name of the first invalid option and a description of valid values, or two empty strings. It does
+// not contact the provider: a node starts while the provider is down.
+func (c Config) Fault() (field, want string) {
+	u, err := url.Parse(c.Issuer)
+	switch {
+	case c.Issuer == "" && c.ClientID+c.ClientSecretFile+c.UserRole+c.AdminRole+c.OperatorRole == "":
+		return "", ""
+	case c.Issuer == "":
+		return "oidc-issuer", "required with the other options for OpenID Connect"
+	case err != nil || !isProtected(u) || u.User != nil || strings.ContainsAny(c.Issuer, "?# ") || len(c.Issuer) > issuerMax:
+		return "oidc-issuer", "an https URL without query, such as https://id.example.com; http only on loopback"
+	case strings.Contains(c.Issuer, "/.well-known/"):
+		return "oidc-issuer", "the URL without /.well-known/openid-configuration"
+	case c.ClientID == "":
+		return "oidc-client-id", "required with oidc-issuer: the id that ringbin has at the provider"
+	case c.ClientSecretFile == "":
+		return "oidc-client-secret-file", "required with oidc-issuer: a file with the secret that ringbin has at the provider"
+	case !slices.Contains([]string{"", FirstRefuse, FirstMatch, FirstCreate}, c.FirstLogin):
+		return "oidc-first-login", "refuse, match or create"
+	}
+	if _, err := c.secret(); err != nil {
+		return "oidc-client-secret-file", err.Error()
+	}
+	return "", ""
+}
+
+// isProtected reports whether other machines can neither read nor change requests to a URL.
+func isProtected(u *url.URL) bool {
+	ip, err := netip.ParseAddr(u.Hostname())
+	local := u.Hostname() == "localhost" || err == nil && ip.IsLoopback()
+	return u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && local
+}
+
+// secret reads the client secret. The file may have a byte order mark, be UTF-16, and end with a line break.
+func (c Config) secret() (string, error) {
+	f, err := os.Open(c.ClientSecretFile)
+	if err != nil {
+		return "", fmt.Errorf("the client secret can't be read: %w", err)
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	b, err := io.ReadAll(io.LimitReader(transform.NewReader(f, unicode.BOMOverride(transform.Nop)), secretFileMax+1))
+	if err != nil {
+		return "", fmt.Errorf("the client secret can't be read: %w", err)
+	}
+	secret := strings.TrimSpace(string(b))
+	if secret == "" || len(b) > secretFileMax || strings.ContainsAny(secret, "\r\n\x00") {
+		return "", errors.New(c.ClientSecretFile + " must have one line, with the client secret alone")
+	}
+	return secret, nil
+}

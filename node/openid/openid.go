@@ -1,0 +1,182 @@
+// Package openid asks an OpenID Connect provider who a person is. It uses the authorization code flow with PKCE,
+// state and nonce. Package accounts decides what the person may do.
+//
+// The package caches nothing. Each step of a login reads the provider's description and keys again. So a node starts
+// without the provider, follows a change of its keys, and notices an outage before it sends a browser there.
+package openid
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"ringbin/storage"
+)
+
+// Error codes of a login.
+const (
+	CodeDown     = "provider_down"     // the provider does not answer, or reports an error of its own
+	CodeUnusable = "provider_unusable" // its answer is invalid, or does not fit the node's options
+	CodeDenied   = "provider_denied"   // the person or the provider has declined the login
+	CodeStale    = "login_stale"       // the answer belongs to no open login of this browser
+)
+
+// Limits of the requests to the provider.
+const (
+	stepTimeout = 10 * time.Second // for all requests of Begin or of Finish
+	stepsMax    = 32               // calls in progress; a provider that hangs blocks no more requests of the node
+	answerMax   = 1 << 20          // bytes
+	causeMax    = 300              // characters of the provider's text in an error
+)
+
+// Provider is the one provider of a node.
+type Provider struct {
+	Config // with the defaults filled in
+
+	transport http.RoundTripper
+	now       func() time.Time
+	steps     chan struct{} // holds one value for each call in progress
+}
+
+// New returns the provider of a valid configuration, or nil if it names none.
+func New(c Config, dial func(ctx context.Context, network, addr string) (net.Conn, error), now func() time.Time) *Provider {
+	if c.Issuer == "" {
+		return nil
+	}
+	return &Provider{
+		Config: c.withDefaults(), now: now, steps: make(chan struct{}, stepsMax),
+		// Logins are rare. Without idle connections there is nothing to close when the node stops.
+		transport: &http.Transport{DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: answerMax},
+	}
+}
+
+// Attempt has the secrets of one login. The caller keeps it from Begin to Finish, and ties it to the browser.
+type Attempt struct {
+	State    string `json:"state"`
+	Nonce    string `json:"nonce"`
+	Verifier string `json:"verifier"` // of PKCE
+	Callback string `json:"callback"` // the URL to which the provider sends the browser back
+}
+
+// Begin returns a new attempt, and the URL at the provider that the browser must open. Its errors have the codes
+// CodeDown and CodeUnusable.
+func (p *Provider) Begin(ctx context.Context, callback string) (a Attempt, location string, err error) {
+	a = Attempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback}
+	err = p.step(ctx, "openid.Begin", func(_ context.Context, found *oidc.Provider) error {
+		if u, err := url.Parse(found.Endpoint().AuthURL); err != nil || !isProtected(u) {
+			return errors.New("the authorization endpoint is no https URL")
+		}
+		location = p.client(found, callback).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier))
+		return nil
+	})
+	return a, location, err
+}
+
+// Answers reports whether the query of a callback belongs to this attempt.
+func (a Attempt) Answers(query url.Values) bool {
+	return a.State != "" && subtle.ConstantTimeCompare([]byte(query.Get("state")), []byte(a.State)) == 1
+}
+
+// Finish redeems the code in the query of a callback and returns the person. The provider accepts a code once, so a
+// repeated callback fails. The errors have the codes of this package.
+func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who Person, err error) {
+	const op = "openid.Finish"
+	switch refusal := query.Get("error"); {
+	case !a.Answers(query):
+		return who, failure(op, CodeStale, errors.New("the state is that of another login"))
+	case query.Has("iss") && query.Get("iss") != p.Issuer:
+		return who, failure(op, CodeUnusable, fmt.Errorf("the answer comes from the issuer %q", query.Get("iss")))
+	case refusal != "":
+		return who, failure(op, codeOfRefusal(refusal), fmt.Errorf("the provider reports %q: %q", refusal, query.Get("error_description")))
+	}
+	err = p.step(ctx, op, func(ctx context.Context, found *oidc.Provider) error {
+		client := p.client(found, a.Callback)
+		if client.ClientSecret, err = p.secret(); err != nil {
+			return err
+		}
+		tokens, err := client.Exchange(ctx, query.Get("code"), oauth2.VerifierOption(a.Verifier))
+		if err != nil {
+			return fmt.Errorf("token endpoint: %w", err)
+		}
+		who, err = p.identify(ctx, found, tokens, a.Nonce)
+		return err
+	})
+	return who, err
+}
+
+// codeOfRefusal returns the code for the parameter error of a callback.
+func codeOfRefusal(refusal string) string {
+	switch refusal {
+	case "access_denied", "login_required", "consent_required", "interaction_required":
+		return CodeDenied
+	case "server_error", "temporarily_unavailable":
+		return CodeDown
+	}
+	return CodeUnusable
+}
+
+// client returns the client of OAuth 2 for the provider, without its secret.
+func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config {
+	var described struct {
+		Methods []string `json:"token_endpoint_auth_methods_supported"`
+	}
+	_ = found.Claims(&described) // without a valid list the standard's default applies
+	// The library would try one method after the other, and the first try can use the code up.
+	endpoint := found.Endpoint()
+	endpoint.AuthStyle = oauth2.AuthStyleInHeader
+	if slices.Contains(described.Methods, "client_secret_post") && !slices.Contains(described.Methods, "client_secret_basic") {
+		endpoint.AuthStyle = oauth2.AuthStyleInParams
+	}
+	more := slices.DeleteFunc(slices.Clone(p.Scopes), func(scope string) bool { return scope == oidc.ScopeOpenID })
+	return &oauth2.Config{ClientID: p.ClientID, Endpoint: endpoint, RedirectURL: callback, Scopes: append([]string{oidc.ScopeOpenID}, more...)}
+}
+
+// step reads the provider's description and calls do, within the limits of this package. It gives errors their codes.
+func (p *Provider) step(ctx context.Context, op string, do func(context.Context, *oidc.Provider) error) error {
+	select {
+	case p.steps <- struct{}{}:
+		defer func() { <-p.steps }()
+	default:
+		return failure(op, CodeDown, fmt.Errorf("%d logins wait for the provider", stepsMax))
+	}
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	requests := &watched{step: ctx, next: p.transport}
+	ctx = oidc.ClientContext(ctx, &http.Client{
+		Transport:     requests,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a redirect could carry secrets elsewhere
+	})
+	found, err := oidc.NewProvider(ctx, p.Issuer)
+	if err == nil {
+		err = do(ctx, found)
+	}
+	refused, _ := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case err == nil:
+		return nil
+	case requests.down.Load() || ctx.Err() != nil:
+		return failure(op, CodeDown, err)
+	case refused != nil && refused.ErrorCode == "invalid_grant": // the code was used, or has expired
+		return failure(op, CodeStale, errors.New("the provider reports invalid_grant"))
+	}
+	return failure(op, CodeUnusable, err)
+}
+
+// failure returns an error with a code. It shortens the cause, which may quote a whole page of the provider.
+func failure(op, code string, cause error) error {
+	kind := storage.KindForbidden
+	if code == CodeDown || code == CodeUnusable {
+		kind = storage.KindUnavailable
+	}
+	return &storage.Error{Op: op, Kind: kind, Code: code, Err: fmt.Errorf("%.*s", causeMax, cause.Error())}
+}

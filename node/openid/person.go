@@ -1,0 +1,126 @@
+package openid
+
+import (
+	"cmp"
+	"context"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+)
+
+// subjectMax is the size in bytes of the longest subject that the standard allows.
+const subjectMax = 255
+
+// Person is somebody whom the provider has authenticated. Only Subject identifies the person: names and addresses
+// change. The other texts are unchecked, and may be empty.
+type Person struct {
+	Subject       string
+	Name          string
+	Email         string
+	EmailVerified bool
+	Roles         []string
+}
+
+// Has reports whether the person has a role. Nobody has the role "".
+func (p Person) Has(role string) bool { return role != "" && slices.Contains(p.Roles, role) }
+
+// identify checks the ID token and returns its person. Many providers keep address and roles out of that token, so
+// identify asks the UserInfo endpoint if one of them is missing.
+func (p *Provider) identify(ctx context.Context, found *oidc.Provider, tokens *oauth2.Token, nonce string) (Person, error) {
+	subject, signed, err := p.verify(ctx, found, tokens, nonce)
+	if err != nil {
+		return Person{}, err
+	}
+	var asked claims
+	lacksRoles := p.UserRole+p.AdminRole+p.OperatorRole != "" && signed.find(p.RolesClaim) == nil
+	lacksMail := signed["email"] == nil || signed["email_verified"] == nil
+	if (lacksRoles || lacksMail) && found.UserInfoEndpoint() != "" {
+		info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
+		if err == nil {
+			err = info.Claims(&asked)
+		}
+		if err != nil { // the login fails, or an outage would remove roles
+			return Person{}, fmt.Errorf("UserInfo endpoint: %w", err)
+		}
+		if info.Subject != subject {
+			return Person{}, errors.New("the UserInfo endpoint describes another subject than the ID token")
+		}
+	}
+	mail, roles := signed, signed // an address and its email_verified must come from the same answer
+	if lacksMail && asked["email"] != nil {
+		mail = asked
+	}
+	if lacksRoles {
+		roles = asked
+	}
+	return Person{
+		Subject: subject,
+		Name:    cmp.Or(signed.text("name"), asked.text("name"), signed.text("preferred_username"), asked.text("preferred_username")),
+		Email:   mail.text("email"), EmailVerified: mail["email_verified"] == true || mail.text("email_verified") == "true",
+		Roles: roles.texts(p.RolesClaim),
+	}, nil
+}
+
+// verify checks signature, issuer, audience, expiry and nonce of the ID token.
+func (p *Provider) verify(ctx context.Context, found *oidc.Provider, tokens *oauth2.Token, nonce string) (subject string, signed claims, err error) {
+	raw, _ := tokens.Extra("id_token").(string)
+	if raw == "" {
+		return "", nil, errors.New("the token endpoint returns no ID token")
+	}
+	token, err := found.Verifier(&oidc.Config{ClientID: p.ClientID, Now: p.now}).Verify(ctx, raw)
+	if err == nil {
+		err = token.Claims(&signed)
+	}
+	switch party := signed.text("azp"); {
+	case err != nil:
+		return "", nil, fmt.Errorf("ID token: %w", err)
+	case subtle.ConstantTimeCompare([]byte(token.Nonce), []byte(nonce)) != 1:
+		return "", nil, errors.New("the ID token has the nonce of another login")
+	case party != "" && party != p.ClientID:
+		return "", nil, fmt.Errorf("the ID token was issued to the client %q", party)
+	case token.Subject == "" || len(token.Subject) > subjectMax || strings.ContainsRune(token.Subject, 0):
+		return "", nil, errors.New("the ID token has no subject of 1 to 255 bytes")
+	}
+	return token.Subject, signed, nil
+}
+
+// claims is a JSON object of the provider.
+type claims map[string]any
+
+func (c claims) text(name string) string {
+	text, _ := c[name].(string)
+	return text
+}
+
+// find returns the claim with a name, or nil. If no claim has the whole name, dots in it lead into objects.
+func (c claims) find(name string) any {
+	if value, ok := c[name]; ok {
+		return value
+	}
+	first, rest, nested := strings.Cut(name, ".")
+	inner, ok := c[first].(map[string]any)
+	if !nested || !ok {
+		return nil
+	}
+	return claims(inner).find(rest)
+}
+
+// texts returns the values of a claim that is one text or a list of texts.
+func (c claims) texts(name string) (all []string) {
+	value := c.find(name)
+	list, ok := value.([]any)
+	if !ok {
+		list = []any{value}
+	}
+	for _, v := range list {
+		if text, ok := v.(string); ok {
+			all = append(all, text)
+		}
+	}
+	return all
+}

@@ -1,0 +1,33 @@
+package openid
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+)
+
+// watched is the transport of one step of a login. It refuses plain HTTP to other machines, limits the size of
+// answers, and records an outage. The errors of the libraries do not distinguish an outage from an invalid answer.
+type watched struct {
+	// step ends all requests. The library fetches keys in a goroutine that ignores the caller's context.
+	step context.Context //nolint:containedctx // the transport lives as long as this context
+	next http.RoundTripper
+	down atomic.Bool
+}
+
+// RoundTrip implements http.RoundTripper.
+func (w *watched) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !isProtected(r.URL) {
+		return nil, errors.New("the endpoint is no https URL")
+	}
+	resp, err := w.next.RoundTrip(r.WithContext(w.step))
+	if err != nil || resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests {
+		w.down.Store(true)
+	}
+	if err != nil {
+		return nil, err //nolint:wrapcheck // the client adds method and URL
+	}
+	resp.Body = http.MaxBytesReader(nil, resp.Body, answerMax)
+	return resp, nil
+}
