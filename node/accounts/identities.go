@@ -127,8 +127,8 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 	return t, nil
 }
 
-// FinishLogin completes the login of a ticket from [Service.OpenTicket]. c is the user who is logged in; it counts only
-// for ToConnect. cookie is that of a session, or of the operator's login, or "" for ToConnect. who names the person.
+// FinishLogin completes the login of a ticket from [Service.OpenTicket]. It returns the cookie of a session or of the
+// operator's login, and a name for the person. For ToConnect the caller must be logged in, and the cookie is empty.
 //
 // Besides the errors of [openid.Provider.Finish] and [meta.AdmitIdentity] it returns KindForbidden (role_missing). The
 // operator's login writes nothing, so it works without a majority.

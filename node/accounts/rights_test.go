@@ -167,6 +167,21 @@ func TestRights(t *testing.T) {
 		t.Errorf("a key of S3: %q, %v", got, err)
 	}
 	tested[KindS3Key] = true
+	for _, c := range []struct {
+		provider, account bool // have the role of an administrator
+		want              string
+	}{{false, false, "read write keys"}, {false, true, "read write keys"}, {true, false, "read write keys"}, {true, true, "read write admin keys"}} {
+		identity := meta.Key{Account: r.account, API: meta.APIIdentity, Scopes: []string{TokenRead, TokenWrite}}
+		if c.provider {
+			identity.Scopes = allScopes
+		}
+		account := meta.Account{Admin: c.account}
+		login, request := r.s.callerOf(identity, account, true), r.s.callerOf(identity, account, false)
+		if got := rightsIn(login, r.account); got != c.want || !login.May(Spend) || rightsIn(request, r.account) != "" {
+			t.Errorf("an identity, %+v: %q", c, got)
+		}
+		tested[kindOf(identity)] = true
+	}
 	for kind := range grants {
 		if !tested[kind] {
 			t.Errorf("%s is not tested", kind)

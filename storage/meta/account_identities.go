@@ -117,7 +117,7 @@ func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
 // accountForIdentity returns the id of the account for a person's first login.
 func (t *tx) accountForIdentity(c AdmitIdentity) string {
 	if a, found := t.accountOf(c.Email); found && c.Email != "" {
-		// Providers give the address of somebody who has left to a new person, who has another subject.
+		// Providers reuse addresses. The new holder of an address has another subject, and must not get the account.
 		others := identitiesOf(a.ID, c.Issuer)
 		refuseIf(len(table.Keys(t, others, table.Past(others), 1)) > 0, storage.KindConflict, CodeIdentityOther)
 		return a.ID

@@ -59,7 +59,7 @@ const (
 type RecordActivity struct {
 	Kind string         `cbor:"1,keyasint"` // ActivityBackup or ActivityLogin
 	Node storage.NodeID `cbor:"2,keyasint"`
-	// Who is the person who logged in through a provider. It becomes the Text of the entry.
+	// Who names the person behind a login through a provider. It becomes the Text of the entry.
 	Who string `cbor:"7,keyasint,omitempty"`
 }
 
