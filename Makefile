@@ -9,7 +9,8 @@ SEED     ?= $(shell date +%s)
 export GO PREFIX DESTDIR VERSION TARGETS
 
 # Without the paths of this clone in them, compiled packages serve `make build` and other clones, too.
-export GOFLAGS := -trimpath $(GOFLAGS)
+# The tag only saves time: Pebble then does not compile zstd from C, which ringbin never uses.
+export GOFLAGS := -trimpath -tags=pebblegozstd $(GOFLAGS)
 
 .PHONY: docs dev build install dist try-install try-cluster test check race lint chaos matrix chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
 
