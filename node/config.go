@@ -82,6 +82,8 @@ type Config struct {
 	MaxStale       time.Duration   // maximum age of the metadata against which keys are checked while there is no leader; 0: 2 s
 	CollectEvery   time.Duration   // between two passes that erase unneeded copies; 0: 10 minutes
 
+	Backup BackupSchedule
+
 	Logger  *slog.Logger
 	Version string
 
@@ -134,6 +136,7 @@ func (c Config) withDefaults() Config {
 		c.TrustedProxies = health.PrivateNetworks
 	}
 	c.HSTSMaxAge = cmp.Or(c.HSTSMaxAge, defaultHSTSMaxAge)
+	c.Backup.Every = cmp.Or(c.Backup.Every, defaultBackupEvery)
 	return c
 }
 
@@ -169,6 +172,9 @@ func (c Config) validate() error {
 		return bad(field, want)
 	}
 	if field, want := c.OIDC.Fault(); field != "" {
+		return bad(field, want)
+	}
+	if field, want := c.Backup.fault(); field != "" {
 		return bad(field, want)
 	}
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {

@@ -157,6 +157,7 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 	if seen, last, err := n.fsm.Observed(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, n.date())...)
 	}
+	reasons = append(reasons, n.backups.reasons(time.Now())...)
 	if h.upgradeLate() {
 		behind := behindLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))

@@ -102,6 +102,7 @@ type Node struct {
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
+	backups        scheduledBackups
 	follower       follower
 	detour         detour
 	certs          *ports.Certificate               // nil without TLS on the public port
@@ -145,6 +146,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n.followerReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.askReadIndex)
 	n.leaderReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.confirmReadIndex)
 	n.follower.n, n.detour.n = n, n
+	n.backups.n, n.backups.BackupSchedule = n, cfg.Backup
 	if err := n.open(ctx, handlers); err != nil {
 		err = datadir.ExplainAccess(cfg.DataDir, err)
 		closing, cancel := context.WithCancel(context.Background())
@@ -396,6 +398,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.runReseal(n.ctx, raft) })
 		n.wg.Go(func() { n.runEvents(n.ctx, raft) })
 		n.wg.Go(func() { n.runAudits(n.ctx) })
+		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
 	n.wg.Go(func() { duty.Repeat(n.ctx, lookEvery, n.fsm.Watch, n.health.look) })

@@ -101,7 +101,7 @@ func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 // openSecrets returns the files with secrets that the operator named and that every user
 // of this machine can read.
 func (n *Node) openSecrets() []health.OpenSecret {
-	files := []string{n.cfg.TLSKey, n.cfg.SMTP.PasswordFile, n.cfg.OIDC.ClientSecretFile}
+	files := []string{n.cfg.TLSKey, n.cfg.SMTP.PasswordFile, n.cfg.OIDC.ClientSecretFile, n.cfg.Backup.Access.KeyFile, n.cfg.Backup.Access.CredentialsFile}
 	if len(n.cfg.Secret) == 0 {
 		files = append(files, n.cfg.SecretFile)
 	}

@@ -62,7 +62,7 @@ func backup(t *testing.T, dir string, s *source) offline.BackupReport {
 
 func verify(t *testing.T, dir string) offline.VerifyReport {
 	t.Helper()
-	r, err := offline.VerifyBackup(t.Context(), dir, 0, nil)
+	r, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if !errors.Is(err, errStopped) {
 		t.Fatalf("interrupted: %v", err)
 	}
-	if _, err := offline.VerifyBackup(t.Context(), dir, 0, nil); storage.KindOf(err) != storage.KindNotFound {
+	if _, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir}); storage.KindOf(err) != storage.KindNotFound {
 		t.Errorf("an interrupted first backup counts as one: %v", err)
 	}
 	first := backup(t, dir, &source{c: c})

@@ -6,13 +6,17 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringbin/api/hashbin/client"
 	"ringbin/cluster"
+	"ringbin/cmd/ringbin/quantity"
+	"ringbin/node"
 	"ringbin/node/offline"
 	"ringbin/storage"
 )
@@ -21,7 +25,54 @@ func backupCommand() *cobra.Command {
 	token := tokenCommand("Print the token that only reads backups", (*cluster.Trust).BackupToken)
 	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
 --admin-token-file, and needs neither the cluster secret nor the operator's token.`
-	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupVerify(), backupRestore(), token)
+	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupVerify(), backupRestore(), backupKey(), token)
+}
+
+// accessFlags adds the options that open a backup. Nodes and commands have the same ones, so the
+// configuration file of a node serves both.
+func accessFlags(f *pflag.FlagSet, a *offline.Access) {
+	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
+	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: the store is asked")
+	f.StringVar(&a.CAFile, "backup-ca-file", "", "certificate (PEM) to trust for the backup's store, besides those of the system")
+}
+
+// scheduleFlags adds the options of a node that makes backups.
+func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
+	f.StringVar(&s.To, "backup-to", "", "while this node leads, it makes backups to this directory or s3:https://HOST/BUCKET/PREFIX")
+	quantity.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
+	quantity.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
+	accessFlags(f, &s.Access)
+}
+
+// aboutPlaces ends the help of the commands that take the address of a backup.
+const aboutPlaces = `
+
+DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.`
+
+func backupKey() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "key", Short: "Make a key for encrypted backups", Args: cobra.NoArgs,
+		Long: `Make a key for encrypted backups, and print it or write it to a file that only
+this user can read. Keep a copy outside the cluster: without it nobody can read
+the backup.`,
+	}
+	var file string
+	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default: standard output")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		key, err := offline.NewBackupKey()
+		if err != nil {
+			return err
+		}
+		if file == "" {
+			return show(cmd, map[string]string{"key": key}, func(w io.Writer) { _, _ = fmt.Fprintln(w, key) })
+		}
+		if _, err := os.Lstat(file); err == nil {
+			return fmt.Errorf("%s exists, and may hold the key of a backup: name another file", file)
+		}
+		return writeSecret(file, key, false)
+	}
+	return cmd
 }
 
 // blobTimeout is how long a backup tries to fetch one blob. Blobs that no node can read
@@ -102,11 +153,13 @@ func backupCreate() *cobra.Command {
 		Use: "create DIR", Short: "Make a backup, or bring one up to date", Args: cobra.ExactArgs(1),
 		Long: `Make a backup of all metadata and all content, or bring the one in DIR up to
 date: only content that is not there yet is fetched. The backup in DIR stays
-what it was until the new one is complete.`,
+what it was until the new one is complete, and a sample of it was read back. A
+run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 	}
 	o := bindOperator(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token of \"ringbin backup token\", or with the operator's"
 	var b offline.BackupOptions
+	accessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "hash the content that is there already, and fetch bad files again")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots, and content that nothing refers to any more")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -127,6 +180,10 @@ what it was until the new one is complete.`,
 		if err := show(cmd, r, func(w io.Writer) {
 			printManifest(w, r.Manifest)
 			_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
+			if r.Damaged > 0 {
+				_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
+			}
+			_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
 			if b.Prune {
 				_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
 			}
@@ -135,6 +192,9 @@ what it was until the new one is complete.`,
 		}
 		if len(r.Missing) > 0 {
 			return errBackupIncomplete
+		}
+		if r.NotPruned != "" {
+			return errors.New("the backup is complete, but pruning failed: " + r.NotPruned)
 		}
 		return nil
 	}
@@ -153,11 +213,17 @@ func printManifest(w io.Writer, m offline.Manifest) {
 }
 
 func backupVerify() *cobra.Command {
-	cmd := &cobra.Command{Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1)}
-	var index uint64
-	cmd.Flags().Uint64Var(&index, "index", 0, "the backup at this index, instead of the newest one")
+	cmd := &cobra.Command{
+		Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1),
+		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutPlaces,
+	}
+	var o offline.VerifyOptions
+	accessFlags(cmd.Flags(), &o.Access)
+	cmd.Flags().Uint64Var(&o.Index, "index", 0, "the backup at this index, instead of the newest one")
+	cmd.Flags().IntVar(&o.Sample, "sample", 0, "read only so many blobs, chosen at random; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		r, err := offline.VerifyBackup(cmd.Context(), args[0], index, offlineLogger(cmd))
+		o.Dir, o.Logger = args[0], offlineLogger(cmd)
+		r, err := offline.VerifyBackup(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
@@ -188,9 +254,10 @@ func backupRestore() *cobra.Command {
 backup in DIR holds. Start that node as any other, and let others join it: they
 fill up by themselves. The new cluster has an id of its own; keep the old secret
 file for it, if there is one, and clients' keys, balances and content are as
-they were.`,
+they were.` + aboutPlaces,
 	}
 	var o offline.RestoreOptions
+	accessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "directory to make (required)")
 	cmd.Flags().Uint64Var(&o.Index, "index", 0, "the backup at this index, instead of the newest one")
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore what there is when content of the backup is missing or bad")

@@ -78,6 +78,7 @@ func serveCommand() *cobra.Command {
 	})
 	inGroup(f, "Logins through OpenID Connect", func(f *pflag.FlagSet) { providerFlags(f, &cfg.OIDC) })
 	inGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
+	inGroup(f, "Backups", func(f *pflag.FlagSet) { scheduleFlags(f, &cfg.Backup) })
 	inGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
 		memory.bind(f)
 		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "stretch Raft's timeouts on slow machines")

@@ -155,7 +155,11 @@ var advice = map[string]Advice{
 	},
 	CodeBackup: {
 		"There was no backup for a week. Copies on several nodes do not help against a mistaken deletion.",
-		"Run \"ringbin backup create DIR\" on another machine, best every day.",
+		"Give the nodes --backup-to, or run \"ringbin backup create DIR\" on another machine every day.",
+	},
+	CodeBackupMissed: {
+		"A backup of the schedule is late by half its period, or this node can't use the place of --backup-to.",
+		"Correct the cause that the leader's health and log name. All nodes need the same options for backups. The leader tries again by itself.",
 	},
 	CodeDiskSoon: {
 		"A disk is nearly full. At its floor of free space, its node takes no content.",

@@ -71,6 +71,7 @@ const (
 	CodeCertFiles    = "certificate_not_read" // a public port still uses its old certificate, because the new files are unusable
 	CodeReports      = "reports_open"         // things that were reported as abuse
 	CodeBackup       = "backup_old"           // no backup for a week
+	CodeBackupMissed = "backup_missed"        // a backup of the schedule is late, or fails
 	CodeDiskSoon     = "disk_filling"         // a disk will reach its floor of free space soon
 )
 

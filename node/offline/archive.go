@@ -1,9 +1,9 @@
 package offline
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -12,28 +12,26 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
-	"sync"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sync/errgroup"
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// A backup is a directory.
+// A backup is a directory, or the objects with one prefix in a bucket.
 //
-//	manifest.json           the manifest of the newest backup; renamed into place last
+//	manifest.json           the manifest of the newest backup; written last
 //	snapshots/INDEX.json    the manifest of each backup that is kept
 //	snapshots/INDEX.snap    the metadata of that backup
 //	blobs/PPP/CID           bytes of blobs, by partition in hexadecimal; shared by all backups
-//	LOCK, tmp/              used while a backup is made or read
+//	LOCK, tmp/, locks/      used while a backup is made or read
 //
 // A blob's file gets its final name only after its bytes were hashed and synced. So a
 // file of the right size need not be fetched again.
+//
+// In an encrypted backup each of these files is encrypted and has .age after its name, and
+// names of blobs are hidden. A manifest.json in clear has only the fields of [cover].
 const (
 	manifestFile = "manifest.json"
 	snapshotsDir = "snapshots"
@@ -43,8 +41,9 @@ const (
 
 // Limits of backups.
 const (
-	fetchersMax   = 4 // blobs that are fetched at the same time
-	fetchTriesMax = 3 // attempts to fetch a blob whose body breaks off
+	fetchersMax   = 4 // blobs that are fetched or read at the same time
+	fetchTriesMax = 3 // attempts to read a file or a blob whose body breaks off
+	manifestMax   = 1 << 30
 )
 
 // Manifest describes one backup.
@@ -68,179 +67,266 @@ type Manifest struct {
 	Missing []storage.CID `json:"missing"`
 }
 
-// BackupSource provides the data of a backup. It is the API of a node. Its methods are
-// called from several goroutines.
-type BackupSource interface {
-	// Snapshot opens the metadata and returns the id of its cluster.
-	Snapshot(ctx context.Context) (body io.ReadCloser, clusterID string, err error)
-	// Blob opens the bytes of a blob. It returns KindNotFound if no copy in the cluster
-	// can be read. Any other error ends the backup.
-	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
+// cover is the manifest.json of an encrypted backup. It is written before any other file, so that one
+// backup never has files of two keys.
+type cover struct {
+	Format     int    `json:"format"`
+	Encryption string `json:"encryption"`
+	KeyID      string `json:"key_id"`
 }
 
-// BackupOptions are the options of [CreateBackup].
-type BackupOptions struct {
-	Dir    string
-	Source BackupSource
-	// Check hashes the blobs that the backup already has, and fetches damaged ones
-	// again.
-	Check bool
-	// Prune removes files that the new backup does not need: older snapshots, and
-	// blobs without a live reference. Nothing is removed while blobs are missing.
-	Prune  bool
-	Logger *slog.Logger
-	// Progress is called after each blob; it may be nil.
-	Progress func(done, total int64)
-}
+// formatCovered is the format of a cover. Versions that can't decrypt refuse it.
+const formatCovered = 3
 
-// BackupReport is the manifest of a new backup and the work that it took.
-type BackupReport struct {
-	Manifest
-
-	Fetched      int64 `json:"fetched_blobs"`
-	FetchedBytes int64 `json:"fetched_bytes"`
-	Kept         int64 `json:"kept_blobs"` // the backup already had them
-	Pruned       int64 `json:"pruned_files"`
-}
-
-// archive is the open directory of a backup.
+// archive is an open backup.
 type archive struct {
-	dir    string
-	fs     vfs.FS
-	logger *slog.Logger
-	lock   io.Closer
+	address string
+	files   files
+	key     *backupKey // nil: the backup is not encrypted
+	logger  *slog.Logger
+	work    string // directory on this machine for copies of the metadata; set by hold
 }
 
-func openArchive(dir string, create bool, logger *slog.Logger) (*archive, error) {
-	const op = "node.openArchive"
-	logger = cmp.Or(logger, slog.New(slog.DiscardHandler))
-	a := &archive{dir: dir, fs: vfs.Default, logger: logger}
-	if create {
-		for _, d := range []string{"", snapshotsDir, archiveBlobs} {
-			if err := storage.MkdirAllDurably(a.fs, a.join(d)); err != nil {
-				return nil, storage.E(op, storage.KindInternal, err)
-			}
+// openArchive reads the files of access. The caller must close a.files.
+func openArchive(address string, access Access, logger *slog.Logger) (*archive, error) {
+	a := &archive{address: address, logger: cmp.Or(logger, slog.New(slog.DiscardHandler))}
+	var err error
+	if access.KeyFile != "" {
+		if a.key, err = readKey(access.KeyFile); err != nil {
+			return nil, err
 		}
-	} else if _, err := os.Stat(a.join(manifestFile)); err != nil {
-		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", dir, manifestFile)}
 	}
-	lock, err := a.fs.Lock(a.join(datadir.LockFile))
-	if err != nil {
-		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("backup %s is in use by another process", dir), Err: err}
+	if a.files, err = openFiles(address, access); err != nil {
+		return nil, err
 	}
-	a.lock = lock
 	return a, nil
 }
 
-func (a *archive) join(names ...string) string {
-	return filepath.Join(append([]string{a.dir}, names...)...)
+// hold calls work with the backup locked, and with a new directory a.work in the directory parent. Without
+// a parent it chooses one. Metadata in clear never goes into the directory of an encrypted backup.
+func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
+	if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
+		parent = d.join(archiveTmp)
+	}
+	return a.files.hold(ctx, u, func(ctx context.Context) (err error) {
+		if a.work, err = os.MkdirTemp(parent, "ringbin-backup-"); err != nil {
+			return storage.DiskError("node.hold", err)
+		}
+		return errors.Join(work(ctx), os.RemoveAll(a.work))
+	})
 }
 
-func (a *archive) close() error {
-	return errors.Join(os.RemoveAll(a.join(archiveTmp)), a.lock.Close())
+// readArchive opens a backup that must exist, and calls work.
+func readArchive(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
+	a, err := openArchive(address, access, logger)
+	if err != nil {
+		return err
+	}
+	defer a.files.close()
+	if _, err := a.newest(ctx); storage.KindOf(err) != storage.KindCorrupt && err != nil { // older manifests may be intact
+		return err
+	}
+	return a.hold(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
 }
 
-func (a *archive) blobPath(cid storage.CID) string {
-	return a.join(archiveBlobs, fmt.Sprintf("%03x", cid.Partition()), cid.String())
+// LastBackup returns the manifest of the newest backup at an address. It returns KindNotFound if no
+// backup was finished there. It takes no lock.
+func LastBackup(ctx context.Context, address string, access Access) (Manifest, error) {
+	a, err := openArchive(address, access, nil)
+	if err != nil {
+		return Manifest{}, err
+	}
+	defer a.files.close()
+	return a.newest(ctx)
+}
+
+// newest checks that the key fits, and returns the manifest of the newest backup.
+func (a *archive) newest(ctx context.Context) (Manifest, error) {
+	if _, err := a.checkKey(ctx); err != nil {
+		return Manifest{}, err
+	}
+	m, err := a.manifest(ctx, 0)
+	if storage.KindOf(err) == storage.KindNotFound {
+		err = &storage.Error{Op: "node.newest", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.stored(manifestFile))}
+	}
+	return m, err
+}
+
+// checkKey returns an error unless the backup has the key that was given, or both have none. It reports
+// whether the backup has a cover.
+func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
+	const op = "node.checkKey"
+	var c cover
+	inClear := archive{files: a.files}
+	switch err := inClear.readJSON(ctx, manifestFile, &c); {
+	case isDamage(err):
+		return false, nil
+	case err != nil:
+		return false, err
+	case c.Encryption == "" && a.key != nil:
+		return false, badOption("backup-key-file", "%s is not encrypted: leave the option out, or begin an encrypted backup in another place", a.address)
+	case c.Encryption == "":
+		return false, nil
+	case c.Encryption != encryptionAge:
+		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " has an encryption that this program does not know: use a newer version"}
+	case a.key == nil:
+		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: a.address + " is encrypted: give its key with --backup-key-file"}
+	case c.KeyID != a.key.id():
+		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: "backup-key-file: " + a.address + " is encrypted with another key"}
+	}
+	return true, nil
+}
+
+// stored returns the name under which a file is stored.
+func (a *archive) stored(name string) string {
+	if a.key == nil {
+		return name
+	}
+	return name + sealedSuffix
+}
+
+// storedSize returns the stored size of a file with so many bytes of content.
+func (a *archive) storedSize(content int64) int64 {
+	if a.key == nil {
+		return content
+	}
+	return a.key.size(content)
+}
+
+func (a *archive) blobName(cid storage.CID) string {
+	if a.key == nil {
+		return fmt.Sprintf("%s/%03x/%s", archiveBlobs, cid.Partition(), cid)
+	}
+	hidden := a.key.hide(cid.String())
+	return fmt.Sprintf("%s/%s/%s", archiveBlobs, hidden[:3], hidden)
+}
+
+func manifestName(index uint64) string {
+	if index == 0 {
+		return manifestFile
+	}
+	return fmt.Sprintf("%s/%d.json", snapshotsDir, index)
+}
+
+func (m Manifest) snapshotName() string { return snapshotsDir + "/" + m.Snapshot }
+
+// write stores a file.
+func (a *archive) write(ctx context.Context, name string, body io.Reader, size int64) (err error) {
+	if a.key != nil {
+		if body, err = a.key.encrypt(body); err != nil {
+			return err
+		}
+	}
+	return a.files.put(ctx, a.stored(name), body, a.storedSize(size))
+}
+
+// writeJSON stores a file durably.
+func (a *archive) writeJSON(ctx context.Context, name string, v any) error {
+	text, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return storage.E("node.writeJSON", storage.KindInternal, err)
+	}
+	text = append(text, '\n')
+	if err := a.write(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
+		return err
+	}
+	return a.files.sync()
+}
+
+// read calls take with the content of a file. If the transfer breaks off, it calls take again. The outcomes:
+//
+//  1. The file is missing: KindNotFound.
+//  2. It can't be read from the disk, or can't be decrypted: KindCorrupt.
+//  3. The place failed, and nothing is known about the file: its error.
+//  4. Otherwise the error of take.
+func (a *archive) read(ctx context.Context, name string, take func(io.Reader) error) error {
+	for try := 1; ; try++ {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		body, err := a.files.open(ctx, a.stored(name))
+		if err != nil {
+			return err
+		}
+		raw := &sourceErrors{r: body}
+		plain := &sourceErrors{r: raw}
+		if a.key != nil {
+			plain.r, plain.err = a.key.decrypt(raw)
+		}
+		if plain.err == nil {
+			err = take(plain)
+		}
+		_ = body.Close() // it was only read, so an error does no harm
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case storage.KindOf(raw.err) == storage.KindUnavailable:
+			if try == fetchTriesMax {
+				return raw.err
+			}
+		case plain.err != nil:
+			return storage.E("node.read", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), plain.err))
+		default:
+			return err
+		}
+	}
+}
+
+// isDamage reports whether an error of read means that the file is missing or damaged.
+func isDamage(err error) bool {
+	return storage.KindOf(err) == storage.KindNotFound || storage.KindOf(err) == storage.KindCorrupt
+}
+
+// sourceErrors keeps read errors, so that they can be distinguished from write errors.
+type sourceErrors struct {
+	r   io.Reader
+	err error
+}
+
+func (s *sourceErrors) Read(p []byte) (int, error) {
+	n, err := s.r.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		s.err = err
+	}
+	return n, err //nolint:wrapcheck // a reader passes errors on
+}
+
+func (a *archive) readJSON(ctx context.Context, name string, v any) error {
+	return a.read(ctx, name, func(r io.Reader) error {
+		text, err := io.ReadAll(io.LimitReader(r, manifestMax))
+		if err == nil {
+			err = json.Unmarshal(text, v)
+		}
+		if err != nil {
+			return storage.E("node.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), err))
+		}
+		return nil
+	})
 }
 
 // manifest reads the manifest of the backup at an index; 0: the newest one.
-func (a *archive) manifest(index uint64) (Manifest, error) {
-	const op = "node.manifest"
-	path := a.join(manifestFile)
-	if index != 0 {
-		path = a.join(snapshotsDir, fmt.Sprintf("%d.json", index))
-	}
+func (a *archive) manifest(ctx context.Context, index uint64) (Manifest, error) {
 	var m Manifest
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return m, storage.E(op, storage.KindNotFound, err)
-	}
-	if err := json.Unmarshal(b, &m); err != nil {
-		return m, storage.E(op, storage.KindCorrupt, fmt.Errorf("%s: %w", path, err))
+	if err := a.readJSON(ctx, manifestName(index), &m); err != nil {
+		return m, err
 	}
 	if m.Format < datadir.FormatReleased || m.Format > datadir.FormatLeveled || m.Snapshot != filepath.Base(m.Snapshot) {
-		return m, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, this program knows %d", path, m.Format, datadir.FormatLeveled))
+		return m, storage.E("node.manifest", storage.KindConflict,
+			fmt.Errorf("%s of %s has format %d, this program knows %d", manifestName(index), a.address, m.Format, datadir.FormatLeveled))
 	}
 	return m, nil
 }
 
-// CreateBackup brings a backup up to date. It stores all metadata at one log index
-// and the bytes of all blobs with a live reference. If it is interrupted, the last
-// backup stays valid, and the next call reuses the blobs that were fetched.
-func CreateBackup(ctx context.Context, o BackupOptions) (BackupReport, error) {
-	a, err := openArchive(o.Dir, true, o.Logger)
-	if err != nil {
-		return BackupReport{}, err
-	}
-	b := &backup{archive: a, o: o}
-	err = b.run(ctx)
-	return b.report, errors.Join(err, a.close())
-}
+// snapshotCopy returns the path of the copy of a snapshot on this machine.
+func (a *archive) snapshotCopy() string { return filepath.Join(a.work, "state.snap") }
 
-// backup is a backup that is being made.
-type backup struct {
-	*archive
-
-	o      BackupOptions
-	report BackupReport
-
-	mu      sync.Mutex // protects report and the fields below while blobs are fetched
-	touched map[string]bool
-	looked  int64
-}
-
-func (b *backup) run(ctx context.Context) error {
-	const op = "node.CreateBackup"
-	if err := errors.Join(os.RemoveAll(b.join(archiveTmp)), os.MkdirAll(b.join(archiveTmp), 0o700)); err != nil {
-		return storage.E(op, storage.KindInternal, err)
+// openCopy opens the metadata in the copy of a snapshot. One can be open at a time.
+func (a *archive) openCopy() (*meta.FSM, error) {
+	dir := filepath.Join(a.work, "state")
+	if err := os.RemoveAll(dir); err != nil {
+		return nil, storage.E("node.openCopy", storage.KindInternal, err)
 	}
-	fsm, err := b.takeSnapshot(ctx)
-	if err != nil {
-		return err
-	}
-	b.touched = map[string]bool{}
-	err = b.takeBlobs(ctx, fsm)
-	if err = errors.Join(err, fsm.Close()); err != nil {
-		return err
-	}
-	if err := b.publish(); err != nil {
-		return storage.E(op, storage.KindInternal, err)
-	}
-	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
-		return b.prune(ctx)
-	}
-	return nil
-}
-
-// takeSnapshot fetches the metadata and checks it by opening and auditing it.
-func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
-	const op = "node.takeSnapshot"
-	body, clusterID, err := b.o.Source.Snapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
-	sum := sha256.New()
-	tmp := b.join(archiveTmp, "state.snap")
-	size, err := writeFile(tmp, io.TeeReader(body, sum))
-	if err = errors.Join(err, body.Close()); err != nil {
-		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot broke off: %w", err))
-	}
-	if was, err := b.manifest(0); err == nil && was.Cluster != clusterID {
-		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("this backup is of cluster %s, the node is of %s", was.Cluster, clusterID)}
-	}
-	fsm, err := openSnapshot(b.join(archiveTmp, "state"), tmp, b.logger)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := fsm.Audit(ctx); err != nil {
-		return nil, errors.Join(err, fsm.Close())
-	}
-	m := &b.report.Manifest
-	*m = describe(fsm)
-	m.Cluster, m.Created = clusterID, time.Now().UTC().Truncate(time.Second)
-	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum.Sum(nil))
-	return fsm, nil
+	return openSnapshot(dir, a.snapshotCopy(), a.logger)
 }
 
 // openSnapshot opens metadata from a snapshot file, and checks the file's trailer.
@@ -273,314 +359,4 @@ func describe(fsm *meta.FSM) Manifest {
 	}
 	m.Snapshot = fmt.Sprintf("%d.snap", m.Index)
 	return m
-}
-
-// writeFile writes a file, syncs it and returns its size in bytes.
-func writeFile(path string, from io.Reader) (int64, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return 0, err //nolint:wrapcheck // the error contains the path
-	}
-	n, err := io.Copy(f, from)
-	if err == nil {
-		err = f.Sync()
-	}
-	return n, errors.Join(err, f.Close())
-}
-
-// takeBlobs fetches the blobs that the backup does not have yet.
-func (b *backup) takeBlobs(ctx context.Context, fsm *meta.FSM) error {
-	err := eachAlive(ctx, fsm, func(blob meta.Blob) error {
-		b.report.Blobs++
-		b.report.BlobBytes += blob.CID.Size()
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(fetchersMax)
-	err = eachAlive(ctx, fsm, func(blob meta.Blob) error {
-		g.Go(func() error { return b.takeBlob(ctx, blob.CID) })
-		return nil
-	})
-	return errors.Join(g.Wait(), err)
-}
-
-func (b *backup) takeBlob(ctx context.Context, cid storage.CID) error {
-	path := b.blobPath(cid)
-	st, err := os.Stat(path)
-	there := err == nil && st.Size() == cid.Size()
-	if there && b.o.Check {
-		there = checkFile(path, cid) == nil
-	}
-	missing := false
-	if !there {
-		err := b.fetch(ctx, cid, path)
-		switch {
-		case err == nil:
-		case storage.KindOf(err) == storage.KindNotFound:
-			b.logger.Warn("content has no copy that can be read", "blob", cid, "err", err)
-			missing = true
-		default:
-			return err
-		}
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	switch {
-	case missing:
-		b.report.Missing = append(b.report.Missing, cid)
-	case there:
-		b.report.Kept++
-	default:
-		b.report.Fetched++
-		b.report.FetchedBytes += cid.Size()
-		b.touched[filepath.Dir(path)] = true
-	}
-	if b.looked++; b.o.Progress != nil {
-		b.o.Progress(b.looked, b.report.Blobs)
-	}
-	return nil
-}
-
-// fetch writes a blob under a temporary name, and renames it if its bytes match its
-// CID.
-func (b *backup) fetch(ctx context.Context, cid storage.CID, path string) error {
-	const op = "node.fetch"
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return storage.DiskError(op, err)
-	}
-	var last error
-	for range fetchTriesMax {
-		body, err := b.o.Source.Blob(ctx, cid)
-		if err != nil {
-			return err
-		}
-		tmp := b.join(archiveTmp, cid.String())
-		read := &sourceErrors{r: body}
-		h := storage.NewHasher()
-		_, err = writeFile(tmp, io.TeeReader(io.LimitReader(read, cid.Size()+1), h))
-		_ = body.Close() // it was only read, so an error does no harm
-		switch got, hashErr := h.CID(); {
-		case read.err != nil:
-			last = read.err
-		case err != nil:
-			return storage.DiskError(op, err)
-		case hashErr != nil || got != cid:
-			last = errors.New("other bytes than its CID says")
-		default:
-			if err := os.Rename(tmp, path); err != nil {
-				return storage.DiskError(op, err)
-			}
-			return nil
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-	// The source answers, but each body breaks off or is damaged: no copy is intact.
-	return storage.E(op, storage.KindNotFound, last)
-}
-
-// sourceErrors keeps read errors, so that they can be distinguished from write errors.
-type sourceErrors struct {
-	r   io.Reader
-	err error
-}
-
-func (s *sourceErrors) Read(p []byte) (int, error) {
-	n, err := s.r.Read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		s.err = err
-	}
-	return n, err //nolint:wrapcheck // a reader passes errors on
-}
-
-// publish makes this backup the newest one. All files that it needs are durable
-// before its manifest is.
-func (b *backup) publish() error {
-	m := &b.report.Manifest
-	slices.SortFunc(m.Missing, storage.CID.Compare)
-	for dir := range b.touched {
-		if err := storage.SyncDir(b.fs, dir); err != nil {
-			return err
-		}
-	}
-	if err := storage.SyncDir(b.fs, b.join(archiveBlobs)); err != nil {
-		return err
-	}
-	if err := storage.RenameDurably(b.fs, b.join(archiveTmp, "state.snap"), b.join(snapshotsDir, m.Snapshot)); err != nil {
-		return err
-	}
-	text, err := json.MarshalIndent(m, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write manifest: %w", err)
-	}
-	text = append(text, '\n')
-	if err := storage.WriteFileDurably(b.fs, b.join(snapshotsDir, fmt.Sprintf("%d.json", m.Index)), text); err != nil {
-		return err
-	}
-	return storage.WriteFileDurably(b.fs, b.join(manifestFile), text)
-}
-
-// prune removes all files that the newest backup does not need.
-func (b *backup) prune(ctx context.Context) error {
-	const op = "node.prune"
-	m := b.report.Manifest
-	fsm, err := openSnapshot(b.join(archiveTmp, "state"), b.join(snapshotsDir, m.Snapshot), b.logger)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = fsm.Close() }() // it was only read, so an error does no harm
-	keep := map[string]bool{
-		b.join(snapshotsDir, m.Snapshot):                      true,
-		b.join(snapshotsDir, fmt.Sprintf("%d.json", m.Index)): true,
-	}
-	remove := func(path string) error {
-		b.report.Pruned++
-		return os.Remove(path)
-	}
-	err = eachFile(ctx, b.join(snapshotsDir), func(path string) error {
-		if keep[path] {
-			return nil
-		}
-		return remove(path)
-	})
-	if err == nil {
-		err = eachFile(ctx, b.join(archiveBlobs), func(path string) error {
-			cid, err := storage.ParseCID(filepath.Base(path))
-			if err != nil {
-				return nil //nolint:nilerr // not a file of the backup
-			}
-			blob, found, err := fsm.Blob(cid, fsm.Times().Settled)
-			if err != nil || found && blob.Alive {
-				return err
-			}
-			return remove(path)
-		})
-	}
-	return storage.Wrap(op, storage.KindInternal, err)
-}
-
-// eachFile calls a function for each regular file below a directory.
-func eachFile(ctx context.Context, dir string, each func(path string) error) error {
-	err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
-		if err != nil || ctx.Err() != nil || !e.Type().IsRegular() {
-			return errors.Join(err, ctx.Err())
-		}
-		return each(path)
-	})
-	if err != nil {
-		return fmt.Errorf("go through %s: %w", dir, err)
-	}
-	return nil
-}
-
-// checkFile checks the bytes of a blob's file against the CID.
-func checkFile(path string, cid storage.CID) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err //nolint:wrapcheck // the error contains the path
-	}
-	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
-	h := storage.NewHasher()
-	if _, err := io.Copy(h, io.LimitReader(f, cid.Size()+1)); err != nil {
-		return err //nolint:wrapcheck // the error contains the path
-	}
-	got, err := h.CID()
-	if err == nil && got != cid {
-		err = errors.New("has other bytes than its name says")
-	}
-	return err
-}
-
-// VerifyReport is the manifest of a backup and the result of checking it.
-type VerifyReport struct {
-	Manifest
-
-	Checked      int64    `json:"checked_blobs"`
-	CheckedBytes int64    `json:"checked_bytes"`
-	Problems     []string `json:"problems"`
-}
-
-// VerifyBackup reads and hashes the whole backup at an index; 0: the newest one.
-// Damage is in the report. The error means that the backup could not be checked.
-func VerifyBackup(ctx context.Context, dir string, index uint64, logger *slog.Logger) (VerifyReport, error) {
-	var r VerifyReport
-	a, err := openArchive(dir, false, logger)
-	if err != nil {
-		return r, err
-	}
-	err = a.verify(ctx, index, &r)
-	return r, errors.Join(err, a.close())
-}
-
-func (a *archive) verify(ctx context.Context, index uint64, r *VerifyReport) error {
-	fsm, err := a.open(ctx, index, r)
-	if err != nil || fsm == nil {
-		return err
-	}
-	err = eachAlive(ctx, fsm, func(b meta.Blob) error {
-		if _, missing := slices.BinarySearchFunc(r.Missing, b.CID, storage.CID.Compare); missing {
-			return nil
-		}
-		r.Checked++
-		r.CheckedBytes += b.CID.Size()
-		if err := checkFile(a.blobPath(b.CID), b.CID); err != nil {
-			r.problem("blob %s: %v", b.CID, err)
-		}
-		return nil
-	})
-	return errors.Join(err, fsm.Close())
-}
-
-func (r *VerifyReport) problem(format string, args ...any) {
-	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
-}
-
-// open reads and compares the manifest and the metadata of a backup. If the metadata
-// can't be read, it returns nil and the problem is in the report.
-func (a *archive) open(ctx context.Context, index uint64, r *VerifyReport) (*meta.FSM, error) {
-	r.Problems = []string{}
-	m, err := a.manifest(index)
-	if err != nil {
-		return nil, err
-	}
-	r.Manifest = m
-	if err := os.RemoveAll(a.join(archiveTmp)); err != nil {
-		return nil, storage.E("node.archive", storage.KindInternal, err)
-	}
-	file := a.join(snapshotsDir, m.Snapshot)
-	if sum, size, err := sumFile(file); err != nil || size != m.SnapshotBytes || sum != m.SnapshotSHA256 {
-		r.problem("snapshot %s: it is not what its manifest says (%d bytes, %v)", m.Snapshot, size, err)
-		return nil, nil //nolint:nilnil // the problem is in the report
-	}
-	fsm, err := openSnapshot(a.join(archiveTmp, "state"), file, a.logger)
-	if storage.CodeOf(err) == meta.CodeNewerLevel {
-		return nil, err // the backup is not damaged, only newer than this program
-	}
-	if err != nil {
-		r.problem("snapshot %s: %v", m.Snapshot, err)
-		return nil, nil //nolint:nilnil // the problem is in the report
-	}
-	is := describe(fsm)
-	if is.Index != m.Index || is.StateHash != m.StateHash || is.Counts != m.Counts {
-		r.problem("snapshot %s: index %d, hash %s; the manifest says %d, %s", m.Snapshot, is.Index, is.StateHash, m.Index, m.StateHash)
-	}
-	if _, err := fsm.Audit(ctx); err != nil {
-		r.problem("snapshot %s: %v", m.Snapshot, err)
-	}
-	return fsm, nil
-}
-
-func sumFile(path string) (sum string, size int64, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", 0, err //nolint:wrapcheck // the error contains the path
-	}
-	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
-	h := sha256.New()
-	size, err = io.Copy(h, f)
-	return hex.EncodeToString(h.Sum(nil)), size, err
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster"
-	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/clock"
@@ -60,10 +59,9 @@ func refusesNewer(t *testing.T, what string, err error) {
 	}
 }
 
-// TestNewerDirectoryIsRefused checks that every function refuses and keeps a
-// directory with metadata of a newer version.
-func TestNewerDirectoryIsRefused(t *testing.T) {
-	t.Parallel()
+// newerDirectory makes a data directory with metadata of a newer version.
+func newerDirectory(t *testing.T) string {
+	t.Helper()
 	dir := t.TempDir()
 	if err := stateAt(t, filepath.Join(dir, datadir.Meta), levelNewer).Close(); err != nil {
 		t.Fatal(err)
@@ -75,16 +73,23 @@ func TestNewerDirectoryIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = Recover(t.Context(), RecoverOptions{DataDir: dir, Do: true})
+	return dir
+}
+
+// For the test of package offline_test, which may import package node.
+var NewerDirectory, RefusesNewer = newerDirectory, refusesNewer
+
+// TestNewerDirectoryIsRefused checks that every function refuses and keeps a
+// directory with metadata of a newer version.
+func TestNewerDirectoryIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := newerDirectory(t)
+	_, err := Recover(t.Context(), RecoverOptions{DataDir: dir, Do: true})
 	refusesNewer(t, "recover", err)
 	r, err := Fsck(t.Context(), FsckOptions{DataDir: dir})
 	if err != nil || !strings.Contains(strings.Join(r.Problems, "\n"), "use ringbin 7.0") {
 		t.Errorf("fsck: %v, %q", err, r.Problems)
 	}
-	_, err = node.Open(t.Context(), node.Config{
-		DataDir: dir, Name: "n1", HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", FreeFloorBytes: -1,
-	}, func(*node.Service) node.Handlers { return node.Handlers{} })
-	refusesNewer(t, "start", err)
 }
 
 // backupAt makes a backup of a cluster that was raised to a level. It returns the
@@ -119,7 +124,7 @@ func backupAt(t *testing.T, level meta.Level) string {
 func TestNewerBackupIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := backupAt(t, levelNewer)
-	_, err := VerifyBackup(t.Context(), dir, 0, nil)
+	_, err := VerifyBackup(t.Context(), VerifyOptions{Dir: dir})
 	refusesNewer(t, "verify", err)
 	into := filepath.Join(t.TempDir(), "new")
 	_, err = RestoreBackup(t.Context(), RestoreOptions{Dir: dir, DataDir: into})

@@ -1,6 +1,7 @@
-// Package offline works on a node's data directory while no node runs on it. It
-// makes and verifies backups, restores them, recovers a cluster that lost its
-// majority, and checks directories. Each function locks the directory that it uses.
+// Package offline works on a node's data directory while no node runs on it, and on
+// backups in directories and buckets. It makes and verifies backups, restores them,
+// recovers a cluster that lost its majority, and checks directories. Each function
+// locks the directory that it uses.
 package offline
 
 import (

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -19,7 +21,8 @@ import (
 
 // RestoreOptions are the options of [RestoreBackup].
 type RestoreOptions struct {
-	Dir     string // of the backup
+	Dir     string // of the backup: a directory, or s3:URL/BUCKET/PREFIX
+	Access  Access
 	Index   uint64 // which backup in it; 0: the newest
 	DataDir string // of the new node; it must be empty or not exist
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
@@ -56,16 +59,15 @@ func RestoreBackup(ctx context.Context, o RestoreOptions) (RestoreReport, error)
 	if entries, err := os.ReadDir(o.DataDir); err == nil && len(entries) > 0 {
 		return RestoreReport{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("%s is not empty: a backup is restored into a new directory", o.DataDir)}
 	}
-	a, err := openArchive(o.Dir, false, o.Logger)
-	if err != nil {
-		return RestoreReport{}, err
-	}
-	r := &restore{archive: a, o: o, dir: filepath.Clean(o.DataDir) + restoring}
-	err = r.run(ctx)
-	if err != nil {
-		err = errors.Join(err, os.RemoveAll(r.dir))
-	}
-	return r.report, errors.Join(err, a.close())
+	r := &restore{o: o, dir: filepath.Clean(o.DataDir) + restoring}
+	err := readArchive(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
+		r.archive = a
+		if err := r.run(ctx); err != nil {
+			return errors.Join(err, os.RemoveAll(r.dir))
+		}
+		return nil
+	})
+	return r.report, err
 }
 
 // restore is a restore in progress.
@@ -76,6 +78,7 @@ type restore struct {
 	dir    string
 	level  meta.Level // of the backup's cluster
 	report RestoreReport
+	mu     sync.Mutex // protects report while blobs are read
 }
 
 func (r *restore) run(ctx context.Context) error {
@@ -91,7 +94,7 @@ func (r *restore) run(ctx context.Context) error {
 		}
 		return errors.Join(&storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "the backup is damaged: " + v.Problems[0]}, err)
 	}
-	if err := errors.Join(os.RemoveAll(r.dir), storage.MkdirAllDurably(r.fs, r.dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(r.dir), storage.MkdirAllDurably(vfs.Default, r.dir)); err != nil {
 		return errors.Join(storage.E(op, storage.KindInternal, err), fsm.Close())
 	}
 	r.level = fsm.Level()
@@ -140,19 +143,24 @@ func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
 		return err
 	}
 	mark := storage.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
-	err = eachAlive(ctx, fsm, func(b meta.Blob) error { return r.fillBlob(ctx, store, b.CID, mark) })
+	err = eachAliveAtOnce(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.fillBlob(ctx, store, cid, mark) })
+	slices.SortFunc(r.report.Lost, storage.CID.Compare)
 	return errors.Join(err, store.Close())
 }
 
 func (r *restore) fillBlob(ctx context.Context, store *storage.Store, cid storage.CID, mark storage.Mark) error {
-	f, err := os.Open(r.blobPath(cid))
-	if err == nil {
-		_, err = store.Put(ctx, cid, f, mark) // Put checks the bytes against the CID
-		_ = f.Close()                         // it was only read, so an error does no harm
-		if kind := storage.KindOf(err); err != nil && (kind == storage.KindFull || kind == storage.KindInternal) {
+	err := r.read(ctx, r.blobName(cid), func(content io.Reader) error {
+		_, err := store.Put(ctx, cid, content, mark) // Put checks the bytes against the CID
+		if kind := storage.KindOf(err); err == nil || kind == storage.KindFull || kind == storage.KindInternal {
 			return err // an error of this machine's disk; all others mean that the file is damaged
 		}
+		return storage.E("node.fillBlob", storage.KindCorrupt, err)
+	})
+	if err != nil && !isDamage(err) { // content is not lost because its store failed
+		return err
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if err != nil {
 		r.logger.Warn("content is not in the backup as it should be", "blob", cid, "err", err)
 		r.report.Lost = append(r.report.Lost, cid)
@@ -166,7 +174,6 @@ func (r *restore) fillBlob(ctx context.Context, store *storage.Store, cid storag
 // publish writes node.json and gives the directory its final name.
 func (r *restore) publish() error {
 	const op = "node.RestoreBackup"
-	slices.SortFunc(r.report.Lost, storage.CID.Compare)
 	id := datadir.Identity{Format: datadir.FormatOf(r.level), Node: r.report.Node, Incarnation: 1, Cluster: r.report.Cluster, Join: new(string)}
 	if err := datadir.WriteIdentity(vfs.Default, r.dir, id); err != nil {
 		return err

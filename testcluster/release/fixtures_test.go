@@ -122,7 +122,7 @@ func (f *fixture) configure(c *node.Config, dir string, at time.Time) {
 func (f *fixture) restore(t *testing.T) string {
 	t.Helper()
 	backup, dir := unpack(t, f.archive("backup")), filepath.Join(t.TempDir(), "restored")
-	v, err := offline.VerifyBackup(t.Context(), backup, 0, nil)
+	v, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: backup})
 	if err != nil || len(v.Problems) > 0 {
 		t.Fatalf("the backup: %v %q", err, v.Problems)
 	}

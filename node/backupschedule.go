@@ -1,0 +1,263 @@
+package node
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/accounts"
+	"ringbin/node/datadir"
+	"ringbin/node/duty"
+	"ringbin/node/health"
+	"ringbin/node/offline"
+	"ringbin/storage"
+)
+
+// BackupSchedule makes a node back the cluster up while it leads. It is an option of each node and not a
+// replicated setting, so that credentials and key stay out of the log, and out of the backup itself.
+type BackupSchedule struct {
+	To     string        // a directory, or s3:URL/BUCKET/PREFIX; "": no backups
+	Every  time.Duration // a backup is due at each multiple of it, in UTC; 0: a day
+	Keep   time.Duration // older backups are removed; 0: none is
+	Access offline.Access
+}
+
+// Times and limits of backups on a schedule.
+const (
+	defaultBackupEvery = 24 * time.Hour
+	backupEveryLeast   = time.Second
+	backupLooks        = 10 // looks at the clock in one period, at least
+	backupLookMost     = time.Minute
+	backupRetries      = 4 // attempts in one period, at least, while backups fail
+	backupFailuresSeen = 3 // failures in a row that health reports before a backup is missed
+	blobTries          = 5 // attempts to find a copy of a blob
+	blobRetryPause     = time.Second
+)
+
+// fault returns the first option that can't work and what it must be, or "". Files are not checked here: a
+// node serves its users even if it can't make backups.
+func (b BackupSchedule) fault() (field, want string) {
+	switch wrong := offline.AddressFault(b.To); {
+	case wrong != "":
+		return "backup-to", wrong
+	case b.Every < backupEveryLeast:
+		return "backup-every", "at least " + backupEveryLeast.String()
+	case b.Keep != 0 && b.Keep < b.Every:
+		return "backup-keep", "at least as long as backup-every, or 0 to keep all backups"
+	}
+	return "", ""
+}
+
+// scheduledBackups makes the backups of a schedule on the leader, and watches them on all nodes.
+//
+// The manifest in the backup shows whether one is due. So a new leader goes on where the old one stopped, a
+// backup to another place hides no missed one, and each node finds out whether its credentials work.
+type scheduledBackups struct {
+	BackupSchedule
+
+	n     *Node
+	retry time.Time // the leader makes no attempt before it; used only by run
+
+	mu       sync.Mutex // protects the fields below
+	last     time.Time  // when the newest complete backup began; zero: none is known
+	failures int        // in a row
+	cause    string     // of the last failure
+}
+
+// run makes and watches backups until ctx ends.
+func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
+	if s.To != "" {
+		duty.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
+	}
+}
+
+func (s *scheduledBackups) pause() time.Duration { return min(s.Every/backupLooks, backupLookMost) }
+
+// due reports whether the present period has no backup yet. One from the future was made with a wrong clock.
+func (s *scheduledBackups) due() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	return s.last.Before(now.Truncate(s.Every)) || s.last.After(now.Add(s.Every))
+}
+
+func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
+	leads := raft.IsLeader()
+	if !s.due() || leads && time.Now().Before(s.retry) {
+		return
+	}
+	err := s.readManifest(ctx)
+	if leads && s.due() {
+		if err = whileLeading(ctx, raft, s.create); !raft.IsLeader() {
+			return // the next leader goes on
+		}
+	}
+	if ctx.Err() != nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil {
+		s.failures, s.cause = 0, ""
+		return
+	}
+	if cause := offline.Cause(err); leads || cause != s.cause {
+		s.cause = cause
+		s.n.logger.Warn("backup failed", "to", s.To, "err", cause)
+	}
+	if s.failures++; leads {
+		const doublingsMax = 10
+		s.retry = time.Now().Add(min(s.pause()<<min(s.failures-1, doublingsMax), s.Every/backupRetries))
+	}
+}
+
+// readManifest notes the newest backup, whoever made it.
+func (s *scheduledBackups) readManifest(ctx context.Context) error {
+	m, err := offline.LastBackup(ctx, s.To, s.Access)
+	switch {
+	case storage.KindOf(err) == storage.KindNotFound:
+		return nil
+	case err != nil:
+		return err
+	case m.Cluster != s.n.clusterID():
+		return offline.OtherCluster(m.Cluster, s.n.clusterID())
+	}
+	return s.note(m)
+}
+
+// note records a backup, unless it lacks content.
+func (s *scheduledBackups) note(m offline.Manifest) error {
+	if len(m.Missing) > 0 {
+		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last = m.Created
+	return nil
+}
+
+// whileLeading calls work with a context that ends when this node stops leading.
+func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() {
+		duty.Repeat(ctx, backupLookMost, raft.Watch, func(context.Context) {
+			if !raft.IsLeader() {
+				cancel()
+			}
+		})
+	})
+	return work(ctx)
+}
+
+func (s *scheduledBackups) create(ctx context.Context) error {
+	n := s.n
+	if full := n.Full(); full != "" {
+		return errors.New("the leader has no room for a copy of the metadata: " + full)
+	}
+	n.logger.Info("backup begins", "to", s.To)
+	r, err := offline.CreateBackup(ctx, offline.BackupOptions{
+		Dir: s.To, Access: s.Access, Source: ownSource{n.service}, Prune: s.Keep > 0, Keep: s.Keep, Logger: n.logger,
+		WorkDir: n.dir.Path(datadir.Spool), // each start empties it
+	})
+	if err == nil {
+		err = s.note(r.Manifest)
+	}
+	if err != nil {
+		return err
+	}
+	n.logger.Info("backup finished", "to", s.To, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
+		"kept_blobs", r.Kept, "damaged_blobs", r.Damaged, "verified_blobs", r.Verified, "pruned_files", r.Pruned)
+	if r.NotPruned != "" {
+		n.logger.Warn("older backups not removed", "err", r.NotPruned)
+	}
+	if err := n.service.FinishBackup(ctx, backupCaller); err != nil {
+		n.logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
+	}
+	return nil
+}
+
+// reasons returns the reason of health for a schedule that is not kept.
+func (s *scheduledBackups) reasons(now time.Time) []health.Reason {
+	if s.To == "" {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	due, last := s.n.opened, "none is known"
+	if !s.last.IsZero() {
+		due, last = s.last.Truncate(s.Every).Add(s.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
+	}
+	late := now.Sub(due)
+	if late < s.Every/2 && s.failures < backupFailuresSeen {
+		return nil
+	}
+	text := fmt.Sprintf("the backup that was due at %s is not finished (%s)", due.UTC().Format(time.RFC3339), last)
+	if s.cause != "" {
+		text += ": " + s.cause
+	}
+	return []health.Reason{{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text}}
+}
+
+// backupCaller is a node that makes a backup.
+var backupCaller = accounts.Caller{Backups: true}
+
+// ownSource provides the data of a backup from this node.
+type ownSource struct{ s *Service }
+
+// closingReader is a reader with a function that closes it.
+type closingReader struct {
+	io.Reader
+
+	close func() error
+}
+
+func (c closingReader) Close() error { return c.close() }
+
+// Snapshot implements offline.BackupSource.
+func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
+	snapshot, err := o.s.Snapshot(ctx, backupCaller)
+	if err != nil {
+		return nil, "", err
+	}
+	r, w := io.Pipe()
+	stop := context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) }) // never fails
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		defer snapshot.Close()
+		_ = w.CloseWithError(snapshot.Write(w)) // never fails
+	})
+	return closingReader{r, func() error {
+		defer writing.Wait()
+		stop()
+		return r.Close()
+	}}, snapshot.Cluster, nil
+}
+
+// Blob implements offline.BackupSource. It waits a little for owners that are just restarting.
+func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
+	for try := 1; ; try++ {
+		content := o.s.Content.Open(ctx, cid, "")
+		r := bufio.NewReader(content)
+		_, err := r.Peek(1) // the first read looks for a copy
+		if err == nil {
+			return closingReader{r, content.Close}, nil
+		}
+		_ = content.Close() // opened for reading only
+		if ctx.Err() == nil && (try == blobTries || storage.KindOf(err) == storage.KindNotFound) {
+			return nil, storage.E("node.Blob", storage.KindNotFound, err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(blobRetryPause):
+		}
+	}
+}

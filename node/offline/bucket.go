@@ -1,0 +1,240 @@
+package offline
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"ringbin/storage"
+)
+
+// Limits of requests to S3.
+const (
+	bucketTriesMax = 6 // attempts of one request
+	connectWithin  = 10 * time.Second
+	silentMax      = 2 * time.Minute // a connection that moves no byte for so long is given up
+)
+
+// bucketAddress is s3:URL/BUCKET/PREFIX in its parts.
+type bucketAddress struct {
+	host   string
+	secure bool
+	name   string
+	prefix string // empty, or with a slash at its end
+}
+
+// parseBucket takes an address apart. For a wrong one it returns what it must be. That text does not repeat
+// the address, which may contain a secret.
+func parseBucket(address string) (b bucketAddress, want string) {
+	const form = "s3:https://HOST/BUCKET/PREFIX"
+	rest, isS3 := strings.CutPrefix(address, bucketScheme)
+	if strings.ContainsAny(rest, "@?#") {
+		return b, form + " without @, ? and #. Credentials go into the file of --backup-credentials-file"
+	}
+	u, err := url.Parse(rest)
+	if !isS3 || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+		return b, "a directory, or " + form
+	}
+	b = bucketAddress{host: u.Host, secure: u.Scheme == "https"}
+	b.name, b.prefix, _ = strings.Cut(path.Clean("/" + u.Path)[1:], "/")
+	if s3utils.CheckValidBucketName(b.name) != nil {
+		return b, "the name of a bucket must follow the host, as in " + form
+	}
+	if b.prefix != "" {
+		b.prefix += "/"
+	}
+	return b, ""
+}
+
+// bucket keeps the files of a backup in a store that speaks S3.
+type bucket struct {
+	bucketAddress
+
+	client    *minio.Client
+	transport *http.Transport
+	lease     time.Duration // of locks
+	// The name and the CID of this process's lock for adding.
+	ownName string
+	ownLock storage.CID
+}
+
+func openBucket(address string, access Access) (*bucket, error) {
+	at, want := parseBucket(address)
+	if want != "" {
+		return nil, badOption(theAddress, "%s", want)
+	}
+	creds, err := readCredentials(access.CredentialsFile)
+	if err != nil {
+		return nil, err
+	}
+	b := &bucket{bucketAddress: at, lease: lockLease}
+	if b.transport, err = newTransport(access.CAFile); err != nil {
+		return nil, err
+	}
+	b.client, err = minio.New(at.host, &minio.Options{Creds: creds, Secure: at.secure, Region: access.Region, Transport: b.transport, MaxRetries: bucketTriesMax})
+	if err != nil {
+		return nil, badOption(theAddress, "%v", err)
+	}
+	return b, nil
+}
+
+// readCredentials returns the credentials in a file or, without a file, in the environment. They are
+// static: the library's other providers ask metadata services or run programs.
+func readCredentials(file string) (*credentials.Credentials, error) {
+	const option = "backup-credentials-file"
+	if file == "" {
+		id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
+		if id == "" || secret == "" {
+			return nil, badOption(option, "required for S3, unless AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set")
+		}
+		return credentials.NewStaticV4(id, secret, os.Getenv("AWS_SESSION_TOKEN")), nil
+	}
+	text, err := readOption(option, file)
+	if err != nil {
+		return nil, err
+	}
+	words := strings.Fields(text)
+	// The id is sent in clear, so nothing that looks like NAME=SECRET may be taken for it.
+	if len(words) != 2 || strings.ContainsAny(words[0], "=:") {
+		return nil, badOption(option, "%s must have the access key id, a space and the secret, and nothing else", file)
+	}
+	return credentials.NewStaticV4(words[0], words[1], ""), nil
+}
+
+func newTransport(caFile string) (*http.Transport, error) {
+	dialer := &net.Dialer{Timeout: connectWithin}
+	t := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: connectWithin, MaxIdleConnsPerHost: 2 * fetchersMax, DisableCompression: true,
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			c, err := dialer.DialContext(ctx, network, addr)
+			if err != nil {
+				return nil, err //nolint:wrapcheck // the error contains the address
+			}
+			return busyConn{c}, nil
+		},
+	}
+	if caFile == "" {
+		return t, nil
+	}
+	pem, err := readOption("backup-ca-file", caFile)
+	if err != nil {
+		return nil, err
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool() // a system without certificates
+	}
+	if !roots.AppendCertsFromPEM([]byte(pem)) {
+		return nil, badOption("backup-ca-file", "%s has no certificate in PEM format", caFile)
+	}
+	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	return t, nil
+}
+
+// busyConn fails when no byte moves in either direction for silentMax. Without it, a store that freezes
+// in the middle of a body would stop all further backups of a node.
+type busyConn struct{ net.Conn }
+
+func (c busyConn) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(silentMax)) // it fails only on a closed connection, and so does Read
+	return c.Conn.Read(p)                        //nolint:wrapcheck // a connection passes errors on
+}
+
+func (c busyConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(silentMax)) // as in Read
+	return c.Conn.Write(p)                       //nolint:wrapcheck // a connection passes errors on
+}
+
+// failure gives an error of the store its kind, and the next step.
+func (b *bucket) failure(ctx context.Context, op string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	e := &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s failed: %v", b.host, err)}
+	answer := minio.ToErrorResponse(err)
+	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
+	switch {
+	case answer.Code == minio.NoSuchKey || answer.Code == minio.NoSuchBucket:
+		e.Kind, e.Text = storage.KindNotFound, fmt.Sprintf("bucket %s at %s: %v", b.name, b.host, err)
+	case answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden:
+		e.Kind = storage.KindForbidden
+		e.Text = fmt.Sprintf("the store at %s refuses (%s: %v): check the credentials, their rights and the quota for bucket %s", b.host, answer.Code, err, b.name)
+	case untrusted:
+		e.Text += ": give its certificate with --backup-ca-file"
+	}
+	return e
+}
+
+func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, b.failure(ctx, "node.open", err)
+	}
+	return objectBody{body, func(err error) error { return b.failure(ctx, "node.open", err) }}, nil
+}
+
+// objectBody reports a body that breaks off as a failure of the store.
+type objectBody struct {
+	io.ReadCloser
+
+	failure func(error) error
+}
+
+func (o objectBody) Read(p []byte) (int, error) {
+	n, err := o.ReadCloser.Read(p)
+	if err == nil || errors.Is(err, io.EOF) {
+		return n, err //nolint:wrapcheck // callers compare it with io.EOF
+	}
+	return n, o.failure(err)
+}
+
+func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
+	// With a checksum the library keeps each part in memory, so it can repeat a request that failed.
+	// Buckets with object lock require one, too.
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, size, minio.PutObjectOptions{SendContentMd5: true})
+	return b.failure(ctx, "node.put", err)
+}
+
+// sync has nothing to do: a store answers a write once the object is durable.
+func (*bucket) sync() error { return nil }
+
+func (b *bucket) list(ctx context.Context, folder string, each func(name string, size int64) error) error {
+	return b.objects(ctx, folder, func(o minio.ObjectInfo) error { return each(o.Key, o.Size) })
+}
+
+// objects calls each for the objects below a folder. Their keys lack the prefix of the backup.
+func (b *bucket) objects(ctx context.Context, folder string, each func(minio.ObjectInfo) error) error {
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
+		if o.Err != nil {
+			return b.failure(ctx, "node.list", o.Err)
+		}
+		o.Key = strings.TrimPrefix(o.Key, b.prefix)
+		if err := each(o); err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx) // the library ends a list early without an error
+}
+
+func (b *bucket) remove(ctx context.Context, name string) error {
+	return b.failure(ctx, "node.remove", b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+}
+
+func (b *bucket) close() { b.transport.CloseIdleConnections() }

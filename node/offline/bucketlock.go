@@ -1,0 +1,130 @@
+package offline
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"ringbin/storage"
+)
+
+// Several processes may add to a backup in a bucket at once, because a name always gets the same content.
+// So a new leader need not wait for the lock of one that died. Pruning must be alone: it would remove
+// blobs that another process has counted on.
+//
+// A process writes its lock first, and then lists all locks. Of two that begin at once, at least one
+// sees the other. Ages of locks are compared by the store's clock.
+const (
+	locksDir    = "locks"
+	pruneSuffix = ".prune"
+
+	lockLease     = 10 * time.Minute // a lock that was not written again for so long is that of a dead process
+	lockRenewals  = 10               // in one lease
+	locksMax      = 1000             // that one look reads
+	unlockTimeout = 3 * time.Second
+)
+
+func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
+	const op = "node.hold"
+	if u == reading { // so credentials that only read are enough for a restore
+		return work(ctx)
+	}
+	id := rand.Text()
+	name := locksDir + "/" + id
+	if u == pruning {
+		name += pruneSuffix
+	}
+	text := "ringbin writes to this backup, and removes this object when it is done: " + id + "\n"
+	write := func(ctx context.Context) error { return b.put(ctx, name, strings.NewReader(text), int64(len(text))) }
+	if err := b.create(ctx, write); err != nil {
+		return err
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
+		defer cancel()
+		_ = b.remove(ctx, name) // a lock that stays ends with its lease
+	}()
+	if u == adding {
+		b.ownName, b.ownLock = name, storage.SumCID([]byte(text))
+	}
+	if err := b.checkLocks(ctx, name, u); err != nil {
+		return err
+	}
+	held, end := context.WithCancelCause(ctx)
+	// Work stops well before others may take this process for dead.
+	lost := time.AfterFunc(b.lease/2, func() {
+		end(&storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s has not renewed the lock of this backup", b.host)})
+	})
+	defer lost.Stop()
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	defer end(nil)
+	renewing.Go(func() {
+		for {
+			select {
+			case <-held.Done():
+				return
+			case <-time.After(b.lease / lockRenewals):
+				if write(held) == nil {
+					lost.Reset(b.lease / 2)
+				}
+			}
+		}
+	})
+	err := work(held)
+	if err != nil && held.Err() != nil {
+		return context.Cause(held)
+	}
+	return err
+}
+
+// create calls write, and makes the bucket if write finds none.
+func (b *bucket) create(ctx context.Context, write func(context.Context) error) error {
+	err := write(ctx)
+	if storage.KindOf(err) != storage.KindNotFound {
+		return err
+	}
+	err = b.client.MakeBucket(ctx, b.name, minio.MakeBucketOptions{})
+	if err != nil && minio.ToErrorResponse(err).Code != minio.BucketAlreadyOwnedByYou {
+		return b.failure(ctx, "node.create", err)
+	}
+	return write(ctx)
+}
+
+// checkLocks returns KindConflict if the lock of another process excludes a use. It removes the locks of
+// dead processes.
+func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
+	const op = "node.checkLocks"
+	written := map[string]time.Time{}
+	err := b.objects(ctx, locksDir, func(o minio.ObjectInfo) error {
+		if written[o.Key] = o.LastModified; len(written) > locksMax {
+			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the backup has more than %d locks: delete its folder %s", locksMax, locksDir)}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	now, listed := written[own]
+	if !listed {
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s does not list an object that was just written", b.host)}
+	}
+	for name, at := range written {
+		switch left := b.lease - now.Sub(at); {
+		case name == own || name == b.ownName:
+		case left < 0:
+			_ = b.remove(ctx, name) // it is ignored as long as it stays
+		case u == pruning || strings.HasSuffix(name, pruneSuffix):
+			return &storage.Error{
+				Op: op, Kind: storage.KindConflict,
+				Text: fmt.Sprintf("another process uses the backup: try again later. If it has died, its lock %s ends in %s", name, left.Round(time.Second)),
+			}
+		}
+	}
+	return nil
+}

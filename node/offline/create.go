@@ -1,0 +1,384 @@
+package offline
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Limits of the sample that each backup reads back.
+const (
+	sampleBlobs = 32
+	sampleBytes = 256 << 20 // no further blob is added to a sample of this size
+)
+
+// BackupSource provides the data of a backup. It is the API of a node. Its methods are
+// called from several goroutines.
+type BackupSource interface {
+	// Snapshot opens the metadata and returns the id of its cluster.
+	Snapshot(ctx context.Context) (body io.ReadCloser, clusterID string, err error)
+	// Blob opens the bytes of a blob. It returns KindNotFound if no copy in the cluster
+	// can be read. Any other error ends the backup.
+	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
+}
+
+// BackupOptions are the options of [CreateBackup].
+type BackupOptions struct {
+	Dir    string // a directory, or s3:URL/BUCKET/PREFIX
+	Access Access
+	Source BackupSource
+	// Check hashes the blobs that the backup already has, and fetches damaged ones
+	// again.
+	Check bool
+	// Prune removes files that the new backup does not need: older snapshots, and
+	// blobs without a live reference. Nothing is removed while blobs are missing.
+	Prune bool
+	// Keep makes Prune spare the snapshots of this time before the new one, and their blobs.
+	Keep time.Duration
+	// WorkDir is a directory with room for two copies of the metadata; "": the backup's own, or the
+	// system's for temporary files if the backup is encrypted or in a bucket.
+	WorkDir string
+	Logger  *slog.Logger
+	// Progress is called after each blob; it may be nil.
+	Progress func(done, total int64)
+}
+
+// BackupReport is the manifest of a new backup and the work that it took.
+type BackupReport struct {
+	Manifest
+
+	Fetched      int64 `json:"fetched_blobs"`
+	FetchedBytes int64 `json:"fetched_bytes"`
+	Kept         int64 `json:"kept_blobs"`     // the backup already had them
+	Damaged      int64 `json:"damaged_blobs"`  // it had them with wrong bytes
+	Verified     int64 `json:"verified_blobs"` // the sample that was read back
+	Pruned       int64 `json:"pruned_files"`
+	// NotPruned is the reason why pruning failed. The backup is good all the same.
+	NotPruned string `json:"not_pruned,omitempty"`
+}
+
+// CreateBackup brings a backup up to date. It stores all metadata at one log index
+// and the bytes of all blobs with a live reference. It reads the metadata and a sample
+// of the blobs back before the backup counts. If it is interrupted, the last
+// backup stays valid, and the next call reuses the blobs that were fetched.
+func CreateBackup(ctx context.Context, o BackupOptions) (BackupReport, error) {
+	a, err := openArchive(o.Dir, o.Access, o.Logger)
+	if err != nil {
+		return BackupReport{}, err
+	}
+	defer a.files.close()
+	b := &backup{archive: a, o: o}
+	err = a.hold(ctx, adding, o.WorkDir, b.run)
+	return b.report, err
+}
+
+// backup is a backup that is being made.
+type backup struct {
+	*archive
+
+	o      BackupOptions
+	report BackupReport
+
+	mu     sync.Mutex // protects report and looked while blobs are fetched
+	looked int64
+}
+
+func (b *backup) run(ctx context.Context) error {
+	was, err := b.prepare(ctx)
+	if err != nil {
+		return err
+	}
+	fsm, err := b.takeSnapshot(ctx, was)
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(b.takeContent(ctx, fsm), fsm.Close()); err != nil {
+		return err
+	}
+	if err := b.publish(ctx); err != nil {
+		return err
+	}
+	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
+		if err := b.files.hold(ctx, pruning, b.prune); err != nil {
+			b.report.NotPruned = Cause(err)
+		}
+	}
+	return nil
+}
+
+// Cause returns the text for users of an error of a backup, or else the whole error.
+func Cause(err error) string {
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
+		return e.Text
+	}
+	return err.Error()
+}
+
+// prepare checks that the key fits the backup, and writes the cover of a new encrypted one. It returns the
+// id of the cluster whose backup is there, or "".
+func (b *backup) prepare(ctx context.Context) (clusterID string, err error) {
+	covered, err := b.checkKey(ctx)
+	if err != nil {
+		return "", err
+	}
+	was, err := b.manifest(ctx, 0)
+	if err == nil && (covered || b.key == nil) || err != nil && !isDamage(err) {
+		return was.Cluster, err
+	}
+	if covered {
+		return "", nil
+	}
+	// There is no manifest that shows whether the backup is encrypted. An earlier run may have left blobs.
+	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
+		if isBlob, encrypted := classify(name); isBlob && encrypted != (b.key != nil) {
+			return badOption("backup-key-file", "%s has an unfinished backup that was begun with another setting of this option: use that, or another place", b.address)
+		}
+		return nil
+	})
+	if err != nil || b.key == nil {
+		return "", err
+	}
+	inClear := archive{files: b.files}
+	return was.Cluster, inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
+}
+
+// classify reports whether a file below blobs is that of a blob, and whether it is encrypted.
+func classify(name string) (isBlob, encrypted bool) {
+	name = name[strings.LastIndexByte(name, '/')+1:]
+	if hidden, ok := strings.CutSuffix(name, sealedSuffix); ok {
+		sum, err := hex.DecodeString(hidden)
+		return err == nil && len(sum) == sha256.Size, true
+	}
+	_, err := storage.ParseCID(name)
+	return err == nil, false
+}
+
+// takeSnapshot fetches the metadata and checks it by opening and auditing it. was is the id of the cluster
+// whose backup is there already, or "".
+func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error) {
+	const op = "node.takeSnapshot"
+	body, clusterID, err := b.o.Source.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.New()
+	size, err := writeFile(b.snapshotCopy(), io.TeeReader(body, sum))
+	if err = errors.Join(err, body.Close()); err != nil {
+		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot broke off: %w", err))
+	}
+	if was != "" && was != clusterID {
+		return nil, OtherCluster(was, clusterID)
+	}
+	fsm, err := b.openCopy()
+	if err != nil {
+		return nil, err
+	}
+	if _, err = fsm.Audit(ctx); err == nil {
+		err = b.refuseItself(fsm)
+	}
+	if err != nil {
+		return nil, errors.Join(err, fsm.Close())
+	}
+	m := &b.report.Manifest
+	*m = describe(fsm)
+	m.Cluster, m.Created = clusterID, time.Now().UTC().Truncate(time.Second)
+	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum.Sum(nil))
+	return fsm, nil
+}
+
+// OtherCluster returns the error for a cluster that finds the backup of another one in the place of its own.
+func OtherCluster(was, is string) error {
+	return &storage.Error{
+		Op: "node.CreateBackup", Kind: storage.KindConflict,
+		Text: fmt.Sprintf("this backup is of cluster %s, the node is of %s: give this cluster a place of its own", was, is),
+	}
+}
+
+// refuseItself returns an error if the bucket is in the cluster that is backed up. Each backup would contain
+// all earlier ones, and be lost with the cluster. The metadata then has the lock that this process wrote.
+func (b *backup) refuseItself(fsm *meta.FSM) error {
+	in, remote := b.files.(*bucket)
+	if !remote {
+		return nil
+	}
+	_, found, err := fsm.Blob(in.ownLock, fsm.Times().Settled)
+	if found {
+		return badOption(theAddress, "%s is a node of the cluster that is backed up: choose another store", in.host)
+	}
+	return err
+}
+
+// takeContent brings the blobs up to date, and reads a sample back. One damaged file makes all suspect, so
+// it then checks all of them.
+func (b *backup) takeContent(ctx context.Context, fsm *meta.FSM) error {
+	err := eachAlive(ctx, fsm, func(blob meta.Blob) error {
+		b.report.Blobs++
+		b.report.BlobBytes += blob.CID.Size()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var problems []string
+	for _, check := range []bool{b.o.Check, true} {
+		if err := b.takeBlobs(ctx, fsm, check); err != nil {
+			return err
+		}
+		v := VerifyReport{Manifest: b.report.Manifest}
+		if err := b.checkBlobs(ctx, fsm, sampleBlobs, sampleBytes, &v); err != nil {
+			return err
+		}
+		if b.report.Verified, problems = v.Checked, v.Problems; len(problems) == 0 {
+			return nil
+		}
+		b.logger.Warn("the sample of the backup has damaged content", "first", problems[0])
+	}
+	return &storage.Error{Op: "node.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
+}
+
+// takeBlobs fetches the blobs that the backup does not have yet. With check it hashes the others.
+func (b *backup) takeBlobs(ctx context.Context, fsm *meta.FSM, check bool) error {
+	there, err := b.takeInventory(ctx)
+	if err != nil {
+		return err
+	}
+	r := &b.report
+	r.Missing, b.looked = r.Missing[:0], 0
+	err = eachAliveAtOnce(ctx, fsm, func(ctx context.Context, cid storage.CID) error {
+		size, err := there.size(b.stored(b.blobName(cid)))
+		if err != nil {
+			return err
+		}
+		return b.takeBlob(ctx, cid, size == b.storedSize(cid.Size()), check)
+	})
+	slices.SortFunc(r.Missing, storage.CID.Compare)
+	r.Kept = max(r.Blobs-r.Fetched-int64(len(r.Missing)), 0)
+	return errors.Join(err, there.close())
+}
+
+func (b *backup) takeBlob(ctx context.Context, cid storage.CID, there, check bool) error {
+	var damaged, found bool
+	if there && check {
+		err := b.checkBlob(ctx, cid)
+		if damaged = isDamage(err); err != nil && !damaged {
+			return err
+		}
+	}
+	wanted := !there || damaged
+	if wanted {
+		var err error
+		if found, err = b.fetch(ctx, cid); err != nil {
+			return err
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if damaged {
+		b.report.Damaged++
+	}
+	switch {
+	case found:
+		b.report.Fetched++
+		b.report.FetchedBytes += cid.Size()
+	case wanted:
+		b.report.Missing = append(b.report.Missing, cid)
+	}
+	if b.looked++; b.o.Progress != nil {
+		b.o.Progress(b.looked, b.report.Blobs)
+	}
+	return nil
+}
+
+// fetch copies a blob into the backup. It reports whether the source has an intact copy.
+func (b *backup) fetch(ctx context.Context, cid storage.CID) (found bool, err error) {
+	for range fetchTriesMax {
+		var body io.ReadCloser
+		if body, err = b.o.Source.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
+			break
+		} else if err != nil {
+			return false, err
+		}
+		checked := &blobReader{r: body, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
+		err = b.write(ctx, b.blobName(cid), checked, cid.Size())
+		_ = body.Close() // it was only read, so an error does no harm
+		if checked.err == nil {
+			return err == nil, err
+		}
+		err = checked.err
+	}
+	if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	b.logger.Warn("content has no copy that can be read", "blob", cid, "err", err)
+	return false, nil
+}
+
+// blobReader returns the last bytes of a blob only if all of them match its CID. So a file never gets
+// wrong bytes, even from a writer that stops reading at the size.
+type blobReader struct {
+	r    io.Reader
+	cid  storage.CID
+	left int64
+	hash *storage.Hasher
+	err  error // why the source gave no intact copy
+}
+
+var errOtherBytes = errors.New("has other bytes than its CID")
+
+func (r *blobReader) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	if r.left == 0 {
+		return 0, io.EOF
+	}
+	n, err := r.r.Read(p[:min(int64(len(p)), r.left)])
+	_, _ = r.hash.Write(p[:n]) // an error shows in the CID
+	if r.left -= int64(n); r.left == 0 {
+		if got, err := r.hash.CID(); err != nil || got != r.cid {
+			r.err = errOtherBytes
+		}
+	} else if err != nil {
+		r.err = errors.New("the body broke off: " + err.Error()) // not wrapped: nobody may take it for io.EOF
+	}
+	if r.err != nil {
+		return 0, r.err
+	}
+	return n, nil
+}
+
+// publish makes this backup the newest one. All files that it needs are durable
+// before its manifest is.
+func (b *backup) publish(ctx context.Context) error {
+	m := b.report.Manifest
+	f, err := os.Open(b.snapshotCopy())
+	if err != nil {
+		return storage.E("node.publish", storage.KindInternal, err)
+	}
+	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
+	if err := b.write(ctx, m.snapshotName(), f, m.SnapshotBytes); err != nil {
+		return err
+	}
+	if err := b.files.sync(); err != nil {
+		return err
+	}
+	if err := b.read(ctx, m.snapshotName(), m.checkSnapshot); err != nil {
+		return err
+	}
+	if err := b.writeJSON(ctx, manifestName(m.Index), m); err != nil {
+		return err
+	}
+	return b.writeJSON(ctx, manifestFile, m)
+}

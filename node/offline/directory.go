@@ -1,0 +1,142 @@
+package offline
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/node/datadir"
+	"ringbin/storage"
+)
+
+// directory keeps the files of a backup on this machine.
+type directory struct {
+	path string
+
+	mu      sync.Mutex      // protects touched
+	touched map[string]bool // folders with entries that are not synced yet
+}
+
+func newDirectory(path string) *directory {
+	return &directory{path: path, touched: map[string]bool{}}
+}
+
+func (d *directory) join(name string) string {
+	return filepath.Join(d.path, filepath.FromSlash(name))
+}
+
+func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) {
+	const op = "node.open"
+	f, err := os.Open(d.join(name))
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR):
+		return nil, storage.E(op, storage.KindNotFound, err)
+	case errors.Is(err, fs.ErrPermission):
+		return nil, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: err.Error()}
+	case err != nil:
+		return nil, storage.E(op, storage.KindCorrupt, err)
+	}
+	return f, nil
+}
+
+func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64) error {
+	path, tmp := d.join(name), d.join(archiveTmp+"/"+rand.Text())
+	folder := filepath.Dir(path)
+	err := os.MkdirAll(folder, 0o700)
+	if err == nil {
+		_, err = writeFile(tmp, body)
+	}
+	if err == nil {
+		err = os.Rename(tmp, path)
+	}
+	if err != nil {
+		_ = os.Remove(tmp) // hold removes the whole folder later
+		return storage.DiskError("node.put", err)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.touched[folder] = true
+	return nil
+}
+
+func (d *directory) sync() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.touched[d.join(archiveBlobs)] = true // it may have new folders
+	for folder := range d.touched {
+		if err := storage.SyncDir(vfs.Default, folder); err != nil {
+			return storage.DiskError("node.sync", err)
+		}
+	}
+	clear(d.touched)
+	return nil
+}
+
+func (d *directory) list(ctx context.Context, folder string, each func(name string, size int64) error) error {
+	err := fs.WalkDir(os.DirFS(d.path), folder, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || ctx.Err() != nil || e.IsDir() {
+			return errors.Join(err, ctx.Err())
+		}
+		info, err := e.Info()
+		if err != nil {
+			return err //nolint:wrapcheck // it is wrapped below
+		}
+		return each(name, info.Size())
+	})
+	if err != nil {
+		return fmt.Errorf("go through %s: %w", d.join(folder), err)
+	}
+	return nil
+}
+
+func (d *directory) remove(_ context.Context, name string) error {
+	return storage.Wrap("node.remove", storage.KindInternal, os.Remove(d.join(name)))
+}
+
+// hold admits one process at a time, whatever its use: all of them work in the folder archiveTmp.
+func (d *directory) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
+	const op = "node.hold"
+	if u == pruning {
+		return work(ctx)
+	}
+	if u == adding {
+		for _, folder := range []string{"", snapshotsDir, archiveBlobs} {
+			if err := storage.MkdirAllDurably(vfs.Default, d.join(folder)); err != nil {
+				return storage.E(op, storage.KindInternal, err)
+			}
+		}
+	}
+	lock, err := vfs.Default.Lock(d.join(datadir.LockFile))
+	if err != nil {
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("backup %s is in use by another process", d.path), Err: err}
+	}
+	tmp := d.join(archiveTmp)
+	if err = storage.Wrap(op, storage.KindInternal, errors.Join(os.RemoveAll(tmp), os.MkdirAll(tmp, 0o700))); err == nil {
+		err = work(ctx)
+	}
+	return errors.Join(err, os.RemoveAll(tmp), lock.Close())
+}
+
+func (*directory) close() {}
+
+// writeFile writes a file, syncs it and returns its size in bytes.
+func writeFile(path string, from io.Reader) (int64, error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return 0, err //nolint:wrapcheck // the error contains the path
+	}
+	n, err := io.Copy(f, from)
+	if err == nil {
+		err = f.Sync()
+	}
+	return n, errors.Join(err, f.Close())
+}

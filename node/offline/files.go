@@ -1,0 +1,103 @@
+package offline
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"ringbin/storage"
+)
+
+// Access has what it takes to open a backup, besides its address. It names files and holds no secret.
+// The files are read whenever a backup is opened, so a node notices new credentials without a restart.
+type Access struct {
+	// KeyFile has the key that the backup is encrypted with; "": it is not encrypted.
+	KeyFile string
+	// CredentialsFile has the access key id and the secret for S3; "": they are in the AWS_ variables.
+	CredentialsFile string
+	Region          string // of the bucket; "": the store is asked
+	CAFile          string // certificates to trust besides those of the system; "": none
+}
+
+// files is the place where the files of a backup are: a directory or a bucket. Names have slashes
+// on all systems. All methods may be called from several goroutines.
+//
+// KindUnavailable and KindForbidden mean that the place failed, and are no sign of a damaged file.
+type files interface {
+	// open returns KindNotFound if there is no such file.
+	open(ctx context.Context, name string) (io.ReadCloser, error)
+	// put writes size bytes. The name gets them only if body has returned all of them.
+	put(ctx context.Context, name string, body io.Reader, size int64) error
+	// sync returns once all files that were put survive power loss.
+	sync() error
+	// list calls each for all files below a folder.
+	list(ctx context.Context, folder string, each func(name string, size int64) error) error
+	remove(ctx context.Context, name string) error
+	// hold calls work while no other process does anything that would disturb this use. It returns
+	// KindConflict if one does.
+	hold(ctx context.Context, u use, work func(ctx context.Context) error) error
+	close()
+}
+
+// use is what a process does with a backup.
+type use int
+
+const (
+	reading use = iota
+	adding
+	pruning // only while adding
+)
+
+// bucketScheme begins the address of a backup in S3.
+const bucketScheme = "s3:"
+
+// isDirectory reports whether the address of a backup is a path. No URL is taken for one, since a
+// mistyped address would leave the backup on this machine.
+func isDirectory(address string) bool {
+	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
+}
+
+// AddressFault returns what the address of a backup must be, or "" if it is valid.
+func AddressFault(address string) (want string) {
+	if !isDirectory(address) {
+		_, want = parseBucket(address)
+	}
+	return want
+}
+
+// theAddress is how messages call the address of a backup.
+const theAddress = "the address of the backup"
+
+func openFiles(address string, access Access) (files, error) {
+	if isDirectory(address) {
+		return newDirectory(address), nil
+	}
+	return openBucket(address, access)
+}
+
+// optionFileMax is the size of the largest file with a key, credentials or certificates, in bytes.
+const optionFileMax = 1 << 20
+
+// readOption returns the text in the file that an option names. The file may have a byte order mark,
+// and may be in UTF-16.
+func readOption(option, path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", badOption(option, "%v", err)
+	}
+	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
+	text, err := io.ReadAll(transform.NewReader(io.LimitReader(f, optionFileMax), unicode.BOMOverride(transform.Nop)))
+	if err != nil {
+		return "", badOption(option, "%v", err)
+	}
+	return string(text), nil
+}
+
+func badOption(option, format string, args ...any) error {
+	return &storage.Error{Op: "node.openArchive", Kind: storage.KindInvalid, Text: option + ": " + fmt.Sprintf(format, args...)}
+}

@@ -1,0 +1,76 @@
+package offline
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+)
+
+// inventory has the names and sizes of the blobs' files in a backup. One list of a bucket costs far fewer
+// requests than a look at each object. It is kept on disk, because it may be too large for memory.
+type inventory struct{ db *pebble.DB }
+
+// takeInventory lists the blobs' files. The caller must close the result.
+func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
+	const op = "node.takeInventory"
+	dir := filepath.Join(a.work, "inventory")
+	if err := os.RemoveAll(dir); err != nil {
+		return inventory{}, storage.DiskError(op, err)
+	}
+	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: storage.PebbleLog{Logger: a.logger}})
+	if err != nil {
+		return inventory{}, storage.DiskError(op, err)
+	}
+	err = a.files.list(ctx, archiveBlobs, func(name string, size int64) error {
+		if isBlob, _ := classify(name); !isBlob {
+			return nil
+		}
+		return storage.Wrap(op, storage.KindInternal, db.Set([]byte(name), binary.AppendVarint(nil, size), pebble.NoSync))
+	})
+	if err != nil {
+		return inventory{}, errors.Join(err, db.Close())
+	}
+	return inventory{db}, nil
+}
+
+// size returns the size of a file in bytes, or -1 if there is none.
+func (i inventory) size(name string) (int64, error) {
+	const op = "node.size"
+	value, closer, err := i.db.Get([]byte(name))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return -1, nil
+	}
+	if err != nil {
+		return 0, storage.E(op, storage.KindInternal, err)
+	}
+	size, _ := binary.Varint(value)
+	return size, storage.Wrap(op, storage.KindInternal, closer.Close())
+}
+
+// strike takes a name out of the inventory. The file stays.
+func (i inventory) strike(name string) error {
+	return storage.Wrap("node.strike", storage.KindInternal, i.db.Delete([]byte(name), pebble.NoSync))
+}
+
+// each calls visit for all names.
+func (i inventory) each(visit func(name string) error) error {
+	const op = "node.each"
+	it, err := i.db.NewIter(nil)
+	if err != nil {
+		return storage.E(op, storage.KindInternal, err)
+	}
+	for it.First(); it.Valid() && err == nil; it.Next() {
+		err = visit(string(it.Key()))
+	}
+	return errors.Join(err, storage.Wrap(op, storage.KindInternal, it.Close()))
+}
+
+func (i inventory) close() error {
+	return storage.Wrap("node.close", storage.KindInternal, i.db.Close())
+}

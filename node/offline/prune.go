@@ -1,0 +1,121 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Limits of pruning.
+const (
+	snapshotFilesMax = 1_000_000
+	// keepSlack delays pruning until the oldest snapshot exceeds its time by one part in so many. Pruning
+	// reads each snapshot that stays, which would be too much for every run.
+	keepSlack = 4
+)
+
+// prune removes the snapshots that are not kept, and then all blobs that no kept snapshot needs. Manifests go
+// first, so that an interruption leaves no backup with missing files.
+func (b *backup) prune(ctx context.Context) error {
+	var names []string
+	err := b.files.list(ctx, snapshotsDir, func(name string, _ int64) error {
+		if names = append(names, name); len(names) > snapshotFilesMax {
+			return fmt.Errorf("%s has more than %d files", snapshotsDir, snapshotFilesMax)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	slices.Sort(names) // INDEX.json before INDEX.snap
+	kept, due, err := b.keptBackups(ctx, names)
+	if err != nil || !due {
+		return err
+	}
+	unused, err := b.takeInventory(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = unused.close() }() // it is thrown away
+	for _, m := range kept {
+		if err := b.strikeBlobs(ctx, m, unused); err != nil {
+			return &storage.Error{Op: "node.prune", Kind: storage.KindOf(err), Text: fmt.Sprintf("snapshot %s: %s", m.Snapshot, Cause(err))}
+		}
+	}
+	remove := func(name string) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		err := b.files.remove(ctx, name)
+		if err == nil {
+			b.report.Pruned++
+		}
+		return err
+	}
+	for _, name := range names {
+		index, _, ours := parseSnapshotName(name)
+		if _, stays := kept[index]; ours && !stays {
+			if err := remove(name); err != nil {
+				return err
+			}
+		}
+	}
+	return unused.each(remove)
+}
+
+// parseSnapshotName returns the index of a file below snapshots, and whether it is a manifest. ours is false
+// for files that no backup has written.
+func parseSnapshotName(name string) (index uint64, isManifest, ours bool) {
+	number, kind, _ := strings.Cut(strings.TrimSuffix(path.Base(name), sealedSuffix), ".")
+	index, err := strconv.ParseUint(number, 10, 64)
+	return index, kind == "json", err == nil && (kind == "json" || kind == "snap")
+}
+
+// keptBackups returns the manifests of the backups that stay, by index, and whether it is time to prune.
+func (b *backup) keptBackups(ctx context.Context, names []string) (kept map[uint64]Manifest, due bool, err error) {
+	newest, err := b.manifest(ctx, 0) // another process may have finished a backup after this one
+	if err != nil {
+		return nil, false, err
+	}
+	kept = map[uint64]Manifest{b.report.Index: b.report.Manifest, newest.Index: newest}
+	if b.o.Keep == 0 {
+		return kept, true, nil
+	}
+	var oldest time.Duration
+	for _, name := range names {
+		index, isManifest, ours := parseSnapshotName(name)
+		if !ours || !isManifest {
+			continue
+		}
+		m, err := b.manifest(ctx, index)
+		if err != nil {
+			return nil, false, err
+		}
+		age := b.report.Created.Sub(m.Created)
+		if oldest = max(oldest, age); age <= b.o.Keep {
+			kept[index] = m
+		}
+	}
+	return kept, oldest > b.o.Keep+b.o.Keep/keepSlack, nil
+}
+
+// strikeBlobs takes the blobs that a backup needs out of an inventory.
+func (b *backup) strikeBlobs(ctx context.Context, m Manifest, from inventory) error {
+	if err := b.copySnapshot(ctx, m); err != nil {
+		return err
+	}
+	fsm, err := b.openCopy()
+	if err != nil {
+		return err
+	}
+	err = eachAlive(ctx, fsm, func(blob meta.Blob) error { return from.strike(b.stored(b.blobName(blob.CID))) })
+	return errors.Join(err, fsm.Close())
+}

@@ -1,0 +1,16 @@
+package offline_test
+
+import (
+	"testing"
+
+	"ringbin/node"
+	"ringbin/node/offline"
+)
+
+func TestNewerDirectoryDoesNotStart(t *testing.T) {
+	t.Parallel()
+	_, err := node.Open(t.Context(), node.Config{
+		DataDir: offline.NewerDirectory(t), Name: "n1", HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", FreeFloorBytes: -1,
+	}, func(*node.Service) node.Handlers { return node.Handlers{} })
+	offline.RefusesNewer(t, "start", err)
+}

@@ -1,0 +1,204 @@
+package offline
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// SampleMax is the largest number of blobs in a sample.
+const SampleMax = 1_000_000
+
+// VerifyOptions are the options of [VerifyBackup].
+type VerifyOptions struct {
+	Dir    string // of the backup: a directory, or s3:URL/BUCKET/PREFIX
+	Access Access
+	Index  uint64 // which backup in it; 0: the newest
+	Sample int    // number of blobs to choose at random, up to SampleMax; 0: all are read
+	Logger *slog.Logger
+}
+
+// VerifyReport is the manifest of a backup and the result of checking it.
+type VerifyReport struct {
+	Manifest
+
+	Checked      int64    `json:"checked_blobs"`
+	CheckedBytes int64    `json:"checked_bytes"`
+	Problems     []string `json:"problems"`
+}
+
+func (r *VerifyReport) problem(format string, args ...any) {
+	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
+}
+
+// VerifyBackup reads and hashes the metadata of a backup, and its blobs or a sample of them.
+// Damage is in the report. The error means that the backup could not be checked.
+func VerifyBackup(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
+	var r VerifyReport
+	if o.Sample < 0 || o.Sample > SampleMax {
+		return r, badOption("sample", "%d is not 0 to %d", o.Sample, SampleMax)
+	}
+	err := readArchive(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
+		fsm, err := a.open(ctx, o.Index, &r)
+		if err != nil || fsm == nil {
+			return err
+		}
+		return errors.Join(a.checkBlobs(ctx, fsm, o.Sample, math.MaxInt64, &r), fsm.Close())
+	})
+	return r, err
+}
+
+// open reads and compares the manifest and the metadata of a backup. If the metadata
+// can't be read, it returns nil and the problem is in the report.
+func (a *archive) open(ctx context.Context, index uint64, r *VerifyReport) (*meta.FSM, error) {
+	r.Problems = []string{}
+	m, err := a.manifest(ctx, index)
+	if err != nil {
+		return nil, err
+	}
+	r.Manifest = m
+	var fsm *meta.FSM
+	if err = a.copySnapshot(ctx, m); err != nil && !isDamage(err) {
+		return nil, err
+	}
+	if err == nil {
+		fsm, err = a.openCopy()
+	}
+	if storage.CodeOf(err) == meta.CodeNewerLevel {
+		return nil, err // the backup is not damaged, only newer than this program
+	}
+	if err != nil {
+		r.problem("snapshot %s: %s", m.Snapshot, Cause(err))
+		return nil, nil //nolint:nilnil // the problem is in the report
+	}
+	is := describe(fsm)
+	if is.Index != m.Index || is.StateHash != m.StateHash || is.Counts != m.Counts {
+		r.problem("snapshot %s: index %d, hash %s; the manifest says %d, %s", m.Snapshot, is.Index, is.StateHash, m.Index, m.StateHash)
+	}
+	if _, err := fsm.Audit(ctx); err != nil {
+		r.problem("snapshot %s: %v", m.Snapshot, err)
+	}
+	return fsm, nil
+}
+
+// copySnapshot copies the snapshot of a manifest to this machine, and checks it.
+func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
+	return a.read(ctx, m.snapshotName(), func(r io.Reader) error {
+		f, err := os.OpenFile(a.snapshotCopy(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+		if err != nil {
+			return storage.DiskError("node.copySnapshot", err)
+		}
+		return errors.Join(m.checkSnapshot(io.TeeReader(r, f)), f.Close())
+	})
+}
+
+// checkSnapshot returns KindCorrupt unless r has the snapshot that the manifest describes.
+func (m Manifest) checkSnapshot(r io.Reader) error {
+	const op = "node.checkSnapshot"
+	sum := sha256.New()
+	size, err := io.Copy(sum, io.LimitReader(r, m.SnapshotBytes+1))
+	if err != nil {
+		return storage.DiskError(op, err)
+	}
+	if size != m.SnapshotBytes || hex.EncodeToString(sum.Sum(nil)) != m.SnapshotSHA256 {
+		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "the file of the snapshot does not match the checksum in its manifest"}
+	}
+	return nil
+}
+
+// checkBlobs hashes the blobs of the backup that r describes, and adds the result to r. With a count above 0
+// it chooses so many at random, or fewer if they reach a number of bytes.
+func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
+	var mu sync.Mutex // protects r
+	check := func(ctx context.Context, cid storage.CID) error {
+		if _, missing := slices.BinarySearchFunc(r.Missing, cid, storage.CID.Compare); missing {
+			return nil
+		}
+		err := a.checkBlob(ctx, cid)
+		if err != nil && !isDamage(err) {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		r.Checked++
+		r.CheckedBytes += cid.Size()
+		if err != nil {
+			r.problem("blob %s: %s", cid, Cause(err))
+		}
+		return nil
+	}
+	defer func() { slices.Sort(r.Problems) }()
+	if count == 0 {
+		return eachAliveAtOnce(ctx, fsm, check)
+	}
+	chosen, err := sample(ctx, fsm, count)
+	if err != nil {
+		return err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(fetchersMax)
+	for _, cid := range chosen {
+		g.Go(func() error { return check(ctx, cid) })
+		if bytes -= cid.Size(); bytes <= 0 {
+			break
+		}
+	}
+	return g.Wait() //nolint:wrapcheck // an error of this package
+}
+
+// sample returns up to count blobs in random order. Each blob with a live reference has the same chance.
+func sample(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error) {
+	var chosen []storage.CID
+	seen := 0
+	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
+		if seen++; len(chosen) < count {
+			chosen = append(chosen, b.CID)
+		} else if i := rand.IntN(seen); i < count { //nolint:gosec // a sample is no secret
+			chosen[i] = b.CID
+		}
+		return nil
+	})
+	rand.Shuffle(len(chosen), func(i, j int) { chosen[i], chosen[j] = chosen[j], chosen[i] })
+	return chosen, err
+}
+
+// checkBlob checks the bytes of a blob's file against the CID.
+func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
+	return a.read(ctx, a.blobName(cid), func(r io.Reader) error {
+		h := storage.NewHasher()
+		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // read reports the errors of r
+		if got, err := h.CID(); err != nil || got != cid {
+			return &storage.Error{Op: "node.checkBlob", Kind: storage.KindCorrupt, Text: errOtherBytes.Error()}
+		}
+		return nil
+	})
+}
+
+// eachAliveAtOnce calls each for the blobs with a live reference, for several at a time. It stops at the
+// first error.
+func eachAliveAtOnce(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(fetchersMax)
+	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
+		g.Go(func() error { return each(ctx, b.CID) })
+		return ctx.Err()
+	})
+	if first := g.Wait(); first != nil {
+		return first //nolint:wrapcheck // an error of this package
+	}
+	return err
+}
