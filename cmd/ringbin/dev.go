@@ -2,14 +2,16 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,7 +23,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
-	"ringbin/api"
+	"ringbin/api/hashbin/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node"
@@ -29,7 +31,6 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/offline"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // Limits and names of a development cluster. Node i has a block of ten ports:
@@ -37,12 +38,12 @@ import (
 const (
 	portsPerNode = 10
 	gossipOffset = 2
+	adminOffset  = 3
 	devReady     = 60 * time.Second
-	// devLevelPause is the time between two tries of something that needs the new cluster level.
-	devLevelPause = 200 * time.Millisecond
 
 	devNodesMax = 9
 	devFile     = "dev.json"
+	devLockFile = "dev.lock"
 	devBalance  = 10_000 // cents
 
 	devHTTPPort  = 8080 // public port of the first node, if it is free
@@ -97,12 +98,16 @@ type devOptions struct {
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Run a whole cluster on loopback, to try things", Args: cobra.NoArgs,
-		Long: `Run N nodes in one process, with an account and keys. It prints export lines for the
-shell in which you try things. Ctrl-C stops it; the next start goes on with the same
-data, also when other programs have taken its ports and it finds new ones. A node that
-was removed, or whose directory was deleted, is a new node at the next start.`,
+		Use: "dev", Short: "Run a whole cluster on loopback, to try things", Args: noSuchCommand,
+		Long: `Run N nodes, each in a process of its own, with an account and keys. It prints export
+lines for the shell in which you try things. There "ringbin dev stop n2" kills a node,
+and "ringbin dev start n2" brings it back.
+
+Ctrl-C stops all nodes; the next start goes on with the same data, also when other
+programs have taken its ports and it finds new ones. A node that was removed, or whose
+directory was deleted, is a new node at the next start.`,
 	}
+	cmd.AddCommand(devStop(), devStart(), devServe())
 	f := cmd.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes of a new cluster, 1 to 9")
 	f.StringVar(&o.dir, "data-dir", "./dev", "directory of all nodes' data")
@@ -115,49 +120,70 @@ was removed, or whose directory was deleted, is a new node at the next start.`,
 }
 
 func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
-	d, err := openDev(ctx, o, errOut)
+	if _, err := logger(errOut, "text", o.level); err != nil {
+		return err
+	}
+	d := &devCluster{o: o, errOut: errOut, changed: make(chan struct{}, 1)}
+	if err := d.load(); err != nil {
+		return err
+	}
+	lock, err := vfs.Default.Lock(filepath.Join(o.dir, devLockFile))
+	if err != nil {
+		return exitcode.With(exitcode.Refused, fmt.Errorf("data directory %s is used by another process: %w", o.dir, err))
+	}
+	orders := make(chan devOrder)
+	stop, err := d.listenForOrders(ctx, orders)
+	if err != nil {
+		return errors.Join(err, lock.Close())
+	}
+	if err = d.begin(ctx); err == nil {
+		d.tell(out)
+		d.supervise(ctx, orders)
+	}
+	stop()
+	return errors.Join(err, d.close(), lock.Close())
+}
+
+// devCluster is a running development cluster. One goroutine uses it.
+type devCluster struct {
+	o       devOptions
+	state   devState
+	token   string        // of the operator
+	nodes   []*devProcess // nil for a node that does not run
+	changed chan struct{} // has a value after a node has reached a stage or has ended
+	errOut  io.Writer
+}
+
+// begin starts all nodes, and returns once the cluster and its account can be used.
+func (d *devCluster) begin(ctx context.Context) error {
+	trust, err := cluster.ParseTrust([]byte(d.state.Secret))
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.file(), err)
+	}
+	d.token = trust.AdminToken()
+	if err := d.choosePorts(ctx); err != nil {
+		return err
+	}
+	d.nodes = make([]*devProcess, d.state.Nodes)
+	members, err := d.members()
 	if err != nil {
 		return err
 	}
-	if err = d.ready(ctx); err == nil {
-		d.tell(out)
-		err = d.wait(ctx)
-	}
-	return errors.Join(err, d.close()) //nolint:contextcheck // ctx has ended, and closing has its own timeout
-}
-
-// devCluster is a running development cluster.
-type devCluster struct {
-	o      devOptions
-	state  devState
-	nodes  []*node.Node // nil for a node that is no member
-	errOut io.Writer
-	log    *slog.Logger
-}
-
-func openDev(ctx context.Context, o devOptions, errOut io.Writer) (*devCluster, error) {
-	d := &devCluster{o: o, errOut: errOut}
-	if err := d.load(); err != nil {
-		return nil, err
-	}
-	var err error
-	if d.log, err = logger(errOut, "text", o.level); err != nil {
-		return nil, err
-	}
-	if err := d.choosePorts(ctx); err != nil {
-		return nil, err
-	}
-	d.nodes = make([]*node.Node, d.state.Nodes)
-	members, err := d.members()
-	if err != nil {
-		return nil, err
-	}
 	for _, i := range members {
-		if err := d.open(ctx, i, d.state.Nodes); err != nil {
-			return nil, errors.Join(err, d.close()) //nolint:contextcheck // closing has its own timeout
+		if err := d.open(i, d.state.Nodes); err != nil {
+			return err
 		}
 	}
-	return d, nil
+	return d.ready(ctx)
+}
+
+// isMember reports whether the directory of a node that does not run belongs to a cluster.
+func (d *devCluster) isMember(i int) (bool, error) {
+	dir, err := datadir.Open(vfs.Default, d.dir(i))
+	if err != nil {
+		return false, err
+	}
+	return dir.Identity().Cluster != "", dir.Close()
 }
 
 // members returns the numbers of the nodes to start first: the members of the cluster or, if there
@@ -166,15 +192,12 @@ func openDev(ctx context.Context, o devOptions, errOut io.Writer) (*devCluster, 
 func (d *devCluster) members() ([]int, error) {
 	var all, members []int
 	for i := range d.state.Nodes {
-		dir, err := datadir.Open(vfs.Default, d.dir(i))
+		member, err := d.isMember(i)
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, i); dir.Identity().Cluster != "" {
+		if all = append(all, i); member {
 			members = append(members, i)
-		}
-		if err := dir.Close(); err != nil {
-			return nil, err
 		}
 	}
 	if d.state.Account == "" { // the nodes of the first run have not been ready yet
@@ -190,76 +213,113 @@ func (d *devCluster) members() ([]int, error) {
 
 // open starts a node. found is the number of blank nodes that make a new cluster; 0: the node joins
 // the cluster.
-func (d *devCluster) open(ctx context.Context, i, found int) error {
-	n, err := node.Open(ctx, d.config(i, found), api.New)
-	if err == nil {
-		d.nodes[i] = n
+func (d *devCluster) open(i, found int) (err error) {
+	c := devNode{
+		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
+		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, adminOffset),
 	}
+	if d.state.Nodes > 1 {
+		c.Found = found
+		for j := range d.state.Nodes {
+			c.Join = append(c.Join, d.addr(j, 1))
+		}
+	}
+	d.nodes[i], err = startDevProcess(c, d.errOut, d.changed)
 	return err
+}
+
+// await returns once some nodes have reached a stage, or have turned out to be no members. It returns the
+// error of one that ends for another reason.
+func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error {
+	for {
+		var late []string
+		for _, i := range nodes {
+			switch p := d.nodes[i]; {
+			case p == nil:
+			case p.hasEnded():
+				if gone, err := d.reap(i); !gone || err != nil {
+					return fmt.Errorf("%s: %w", nodeName(i), err)
+				}
+			case p.stage.Load() < stage:
+				late = append(late, nodeName(i))
+			}
+		}
+		if len(late) == 0 {
+			return nil
+		}
+		select {
+		case <-d.changed:
+		case <-ctx.Done():
+			return exitcode.With(exitcode.Unavailable, fmt.Errorf("%s did not get ready: %w", strings.Join(late, ", "), ctx.Err()))
+		}
+	}
+}
+
+// reap forgets the process of a node that has ended, and returns why it did. If the node is gone from the
+// cluster, reap prepares its directory for a new node, and the error is about that.
+func (d *devCluster) reap(i int) (gone bool, err error) {
+	p := d.nodes[i]
+	d.nodes[i] = nil
+	if exitcode.Of(p.err) != exitcode.Removed {
+		return false, cmp.Or(p.err, errors.New("a signal stopped it"))
+	}
+	_, _, err = offline.Forget(d.dir(i))
+	return true, err
 }
 
 // renew starts a node that is no member as a new one. Its name may still belong to a member whose
 // directory was deleted. renew removes that member.
 func (d *devCluster) renew(ctx context.Context, i int) error {
-	s, op, err := d.operator(ctx)
+	if len(d.running()) == 0 {
+		return fmt.Errorf("%s has no data, and no member runs that it could join: start the others first, or \"ringbin dev\" again", nodeName(i))
+	}
+	c, err := d.operator()
 	if err != nil {
 		return err
 	}
-	status, err := s.ClusterStatus(ctx, op)
-	if err != nil {
+	var status node.ClusterStatus
+	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &status); err != nil {
 		return err
 	}
 	why := "was removed"
 	for _, m := range status.Nodes {
-		if m.Name != nodeName(i) || m.Alive {
+		if m.Name != nodeName(i) {
 			continue
 		}
 		why = "has no data any more"
-		if err := s.RemoveNode(ctx, op, storage.NodeID(m.ID)); err != nil {
-			return err
+		if err := c.Call(ctx, http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(m.ID), nil, nil); err != nil {
+			return fmt.Errorf("%s %s, and its old self can't be removed: %w", nodeName(i), why, err)
 		}
 	}
-	if err := d.open(ctx, i, 0); err != nil {
+	if err := d.open(i, 0); err != nil {
 		return err
 	}
 	d.say("%s %s: it joins as a new node", nodeName(i), why)
-	return d.nodes[i].WaitReady(ctx)
-}
-
-// retire closes a node that has left the cluster, so that the next start makes a new one of it.
-func (d *devCluster) retire(i int) error {
-	n := d.nodes[i]
-	d.nodes[i] = nil
-	if err := closeNode(n, faultDrain); err != nil {
+	if err := d.await(ctx, stageReady, []int{i}); err != nil || d.nodes[i] != nil {
 		return err
 	}
-	_, _, err := offline.Forget(d.dir(i))
-	return err
+	return fmt.Errorf("%s was removed while it joined", nodeName(i))
 }
 
-// reopen closes a node and starts it with the same data.
-func (d *devCluster) reopen(ctx context.Context, i int) error {
-	n := d.nodes[i]
-	d.nodes[i] = nil
-	if err := closeNode(n, faultDrain); err != nil { //nolint:contextcheck // closing has its own timeout
-		return err
+// operator returns a client of the running nodes with the operator's token. It uses their admin ports, which
+// no setting turns off.
+func (d *devCluster) operator() (*client.Client, error) {
+	var urls []string
+	for _, i := range d.running() {
+		urls = append(urls, "http://"+d.addr(i, adminOffset))
 	}
-	return d.open(ctx, i, d.state.Nodes)
+	return client.New(urls, d.token, devReady)
 }
 
-// isGone reports whether a node ended because it is no member any more.
-func isGone(err error) bool { return errors.Is(err, node.ErrRemoved) || errors.Is(err, node.ErrLeft) }
-
-// operator returns the service of a running node, and the operator as its caller.
-func (d *devCluster) operator(ctx context.Context) (*node.Service, accounts.Caller, error) {
-	n := d.running()[0]
-	op, err := n.Service().Accounts.AuthenticateOperator(ctx, n.AdminToken())
-	return n.Service(), op, err
-}
-
-// running returns the nodes that are members.
-func (d *devCluster) running() []*node.Node {
-	return slices.DeleteFunc(slices.Clone(d.nodes), func(n *node.Node) bool { return n == nil })
+// running returns the numbers of the nodes that have a process.
+func (d *devCluster) running() []int {
+	var all []int
+	for i, p := range d.nodes {
+		if p != nil {
+			all = append(all, i)
+		}
+	}
+	return all
 }
 
 func (d *devCluster) say(format string, args ...any) {
@@ -291,20 +351,22 @@ func (d *devCluster) load() error {
 	return d.save()
 }
 
-// save writes the state to a file that only this user can read.
-func (d *devCluster) save() error {
+func (d *devCluster) save() error { return d.saveJSON(devFile, d.state) }
+
+// saveJSON writes a file beside the nodes' data that only this user can read.
+func (d *devCluster) saveJSON(name string, v any) error {
 	if err := os.MkdirAll(d.o.dir, 0o700); err != nil {
 		return err
 	}
-	b, err := json.MarshalIndent(d.state, "", "  ") //nolint:gosec // written to a file that only this user can read
+	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
-	tmp := d.file() + ".tmp"
-	if err := os.WriteFile(tmp, b, 0o600); err != nil {
+	path := filepath.Join(d.o.dir, name)
+	if err := os.WriteFile(path+".tmp", b, 0o600); err != nil {
 		return err
 	}
-	return os.Rename(tmp, d.file())
+	return os.Rename(path+".tmp", path)
 }
 
 // choosePorts finds ports for the nodes. The first choice are the ports of the manual, and the second
@@ -352,47 +414,18 @@ func (d *devCluster) addr(i, offset int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.o.httpPort+portsPerNode*i+offset))
 }
 
-func (d *devCluster) config(i, found int) node.Config {
-	name := nodeName(i)
-	c := node.Config{
-		DataDir: d.dir(i), Name: name,
-		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, 3),
-		Secret: []byte(d.state.Secret), FreeFloorBytes: -1, Logger: d.log.With("at", name), Version: programVersion(),
-	}
-	if d.state.Nodes > 1 {
-		c.BootstrapExpect = found
-		for j := range d.state.Nodes {
-			c.Join = append(c.Join, d.addr(j, 1))
-		}
-	}
-	return c
-}
-
 // allReady waits until the members are ready, and makes new nodes of the others.
 func (d *devCluster) allReady(ctx context.Context) error {
-	for i, n := range d.nodes {
-		if n == nil {
-			continue
-		}
-		err := n.WaitReady(ctx)
-		if isGone(err) { // the last run ended before it could retire this node
-			err = d.retire(i) //nolint:contextcheck // closing has its own timeout
-		}
-		if ctx.Err() != nil && len(d.running()) < len(d.nodes) {
-			return fmt.Errorf("%w. The data of %d nodes is gone, and the others may be no majority: delete %s to begin anew", err, len(d.nodes)-len(d.running()), d.o.dir)
-		}
-		if err != nil {
-			return err
+	err := d.await(ctx, stageReady, d.running())
+	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
+		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may be no majority: delete %s to begin anew", err, blank, d.o.dir)
+	}
+	for i, p := range d.nodes {
+		if err == nil && p == nil {
+			err = d.renew(ctx, i)
 		}
 	}
-	for i, n := range d.nodes {
-		if n == nil {
-			if err := d.renew(ctx, i); err != nil {
-				return fmt.Errorf("%s: %w", nodeName(i), err)
-			}
-		}
-	}
-	return nil
+	return err
 }
 
 // ready waits until all nodes are ready, and creates the account and its keys if
@@ -414,80 +447,96 @@ func (d *devCluster) ready(ctx context.Context) error {
 		}
 		return nil
 	}
-	s, op, err := d.operator(ctx)
+	c, err := d.operator()
 	if err != nil {
 		return err
 	}
 	if !d.state.OpenKeys {
-		if _, err := s.SetSettings(ctx, op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("open")}}); err != nil {
+		if err := c.Call(ctx, http.MethodPatch, "/api/admin/settings", json.RawMessage(`{"paste69": {"keys_mode": "open"}}`), nil); err != nil {
 			return err
 		}
 		d.state.OpenKeys = true
 	}
-	// An earlier run may have ended between creating the account and its keys.
-	const email = "dev@localhost"
-	found, err := s.Accounts.Accounts(ctx, op, email, 1, "")
-	if err != nil {
+	if d.state.Account, err = devAccount(ctx, c); err != nil {
 		return err
 	}
-	var a meta.Account
-	if len(found.Items) > 0 {
-		a = found.Items[0]
-	} else if a, _, err = s.Accounts.CreateAccount(ctx, op, accounts.NewAccount{Email: email, Name: "Developer", BalanceCents: devBalance}, nil); err != nil {
-		return err
-	}
-	d.state.Account = a.ID
 	for dialect, key := range missing {
-		if err := d.createKey(ctx, op, dialect, key); err != nil {
+		if err := d.createKey(ctx, c, dialect, key); err != nil {
 			return err
 		}
 	}
 	return d.save()
 }
 
+// devAccount returns the id of the developer's account, and creates it if there is none. An earlier run may
+// have ended between creating the account and its keys.
+func devAccount(ctx context.Context, c *client.Client) (string, error) {
+	const path, email = "/api/admin/accounts", "dev@localhost"
+	var found struct {
+		Accounts []account `json:"accounts"`
+	}
+	if err := c.Call(ctx, http.MethodGet, path+"?email="+url.QueryEscape(email), nil, &found); err != nil {
+		return "", err
+	}
+	if len(found.Accounts) > 0 {
+		return found.Accounts[0].ID, nil
+	}
+	var a account
+	err := c.Call(ctx, http.MethodPost, path, map[string]any{"email": email, "name": "Developer", "balance_cents": devBalance}, &a)
+	return a.ID, err
+}
+
 // createKey creates the account's key for an API. A cluster of an older version has no S3 keys until
-// its nodes have agreed on the new cluster level, so createKey waits for that.
-func (d *devCluster) createKey(ctx context.Context, op accounts.Caller, dialect string, secret *string) error {
-	in := accounts.NewKey{API: dialect, Name: "dev"}
+// its nodes have agreed on the new cluster level. It answers 503 until then, so the client tries again.
+func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect string, secret *string) error {
+	in := map[string]any{"api": dialect, "name": "dev"}
 	if dialect != accounts.APIS3 {
 		// No rate limit: in the first minutes of a new cluster, each node would
 		// grant only its small share of a PasteWizard token's limit.
-		in.RatePerMinute = new(int64)
+		in["rate_limit_per_minute"] = 0
 	}
-	for {
-		key, created, err := d.nodes[0].Service().Accounts.CreateKey(ctx, op, d.state.Account, in)
-		if err == nil {
-			if *secret = created; dialect == accounts.APIS3 {
-				d.state.S3ID = key.ID
-			}
-			return nil
-		}
-		if storage.CodeOf(err) != "upgrade_unfinished" {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(devLevelPause):
-		}
+	var made struct {
+		ID  string `json:"id"`
+		Key string `json:"key"`
 	}
+	if err := c.Call(ctx, http.MethodPost, "/api/admin/accounts/"+d.state.Account+"/apikeys", in, &made); err != nil {
+		return err
+	}
+	if *secret = made.Key; dialect == accounts.APIS3 {
+		d.state.S3ID = made.ID
+	}
+	return nil
 }
+
+// devUses is the table of which API is for what.
+const devUses = `
+Which API is for what:
+
+  a log for a colleague     Paste69      ringbin paste build.log
+  a backup, a folder        S3           restic, rclone or aws, with the AWS_ variables
+  JSON of an app            JSONBin      POST /v3/b, with $MASTER
+  a file for years          HashBin      ringbin put report.pdf --days 1825
+  a secret for one reader   PasteWizard  POST /api/v1/paste_create.php, with $T
+`
 
 // tell prints the addresses, variables with the keys, and commands to try. The variables have the
 // names that the manual uses.
 func (d *devCluster) tell(out io.Writer) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "\nringbin %s: %d nodes on loopback, data in %s\n\n", programVersion(), len(d.nodes), d.o.dir)
-	urls := make([]string, len(d.nodes))
-	for i, n := range d.nodes {
-		a := n.Addresses()
-		urls[i] = "http://" + a.HTTP
-		fmt.Fprintf(&b, "  n%d  http://%s   admin http://%s\n", i+1, a.HTTP, a.Admin)
+	urls, pids := make([]string, len(d.nodes)), make([]string, len(d.nodes))
+	for i, p := range d.nodes {
+		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
+		fmt.Fprintf(&b, "  n%d  %s   admin http://%s\n", i+1, urls[i], d.addr(i, adminOffset))
+	}
+	dir, err := filepath.Abs(d.o.dir)
+	if err != nil {
+		dir = d.o.dir
 	}
 	fmt.Fprintf(&b, "\n  account         %s (balance $%d.%02d to begin with)\n", d.state.Account, devBalance/100, devBalance%100)
 	fmt.Fprintf(&b, "  API key         %s\n  of Paste69      %s\n  of JSONBin      %s\n  of PasteWizard  %s\n  of S3           %s, secret %s\n"+
-		"  pages           %s/\n\nIn another shell:\n\n",
-		d.state.Key, d.state.PasteKey, d.state.BinKey, d.state.WizardKey, d.state.S3ID, d.state.S3Secret, urls[0])
+		"  pages           %s/\n  processes       %s\n%s\nIn another shell:\n\n",
+		d.state.Key, d.state.PasteKey, d.state.BinKey, d.state.WizardKey, d.state.S3ID, d.state.S3Secret, urls[0], strings.Join(pids, " "), devUses)
 	if _, err := exec.LookPath("ringbin"); err != nil {
 		if program, err := os.Executable(); err == nil {
 			fmt.Fprintf(&b, "  export PATH=\"$PATH:%s\"\n", filepath.Dir(program))
@@ -501,15 +550,19 @@ func (d *devCluster) tell(out io.Writer) {
 		{"ACCOUNT", d.state.Account, ""},
 		{"AWS_ACCESS_KEY_ID", d.state.S3ID, "programs for S3 use these"},
 		{"AWS_SECRET_ACCESS_KEY", d.state.S3Secret, ""},
+		{"AWS_ENDPOINT_URL", urls[0], ""},
+		{"AWS_REGION", "ringbin", ""},
+		{"AWS_DEFAULT_REGION", "ringbin", ""},
 		{"RINGBIN_URL", strings.Join(urls, ","), "the commands of ringbin use these"},
 		{"RINGBIN_KEY", d.state.Key, ""},
 		{"RINGBIN_PASTE_KEY", d.state.PasteKey, ""},
-		{"RINGBIN_ADMIN_TOKEN", d.running()[0].AdminToken(), ""},
+		{"RINGBIN_ADMIN_TOKEN", d.token, ""},
+		{"RINGBIN_DEV_DIR", dir, ""},
 	} {
 		if v.comment != "" {
 			fmt.Fprintf(&b, "  # %s\n", v.comment)
 		}
-		fmt.Fprintf(&b, "  export %s='%s'\n", v.name, v.value)
+		fmt.Fprintf(&b, "  export %s='%s'\n", v.name, strings.ReplaceAll(v.value, "'", `'\''`))
 	}
 	at := func(i int) string { return urls[i%len(urls)] } // spreads the commands over up to three nodes
 	fmt.Fprintf(&b, `
@@ -519,62 +572,49 @@ Then try:
   curl -sS -w '\n' -H "Authorization: Bearer $KEY" %s/api/balance
   curl -sS -w '\n' %s/%s.txt
   rclone config create rb s3 provider=Other access_key_id=%s secret_access_key=%s endpoint=%s region=ringbin
+  ringbin dev stop %[9]s
   ringbin cluster status
+  ringbin dev start %[9]s
 
 Ctrl-C stops it; the next start goes on with the same data.
-`, hello, at(0), at(1), at(2), storage.SumCID([]byte(hello)), d.state.S3ID, d.state.S3Secret, at(0))
+`, hello, at(0), at(1), at(2), storage.SumCID([]byte(hello)), d.state.S3ID, d.state.S3Secret, at(0), nodeName(1%len(urls)))
 	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
 }
 
-// wait returns when ctx ends or a node fails. Nodes that were removed or drained end alone.
-func (d *devCluster) wait(ctx context.Context) error {
-	type end struct {
-		node int
-		err  error
-	}
-	ended := make(chan end, len(d.nodes))
-	stop := make(chan struct{})
-	defer close(stop)
-	watch := func(i int) {
-		n := d.nodes[i]
-		go func() {
-			select {
-			case err := <-n.Failed():
-				ended <- end{i, err}
-			case <-stop:
-			}
-		}()
-	}
-	for i := range d.nodes {
-		watch(i)
-	}
+// supervise carries out orders until ctx ends. A node that ends, for whatever reason, ends alone.
+func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
 	for {
+		d.reportEnded()
 		select {
 		case <-ctx.Done():
-			return nil
-		case e := <-ended:
-			if errors.Is(e.err, node.ErrReopen) {
-				if err := d.reopen(ctx, e.node); err != nil {
-					return err
-				}
-				watch(e.node)
-				continue
-			}
-			if !isGone(e.err) || len(d.running()) == 1 {
-				return e.err
-			}
-			d.say("%s is no member any more and has ended; the others go on. The next start makes a new node of it", nodeName(e.node))
-			if err := d.retire(e.node); err != nil { //nolint:contextcheck // closing has its own timeout
-				return err
-			}
+			return
+		case <-d.changed:
+		case o := <-orders:
+			d.reportEnded()
+			o.done <- d.carryOut(ctx, o)
 		}
 	}
 }
 
+func (d *devCluster) reportEnded() {
+	for i, p := range d.nodes {
+		if p == nil || !p.hasEnded() {
+			continue
+		}
+		name := nodeName(i)
+		if gone, err := d.reap(i); err != nil {
+			d.say("%s has ended: %s. \"ringbin dev start %s\" starts it again", name, oneLine(err), name)
+		} else if gone {
+			d.say("%s is no member any more and has ended; the others go on. \"ringbin dev start %s\" makes a new node of it", name, name)
+		}
+	}
+}
+
+// close ends the nodes one after the other, so that each can hand its work over.
 func (d *devCluster) close() error {
 	var errs []error
-	for _, n := range d.running() {
-		errs = append(errs, closeNode(n, closeWithin-closeRest))
+	for _, i := range d.running() {
+		errs = append(errs, d.nodes[i].close())
 	}
 	return errors.Join(errs...)
 }

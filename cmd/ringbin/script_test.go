@@ -162,8 +162,8 @@ func ready(ts *testscript.TestScript, neg bool, args []string) {
 // signalTo sends a signal to the background commands that have a text in their
 // arguments.
 func signalTo(ts *testscript.TestScript, neg bool, args []string) {
-	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "HUP": syscall.SIGHUP, "INT": syscall.SIGINT}
-	usage(ts, !neg && len(args) == 2 && signals[args[0]] != nil, "signal TERM|HUP|INT TEXT")
+	signals := map[string]os.Signal{"TERM": syscall.SIGTERM, "HUP": syscall.SIGHUP, "INT": syscall.SIGINT, "KILL": syscall.SIGKILL}
+	usage(ts, !neg && len(args) == 2 && signals[args[0]] != nil, "signal TERM|HUP|INT|KILL TEXT")
 	sent := 0
 	for _, cmd := range ts.BackgroundCmds() {
 		if strings.Contains(strings.Join(cmd.Args, " "), args[1]) {
