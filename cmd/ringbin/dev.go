@@ -515,7 +515,7 @@ Which API is for what:
   a log for a colleague     Paste69      ringbin paste build.log
   a backup, a folder        S3           restic, rclone or aws, with the AWS_ variables
   JSON of an app            JSONBin      POST /v3/b, with $MASTER
-  a file for years          HashBin      ringbin put report.pdf --days 1825
+  a file for years          HashBin      ringbin put report.pdf --days 1800
   a secret for one reader   PasteWizard  POST /api/v1/paste_create.php, with $T
 `
 
