@@ -170,7 +170,7 @@ func (d *devCluster) begin(ctx context.Context) error {
 		return err
 	}
 	for _, i := range members {
-		if err := d.open(i, d.state.Nodes); err != nil {
+		if err := d.open(ctx, i, d.state.Nodes); err != nil {
 			return err
 		}
 	}
@@ -213,7 +213,7 @@ func (d *devCluster) members() ([]int, error) {
 
 // open starts a node. found is the number of blank nodes that make a new cluster; 0: the node joins
 // the cluster.
-func (d *devCluster) open(i, found int) (err error) {
+func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
 	c := devNode{
 		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
 		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, adminOffset),
@@ -224,7 +224,7 @@ func (d *devCluster) open(i, found int) (err error) {
 			c.Join = append(c.Join, d.addr(j, 1))
 		}
 	}
-	d.nodes[i], err = startDevProcess(c, d.errOut, d.changed)
+	d.nodes[i], err = startDevProcess(ctx, c, d.errOut, d.changed)
 	return err
 }
 
@@ -288,10 +288,10 @@ func (d *devCluster) renew(ctx context.Context, i int) error {
 		}
 		why = "has no data any more"
 		if err := c.Call(ctx, http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(m.ID), nil, nil); err != nil {
-			return fmt.Errorf("%s %s, and its old self can't be removed: %w", nodeName(i), why, err)
+			return fmt.Errorf("%s %s, and the member of this name can't be removed: %w", nodeName(i), why, err)
 		}
 	}
-	if err := d.open(i, 0); err != nil {
+	if err := d.open(ctx, i, 0); err != nil {
 		return err
 	}
 	d.say("%s %s: it joins as a new node", nodeName(i), why)

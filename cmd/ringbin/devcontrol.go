@@ -214,7 +214,7 @@ func (d *devCluster) restart(ctx context.Context, nodes []int) error {
 	for _, i := range nodes {
 		member, err := d.isMember(i)
 		if err == nil && member {
-			err = d.open(i, len(d.nodes))
+			err = d.open(ctx, i, len(d.nodes))
 		}
 		if err != nil {
 			return err

@@ -113,14 +113,14 @@ type devProcess struct {
 }
 
 // startDevProcess starts a child, and copies its log to errOut.
-func startDevProcess(c devNode, errOut io.Writer, changed chan<- struct{}) (*devProcess, error) {
+func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed chan<- struct{}) (*devProcess, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	p := &devProcess{changed: changed, ended: make(chan struct{})}
 	// Only close and kill may end the process, so its context never ends.
-	p.cmd = exec.CommandContext(context.Background(), program, "dev", "serve", c.Name) //nolint:gosec // this program itself
+	p.cmd = exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "serve", c.Name) //nolint:gosec // this program itself
 	p.cmd.Stdout, p.cmd.SysProcAttr = p, childAttributes()
 	if p.input, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -307,7 +307,8 @@ func (b *backup) fetch(ctx context.Context, cid storage.CID) (found bool, err er
 		var body io.ReadCloser
 		if body, err = b.o.Source.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
 			break
-		} else if err != nil {
+		}
+		if err != nil {
 			return false, err
 		}
 		checked := &blobReader{r: body, cid: cid, left: cid.Size(), hash: storage.NewHasher()}

@@ -165,14 +165,17 @@ func sample(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error
 	var chosen []storage.CID
 	seen := 0
 	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
-		if seen++; len(chosen) < count {
+		seen++
+		i := rand.IntN(seen) //nolint:gosec // a sample is no secret
+		if seen <= count {
 			chosen = append(chosen, b.CID)
-		} else if i := rand.IntN(seen); i < count { //nolint:gosec // a sample is no secret
+			chosen[seen-1] = chosen[i]
+		}
+		if i < count {
 			chosen[i] = b.CID
 		}
 		return nil
 	})
-	rand.Shuffle(len(chosen), func(i, j int) { chosen[i], chosen[j] = chosen[j], chosen[i] })
 	return chosen, err
 }
 
