@@ -98,16 +98,7 @@ func (d *dialect) exists(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 }
 
 func (d *dialect) list(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	items, next, err := listed(r, d.references(r, c), func(ref content.Reference) itemJSON {
-		return newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType)
-	})
-	if err != nil {
-		return err
-	}
-	return answer(w, http.StatusOK, struct {
-		Items []itemJSON `json:"items"`
-		Next  *string    `json:"next_cursor"`
-	}{items, next})
+	return answerItems(w, r, d.references(r, c))
 }
 
 // references returns the function that reads a page of the caller's uploads.
@@ -215,7 +206,17 @@ func (d *dialect) remove(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 	if err != nil {
 		return err
 	}
-	got, again, err := d.s.Content.Delete(r.Context(), c, cid, idem)
+	name, named, err := queryText(r, "filename")
+	if err != nil {
+		return err
+	}
+	var got content.DeleteResult
+	var again bool
+	if named {
+		got, again, err = d.s.Content.DeleteFile(r.Context(), c, cid, name, idem)
+	} else {
+		got, again, err = d.s.Content.Delete(r.Context(), c, cid, idem)
+	}
 	if err != nil {
 		return err
 	}

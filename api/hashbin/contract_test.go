@@ -11,7 +11,8 @@ import (
 
 func TestDocument(t *testing.T) {
 	t.Parallel()
-	dialect.CheckDocument(t, "Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read")
+	dialect.CheckDocument(t, "Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
+		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid")
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

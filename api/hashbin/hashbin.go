@@ -68,6 +68,7 @@ func (d *dialect) accountRoutes(rt *web.Router) {
 func (d *dialect) contentRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/content", d.asCaller(d.upload))
 	rt.Handle(http.MethodGet, "/api/content", d.asCaller(d.list))
+	rt.Handle(http.MethodGet, "/api/files", d.asCaller(d.files))
 	rt.Handle(http.MethodGet, "/api/user/uploads", d.asCaller(d.uploads))
 	rt.Handle(http.MethodPost, "/api/content/:cid/extend", d.asCaller(d.extend))
 	rt.Handle(http.MethodDelete, "/api/content/:cid", d.asCaller(d.remove))

@@ -295,6 +295,7 @@ paths:
         - $ref: '#/components/parameters/retentionDays'
         - $ref: '#/components/parameters/retentionMonthsQuery'
         - $ref: '#/components/parameters/costMaxQuery'
+        - $ref: '#/components/parameters/filename'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
         required: true
@@ -356,6 +357,32 @@ paths:
       summary: The caller's own live references, newest first (extension)
       security: [{bearer: []}, {apiKey: []}]
       parameters:
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        "200":
+          description: A page of references
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Items'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/files:
+    get:
+      operationId: listFiles
+      tags: [content]
+      summary: The caller's own live references, once for each filename, in the order of the filenames (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/filenamePrefix'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
       responses:
@@ -488,6 +515,7 @@ paths:
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/cid'
+        - $ref: '#/components/parameters/filenameRemoved'
         - $ref: '#/components/parameters/idempotencyKey'
       responses:
         "200":
@@ -1484,6 +1512,9 @@ components:
     retention_months: {name: retention_months, in: query, schema: {type: integer, minimum: 1, maximum: 1216}}
     retention_days: {name: retention_days, in: query, description: Instead of retention_months, schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
     costMaxQuery: {name: max_cost_cents, in: query, description: The most cents that the upload may cost; above it the answer is 409 max_cost_exceeded, schema: {type: integer, format: int64, minimum: 0}}
+    filename: {name: filename, in: query, description: "A relative path of at most 1024 bytes, which only the account sees (extension)", schema: {type: string}}
+    filenameRemoved: {name: filename, in: query, description: Removes this filename only. The reference goes with its last filename, schema: {type: string}}
+    filenamePrefix: {name: prefix, in: query, description: Only filenames that begin with it, schema: {type: string}}
     retentionMonthsQuery: {name: retention_months, in: query, description: Makes the request one of the second form, schema: {type: integer, minimum: 1, maximum: 1216}}
     contentHash: {name: X-Content-Hash, in: header, description: "The CID of the body; required in the documented form", schema: {type: string}}
     retentionDays: {name: X-Retention-Days, in: header, description: "Required in the documented form", schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
@@ -1890,6 +1921,8 @@ components:
         expiration: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         new_balance_cents: {type: integer, format: int64, minimum: 0}
         existing: {type: boolean}
+        filename: {type: string, description: Only if the filename of the request was stored}
+        former_cid: {type: string, description: The content that had this filename before. It stays stored}
     UploadSecondForm:
       type: object
       required: [cid, size, size_bytes, cost_cents, new_balance_cents, existing, expiration, expires_at, url]
@@ -1904,6 +1937,8 @@ components:
         expiration: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires_at: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         url: {type: string, format: uri}
+        filename: {type: string, description: Only if the filename of the request was stored}
+        former_cid: {type: string, description: The content that had this filename before. It stays stored}
     Item:
       type: object
       required: [cid, size, uploaded, expires, status, content_type]
@@ -1915,6 +1950,8 @@ components:
         expires: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         status: {type: string, enum: [active]}
         content_type: {type: string}
+        filename: {type: string, description: "Only in the caller's own lists. In the list of content it is the first of the upload's filenames"}
+        more_filenames: {type: boolean, description: "In the list of content: the upload has further filenames, see /api/files"}
     Items:
       type: object
       required: [items, next_cursor]

@@ -54,7 +54,9 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		Expiration string `json:"expiration"`
 		Balance    int64  `json:"new_balance_cents"`
 		Existing   bool   `json:"existing"`
-	}{got.CID.String(), got.CID.Size(), got.CostCents, stamp(got.Expires), got.BalanceCents, got.Existing})
+
+		namedJSON
+	}{got.CID.String(), got.CID.Size(), got.CostCents, stamp(got.Expires), got.BalanceCents, got.Existing, newNamed(got)})
 }
 
 // isPlain reports whether a request has a body but neither of the two required headers, and the
@@ -115,6 +117,7 @@ func documentedForm(r *http.Request) (content.Upload, error) {
 	identityOnly(r.Header, &f)
 	u.Idem = uploadIdempotency(r, "raw", &f)
 	u.CostMax = costMax(r, &f)
+	u.Filename = filename(r, &f)
 	return u, f.err()
 }
 
@@ -169,6 +172,15 @@ func costMax(r *http.Request, f *headerFaults) *int64 {
 	return &cents
 }
 
+// filename reads filename from the query. It returns "" if the parameter is missing or invalid.
+func filename(r *http.Request, f *headerFaults) string {
+	name, _, err := queryText(r, "filename")
+	if err != nil {
+		f.add(web.CodeInvalidParameter, "filename", oneEscapedValue)
+	}
+	return name
+}
+
 // identityOnly refuses compressed bodies, since the CID is computed from the bytes as
 // sent.
 func identityOnly(h http.Header, f *headerFaults) {
@@ -207,6 +219,7 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	}
 	u.Idem = uploadIdempotency(r, form, &f)
 	u.CostMax = costMax(r, &f)
+	u.Filename = filename(r, &f)
 	if err := f.err(); err != nil {
 		return err
 	}
@@ -242,9 +255,11 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 		Expiration string `json:"expiration"`
 		ExpiresAt  string `json:"expires_at"`
 		URL        string `json:"url"`
+
+		namedJSON
 	}{
 		got.CID.String(), got.CID.Size(), got.CID.Size(), got.CostCents, got.BalanceCents, got.Existing,
-		expires, expires, d.contentURL(r, got.CID),
+		expires, expires, d.contentURL(r, got.CID), newNamed(got),
 	})
 }
 

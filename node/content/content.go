@@ -315,10 +315,14 @@ func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID
 // Delete removes the caller's own live reference, without a refund. The bool reports
 // that an earlier request with the same Idempotency-Key removed it already.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, cid storage.CID, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
+	return s.remove(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid}, idem)
+}
+
+func (s *Service) remove(ctx context.Context, c accounts.Caller, cmd meta.DeleteReference, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
 	if err := accounts.Require("node.Delete", c, accounts.Spend); err != nil {
 		return meta.DeleteResult{}, false, err
 	}
-	r, replayed, err := state.SubmitOnce[meta.DeleteResult](ctx, s.state, c, meta.DeleteReference{Account: c.Account, CID: cid}, idem)
+	r, replayed, err := state.SubmitOnce[meta.DeleteResult](ctx, s.state, c, cmd, idem)
 	return r, replayed, ExplainQuota(err)
 }
 

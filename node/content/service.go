@@ -58,6 +58,7 @@ func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *repl
 type (
 	Reference    = meta.Reference
 	UploadResult = meta.UploadResult
+	DeleteResult = meta.DeleteResult
 	Takedown     = meta.Takedown
 )
 

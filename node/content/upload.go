@@ -35,6 +35,7 @@ type Upload struct {
 	ContentLength int64        // announced size in bytes; -1: none
 	Days          int          // retention; 0: the client sends it after the body
 	CostMax       *int64       // most cents that the upload may cost; nil: any
+	Filename      string       // "": none
 	Idem          *state.Idempotency
 }
 
@@ -58,6 +59,11 @@ type Incoming struct {
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Incoming, error) {
 	if err := accounts.Require("node.Upload", c, accounts.Spend); err != nil {
 		return nil, err
+	}
+	if u.Filename != "" {
+		if err := CheckFilename(u.Filename); err != nil {
+			return nil, err
+		}
 	}
 	unlock, err := s.state.LockKey(c, u.Idem)
 	if err != nil {
@@ -214,6 +220,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 	}
 	cmd := meta.CommitUpload{
 		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedType(contentType, in.head), EntryID: ids.Entry(s.state.Now()),
+		Filename: s.keptFilename(in.u.Filename),
 	}
 	return CommitStored[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
 		cmd.Receipts = r

@@ -41,7 +41,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	next, days := refRecord{Uploaded: t.uploadTime(a), Expires: now + int64(c.Days)*dayMillis}, c.Days
 	if live {
 		days = AddedDays(now, old.Expires, c.Days)
-		next = refRecord{Uploaded: old.Uploaded, Expires: old.Expires + int64(days)*dayMillis}
+		next = refRecord{Uploaded: old.Uploaded, Expires: old.Expires + int64(days)*dayMillis, Filenames: old.Filenames}
 	}
 	cost := t.price(a, c.CID, days)
 	affordable(a, cost)
@@ -54,6 +54,11 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if !held {
 		t.withinQuota(a, c.CID, cost == 0, nil)
 	}
+	var named filenameRecord
+	if c.Filename != "" {
+		named = t.admitFilename(a, c, next.Filenames, held)
+		next.Filenames = named.Set
+	}
 	shown := false
 	if b.References > 0 {
 		shown = t.shown(c.CID)
@@ -65,9 +70,16 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 		a.LastUpload = next.Uploaded
 	}
 	t.addReference(&a, uploadRef(c.CID, c.Account), b, known, heldRef(held, old), next, entry)
-	return UploadResult{
+	if !live {
+		t.dropFilenames(c.Account, old.Filenames)
+	}
+	r := UploadResult{
 		CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Existing: live, Uploaded: next.Uploaded, Expires: next.Expires,
 	}
+	if c.Filename != "" {
+		r.Filename, r.Former = c.Filename, t.giveFilename(c.Account, c.Filename, named, named.Set != old.Filenames)
+	}
+	return r
 }
 
 // AddedDays returns by how many days a reference becomes longer if its content is uploaded again for
@@ -92,7 +104,7 @@ func (t *tx) extend(h Header, c Extend) ExtendResult {
 	missingIf(!held || old.Expires <= t.now.Date)
 	b, _ := blobIn(t, c.CID)
 	missingIf(b.Blocked)
-	next := refRecord{Uploaded: old.Uploaded, Expires: old.Expires + int64(c.Days)*dayMillis}
+	next := refRecord{Uploaded: old.Uploaded, Expires: old.Expires + int64(c.Days)*dayMillis, Filenames: old.Filenames}
 	invalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
 	a, ok := t.account(c.Account)
 	missingIf(!ok)
@@ -107,7 +119,9 @@ func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	ownAccount(h, c.Account)
 	old, held := t.upload(c.CID, c.Account)
 	missingIf(!held || old.Expires <= t.now.Date)
-	t.dropRef(uploadRef(c.CID, c.Account), old)
+	if c.Filename == "" || !t.takeFilename(c.Account, c.Filename, old.Filenames) {
+		t.dropRef(uploadRef(c.CID, c.Account), old)
+	}
 	shown := t.shown(c.CID)
 	return DeleteResult{CID: c.CID, Exists: shown || c.CID.Inline()}
 }

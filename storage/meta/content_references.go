@@ -49,6 +49,9 @@ type refRecord struct {
 	// Class selects the usage counters that include the reference. It is set only in
 	// stored records, not in those that are computed from a paste, a bin or a note.
 	Class usageClass `cbor:"5,keyasint,omitempty"`
+
+	// Filenames is the number of the set with an upload's filenames. 0: it never had any.
+	Filenames uint64 `cbor:"6,keyasint,omitempty"`
 }
 
 // erasableAtOnce is a value of blobRecord.Unreferenced for content that may be erased at once.
@@ -254,6 +257,7 @@ func (t *tx) dropRef(id refID, r refRecord) {
 	t.counts.References--
 	b.References--
 	b.Deleted = t.uncount(id, r, b.References == 0)
+	t.dropFilenames(id.holder, stored.Filenames)
 	if b.References == 0 && b.Unreferenced == 0 { // a takedown has set Unreferenced earlier
 		b.Unreferenced = t.now.Running
 		if r.Graceless {

@@ -25,6 +25,7 @@ const (
 	endOfCall       byte = 'r' // the answer to a client's call is dropped
 	endOfEvents     byte = 'e' // the events of a removed target go
 	endOfActivity   byte = 'a' // an entry of what happened is removed
+	endOfFilenames  byte = 'f' // the filenames of an upload that is gone are removed
 )
 
 // sweepMax is the largest number of records that one Sweep removes.
@@ -125,6 +126,8 @@ func (t *tx) end(row []byte, limit int) int {
 		return t.endVersions(row, id, limit)
 	case endOfCollection:
 		return t.endCollection(row, id, limit)
+	case endOfFilenames:
+		return t.endFilenames(row, id, limit)
 	case endOfNote:
 		t.endNote(row, string(id))
 		return 1
@@ -216,6 +219,8 @@ func (c *check) endsAt(at int64, end byte, id []byte) bool {
 	case endOfUpload:
 		u, ok := table.Get[Upload](c.r, uploadKey(string(id)))
 		return ok && u.Ends == at
+	case endOfFilenames:
+		return len(id) > 8
 	case endOfBucket, endOfEvents:
 		return len(id) == 8
 	case endOfCall:

@@ -137,6 +137,7 @@ type CommitUpload struct {
 	ContentType string            `cbor:"4,keyasint"`
 	Receipts    []storage.Receipt `cbor:"5,keyasint,omitempty"` // empty if the CID itself contains the content
 	EntryID     string            `cbor:"6,keyasint"`
+	Filename    string            `cbor:"7,keyasint,omitempty"` // is added to the filenames of the upload
 }
 
 // UploadResult is the result of CommitUpload.
@@ -147,6 +148,9 @@ type UploadResult struct {
 	Existing     bool        `cbor:"4,keyasint"` // the account had uploaded the content before, and that upload had not expired
 	Uploaded     int64       `cbor:"5,keyasint"`
 	Expires      int64       `cbor:"6,keyasint"`
+
+	Filename string       `cbor:"7,keyasint,omitempty"`
+	Former   *storage.CID `cbor:"8,keyasint,omitempty"` // other content of the account that had the filename until now
 }
 
 // Extend prolongs an account's upload that has not expired, and charges for it.
@@ -172,6 +176,8 @@ type ExtendResult struct {
 type DeleteReference struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`
+	// Filename, if set, is the one filename to remove. The upload goes only with its last filename.
+	Filename string `cbor:"3,keyasint,omitempty"`
 }
 
 // DeleteResult is the result of DeleteReference.

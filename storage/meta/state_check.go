@@ -59,7 +59,7 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 		for _, step := range []func(){
 			c.hashes, c.queue, c.accounts, c.references, c.blobs, c.entries, c.remembered, c.members, c.counts,
 			c.pastes, c.lists, c.clicks, c.ends, c.objectsOf, c.declared, c.versions, c.binAccounts,
-			c.notes, c.tokens, c.numbers, c.reports, c.uploads, c.calls, c.events,
+			c.notes, c.tokens, c.numbers, c.reports, c.uploads, c.calls, c.events, c.filenames,
 		} {
 			table.Ensure(ctx.Err())
 			c.try(step)

@@ -81,7 +81,7 @@ func (f *FSM) Accounts(cursor string, limit int) (page []Account, next string, e
 }
 
 // cursorMax is the largest length of a decoded cursor in bytes.
-const cursorMax = 512
+const cursorMax = FilenameMax + 1
 
 // decodeCursor returns the position that a cursor contains. ok is false if the cursor is
 // not written as encodeCursor writes it.
@@ -247,15 +247,24 @@ func (f *FSM) Reference(account string, cid storage.CID, now int64) (ref Referen
 }
 
 func referenceAt(r table.Reader, account string, cid storage.CID, now int64) (Reference, bool) {
+	ref, set, live := uploadAt(r, account, cid, now)
+	if names := filenamesIn(r, set, 2); len(names) > 0 {
+		ref.Filename, ref.MoreFilenames = names[0], len(names) > 1
+	}
+	return ref, live
+}
+
+// uploadAt is like referenceAt, but returns the number of the set of filenames instead of them.
+func uploadAt(r table.Reader, account string, cid storage.CID, now int64) (ref Reference, set uint64, live bool) {
 	b, ok := blobIn(r, cid)
 	if !ok || b.Blocked {
-		return Reference{}, false
+		return Reference{}, 0, false
 	}
 	rec, ok := b.reference(r, uploadRef(cid, account))
 	if !ok || rec.Expires <= now {
-		return Reference{}, false
+		return Reference{}, 0, false
 	}
-	return Reference{CID: cid, Account: account, ContentType: b.ContentType, Uploaded: rec.Uploaded, Expires: rec.Expires}, true
+	return Reference{CID: cid, Account: account, ContentType: b.ContentType, Uploaded: rec.Uploaded, Expires: rec.Expires}, rec.Filenames, true
 }
 
 // References lists an account's uploads that have not expired, newest first, then by

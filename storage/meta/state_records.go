@@ -94,6 +94,9 @@ type Reference struct {
 	ContentType string
 	Uploaded    int64
 	Expires     int64
+
+	Filename      string // the first of its filenames in byte order, if it has any; only its owner may see it
+	MoreFilenames bool   // it has further filenames, which [FSM.Files] lists
 }
 
 // HistoryEntry is a ledger entry in the form that the account's owner sees.

@@ -34,6 +34,8 @@ const (
 	tableRemoved      byte = 0x14 // node id -> time
 	tableSingles      byte = 0x15 // name -> one record
 	tableTakedowns    byte = 0x16 // index, then a CID or the hash of a target -> takedown
+	tableFilenames    byte = 0x17 // account, filename -> filenameRecord
+	tableFilenameSets byte = 0x18 // number of the set of an upload, filename
 
 	tableSynced       byte = 0x20 // node id -> partitionsRecord
 	tableDraining     byte = 0x21 // node id -> Drain
@@ -114,6 +116,7 @@ const (
 	singleTokenNumber   = "token-number"   // the last token number that was given
 	singleBucketNumber  = "bucket-number"  // the last bucket number that was given
 	singleTargetNumber  = "target-number"  // the last number that was given to a target of events
+	singleFilenameSet   = "filename-set"   // the last number that was given to a set of filenames
 
 	singleActivityNumber = "activity-number" // the number of the last Activity; with a hyphen and a kind: how many of that kind there were
 	singleObserved       = "observed"        // what the leader has last reported

@@ -1,0 +1,81 @@
+package hashbin
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/web"
+	"ringbin/node/accounts"
+	"ringbin/node/content"
+	"ringbin/node/state"
+	"ringbin/storage"
+)
+
+const oneEscapedValue = "one value, with %25 for a percent sign"
+
+// queryText returns a parameter of the query that may be sent once. A parameter that is not
+// escaped properly is an error. URL.Query would skip it, and a request for one file would then
+// affect all equal files.
+func queryText(r *http.Request, name string) (text string, sent bool, err error) {
+	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
+		key, value, _ := strings.Cut(pair, "=")
+		if key, _ = url.QueryUnescape(key); key != name {
+			continue
+		}
+		if text, err = url.QueryUnescape(value); err != nil || sent {
+			return "", false, storage.Invalid("hashbin.queryText", web.CodeInvalidParameter, name, oneEscapedValue)
+		}
+		sent = true
+	}
+	return text, sent, nil
+}
+
+// namedJSON is the part of an upload's answer that is there only if its filename was stored.
+type namedJSON struct {
+	Filename string `json:"filename,omitempty"`
+	Former   string `json:"former_cid,omitempty"` // the content that had the filename before
+}
+
+func newNamed(got content.UploadResult) namedJSON {
+	n := namedJSON{Filename: got.Filename}
+	if got.Former != nil {
+		n.Former = got.Former.String()
+	}
+	return n
+}
+
+// ownItemJSON is an item of an account's own lists. Only these lists contain filenames.
+type ownItemJSON struct {
+	itemJSON
+
+	Filename string `json:"filename,omitempty"`
+	More     bool   `json:"more_filenames,omitempty"`
+}
+
+// answerItems answers a page of the caller's uploads.
+func answerItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[content.Reference], error)) error {
+	items, next, err := listed(r, read, func(ref content.Reference) ownItemJSON {
+		return ownItemJSON{newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
+	})
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, struct {
+		Items []ownItemJSON `json:"items"`
+		Next  *string       `json:"next_cursor"`
+	}{items, next})
+}
+
+// files lists the caller's uploads by filename.
+func (d *dialect) files(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	prefix, _, err := queryText(r, "prefix")
+	if err != nil {
+		return err
+	}
+	return answerItems(w, r, func(limit int, cursor string) (state.Page[content.Reference], error) {
+		return d.s.Content.Files(r.Context(), c, prefix, limit, cursor)
+	})
+}

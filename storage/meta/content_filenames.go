@@ -1,0 +1,217 @@
+package meta
+
+import (
+	"encoding/binary"
+	"io/fs"
+	"strings"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// An account may give filenames to its uploads, from LevelDates on. A filename belongs to the
+// account and leads to one upload. An upload may have any number of them, because a folder may
+// contain equal files. So one command can't remove them all.
+//
+// The filenames of an upload therefore form a set, whose number is in the reference. When the
+// reference goes, they lead nowhere at once, and sweeps remove their rows. A later upload of the
+// same content gets a new set.
+
+// FilenameMax is the length of the longest filename in bytes.
+const FilenameMax = 1024
+
+// filenamesAtOnce is the number of filenames that are removed in one step with their upload.
+const filenamesAtOnce = 4
+
+// filenameRecord is what is stored about a filename.
+type filenameRecord struct {
+	CID        storage.CID `cbor:"1,keyasint"`
+	Set        uint64      `cbor:"2,keyasint"`
+	References int64       `cbor:"3,keyasint,omitempty"` // how many it counts in the account's quotas
+}
+
+// ValidFilename reports whether an upload may have this filename: a relative path in UTF-8, whose
+// parts are not empty, "." or "..". A slash at the end makes it the name of an empty folder.
+func ValidFilename(name string) bool {
+	path := strings.TrimSuffix(name, "/")
+	return len(name) <= FilenameMax && path != "." && fs.ValidPath(path) && !strings.Contains(path, "\x00")
+}
+
+func filenameKey(account, name string) []byte { return key(tableFilenames).str(account).str(name) }
+
+func filenameSet(set uint64) keyBuilder { return key(tableFilenameSets).u64(set) }
+
+// endedSet returns the id under which the removal of a set is scheduled.
+func endedSet(set uint64, account string) []byte {
+	return keyBuilder(nil).u64(set).raw([]byte(account))
+}
+
+// filenamesIn returns the first filenames of a set in byte order.
+func filenamesIn(r table.Reader, set uint64, limit int) (names []string) {
+	if set == 0 {
+		return nil
+	}
+	prefix := filenameSet(set)
+	for _, k := range table.Keys(r, prefix, table.Past(prefix), limit) {
+		names = append(names, string(k[len(prefix):len(k)-1]))
+	}
+	return names
+}
+
+func (c CommitUpload) needs() Level    { return levelOfFilename(c.Filename) }
+func (c DeleteReference) needs() Level { return levelOfFilename(c.Filename) }
+
+func levelOfFilename(name string) Level {
+	if name != "" {
+		return LevelDates
+	}
+	return LevelReleased
+}
+
+// admitFilename checks the filename of an upload and returns its record. set is the number of
+// the upload's set, or 0 if it needs one. held is false if the upload adds a reference.
+//
+// A filename is part of two keys, so its bytes count twice. The first filename of an upload
+// shares the room of the reference, as the key of an object does.
+func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) filenameRecord {
+	invalidIf(c.Account == anonymous || !ValidFilename(c.Filename), "filename", "a relative path")
+	invalidIf(strings.HasSuffix(c.Filename, "/") && c.CID.Size() > 0, "filename", "ends with a slash only if the content is empty")
+	old, taken := table.Get[filenameRecord](t, filenameKey(c.Account, c.Filename))
+	if taken && old.Set == set {
+		return old
+	}
+	f := filenameRecord{CID: c.CID, Set: set, References: referencesFor(2 * len(c.Filename))}
+	if set == 0 {
+		last, _ := table.Get[uint64](t, single(singleFilenameSet))
+		f.Set = last + 1
+		f.References--
+	}
+	if more := f.References - old.References; more > 0 {
+		if !held {
+			more++
+		}
+		t.withinQuotas(a, 0, more, true)
+	}
+	return f
+}
+
+// giveFilename writes a filename that admitFilename has checked. first means that it begins a
+// set. If other content had the filename, that content loses it and stays stored. giveFilename
+// then returns its CID.
+func (t *tx) giveFilename(account, name string, f filenameRecord, first bool) (former *storage.CID) {
+	if old, taken := table.Get[filenameRecord](t, filenameKey(account, name)); taken {
+		if old == f {
+			return nil
+		}
+		if _, live := old.upload(t, account, t.now.Date); live {
+			former = &old.CID
+		}
+		t.dropFilename(account, name)
+	}
+	if first {
+		table.Put(t, single(singleFilenameSet), f.Set)
+	}
+	t.countReferences(account, f.References)
+	table.Put(t, filenameKey(account, name), f)
+	t.Add(filenameSet(f.Set).str(name), nil)
+	return former
+}
+
+// dropFilename removes a filename that must exist.
+func (t *tx) dropFilename(account, name string) {
+	f, ok := table.Get[filenameRecord](t, filenameKey(account, name))
+	damagedIf(!ok, "filename of a set without its record")
+	t.Del(filenameKey(account, name))
+	t.Del(filenameSet(f.Set).str(name))
+	t.countReferences(account, -f.References)
+}
+
+// takeFilename removes one filename of an upload. It reports whether the upload has others.
+func (t *tx) takeFilename(account, name string, set uint64) (others bool) {
+	f, ok := table.Get[filenameRecord](t, filenameKey(account, name))
+	missingIf(!ok || f.Set != set)
+	t.dropFilename(account, name)
+	return len(filenamesIn(t, set, 1)) > 0
+}
+
+// dropFilenames removes the filenames of an upload that is gone, or schedules their removal.
+func (t *tx) dropFilenames(account string, set uint64) {
+	names := filenamesIn(t, set, filenamesAtOnce+1)
+	if len(names) > filenamesAtOnce {
+		t.setEnd(t.now.Settled, endOfFilenames, endedSet(set, account))
+		return
+	}
+	for _, name := range names {
+		t.dropFilename(account, name)
+	}
+}
+
+// endFilenames removes up to limit filenames of a set. After the last one it also removes row,
+// which scheduled the removal.
+func (t *tx) endFilenames(row, id []byte, limit int) int {
+	damagedIf(len(id) <= 8, "removal of filenames without their account")
+	names := filenamesIn(t, binary.BigEndian.Uint64(id), limit)
+	for _, name := range names {
+		t.dropFilename(string(id[8:]), name)
+	}
+	if len(names) == limit {
+		return limit // there may be more
+	}
+	t.Del(row)
+	return len(names) + 1
+}
+
+// upload returns the upload that a filename leads to at the time now.
+func (f filenameRecord) upload(r table.Reader, account string, now int64) (Reference, bool) {
+	ref, set, live := uploadAt(r, account, f.CID, now)
+	return ref, live && set == f.Set
+}
+
+// Files lists an account's uploads that have not expired, once for each of their filenames that
+// begins with prefix. It sorts them by filename. cursor is what the call for the previous page
+// returned as next, or "" for the first page.
+func (f *FSM) Files(account, prefix, cursor string, limit int, now int64) (page []Reference, next string, err error) {
+	err = f.view("Files", func(r table.Reader) {
+		all := key(tableFilenames).str(account)
+		known := func(row []byte) bool { return row[len(row)-1] == 0 }
+		page, next = list(r, all.raw([]byte(prefix)), cursor, limit, known, func(k, v []byte) (Reference, bool) {
+			ref, live := table.Decode[filenameRecord](k, v).upload(r, account, now)
+			ref.Filename = string(k[len(all) : len(k)-1])
+			return ref, live
+		})
+	})
+	return page, next, err
+}
+
+// splitFilenameKey splits a key of tableFilenames.
+func splitFilenameKey(k []byte) (account, name string) {
+	parts := strings.Split(string(k[1:]), "\x00")
+	if len(parts) != 3 {
+		table.Damaged("key %x", k)
+	}
+	return parts[0], parts[1]
+}
+
+// filenames counts the references that filenames take in each account.
+func (a *audit) filenames(r table.Reader) {
+	table.Scan(r, []byte{tableFilenames}, func(k, v []byte) bool {
+		account, _ := splitFilenameKey(k)
+		a.countUsage(account, func(u *Account) { u.Free.References += table.Decode[filenameRecord](k, v).References })
+		return true
+	})
+}
+
+// filenames checks that each filename is in its set, and that the set has an upload or will be
+// removed.
+func (c *check) filenames() {
+	each(c, tableFilenames, func(k []byte, f filenameRecord) {
+		account, name := splitFilenameKey(k)
+		c.must(filenameSet(f.Set).str(name), nil, "the row of a filename of %s in its set", f.CID)
+		b, _ := blobIn(c.r, f.CID)
+		ref, _ := b.reference(c.r, uploadRef(f.CID, account))
+		if ref.Filenames != f.Set && !c.waits(endOfFilenames, endedSet(f.Set, account)) {
+			c.report("account %s has a filename for %s, but no such upload", account, f.CID)
+		}
+	})
+	c.rowsAre(tableFilenameSets, c.rows[tableFilenames], "the index of filenames by upload")
+}
