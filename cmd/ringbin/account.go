@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -70,11 +71,17 @@ func accountCreate() *cobra.Command {
 	}
 	cmd := &cobra.Command{Use: "create", Short: "Make an account", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
-	cmd.Flags().StringVar(&in.Email, "email", "", "address (required)")
-	cmd.Flags().StringVar(&in.Name, "name", "", "name (required)")
+	cmd.Flags().StringVar(&in.Email, "email", "", "mail address that identifies the account (required); it need not exist")
+	cmd.Flags().StringVar(&in.Name, "name", "", "name; default: the address up to its @")
 	onlyGiven(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		if in.Email == "" {
+			return exitcode.Usagef("email: required. It identifies the account and need not exist, for example: --email backup@example.com")
+		}
+		if in.Name == "" {
+			in.Name, _, _ = strings.Cut(in.Email, "@")
+		}
 		return answer(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) { _, _ = fmt.Fprintln(w, a.ID) })
 	})
 	return cmd

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/hashbin/client"
+	"ringbin/api/web/fields"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
@@ -34,6 +35,7 @@ const secretMax = 64 << 10
 type clientOptions struct {
 	cmd  *cobra.Command
 	once sync.Once // of the notice that the command goes on trying
+	bars *progress // nil until the command asks for it
 
 	urls    []string
 	caFile  string
@@ -101,12 +103,23 @@ func (o *clientOptions) run(connect func() (*client.Client, error), action func(
 }
 
 // client returns a client with the API key, if there is one.
-func (o *clientOptions) client() (*client.Client, error) {
+func (o *clientOptions) client() (*client.Client, error) { return o.clientOf(o.urls) }
+
+// progress returns the progress of the command, which the client's notices do not disturb.
+func (o *clientOptions) progress() *progress {
+	if o.bars == nil {
+		o.bars = newProgress(o.cmd)
+	}
+	return o.bars
+}
+
+// clientOf is like client for other nodes than those of --url.
+func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 	key, err := o.apiKey()
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.New(o.urls, key, o.timeout)
+	c, err := client.New(urls, key, o.timeout)
 	if err != nil {
 		return nil, exitcode.With(exitcode.Usage, err)
 	}
@@ -119,8 +132,16 @@ func (o *clientOptions) client() (*client.Client, error) {
 			return nil, exitcode.Usagef("ca-file %s: %w", o.caFile, err)
 		}
 	}
-	c.Waiting = func(last error, left time.Duration) {
-		o.once.Do(func() { tellWaiting(o.cmd.ErrOrStderr(), o.urls, last, left) })
+	p := o.progress()
+	if !isSet(o.cmd, "quiet") {
+		c.Waiting = func(last error, left time.Duration) {
+			o.once.Do(func() { p.above(func() { tellWaiting(o.cmd.ErrOrStderr(), urls, last, left) }) })
+		}
+	}
+	if isSet(o.cmd, "verbose") {
+		c.Tried = func(method, at, outcome string, took time.Duration) {
+			p.above(func() { warn(o.cmd, "%s %s: %s after %s", method, at, outcome, took.Round(time.Millisecond)) })
+		}
 	}
 	return c, nil
 }
@@ -150,6 +171,11 @@ func (o *clientOptions) account() (*client.Client, error) {
 // apiKey returns the API key, or "".
 func (o *clientOptions) apiKey() (string, error) { return secretOr(o.key, "key-file", o.keyFile) }
 
+// keyForPastes returns the key of Paste69's API, or "".
+func (o *clientOptions) keyForPastes() (string, error) {
+	return secretOr(o.pasteKey, "paste-key-file", o.pasteKeyFile)
+}
+
 // secretOr returns a secret or, if it is empty, the content of a file without white space around
 // it. option is the name of the option for the file.
 func secretOr(secret, option, file string) (string, error) {
@@ -165,7 +191,7 @@ func secretOr(secret, option, file string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", option, err)
 	}
-	if secret = strings.TrimSpace(string(b)); secret == "" {
+	if secret = strings.TrimSpace(string(fields.UTF8(b))); secret == "" {
 		return "", exitcode.Usagef("%s: %s is empty", option, file)
 	}
 	return secret, nil
@@ -217,6 +243,25 @@ func (o *clientOptions) trust() (*cluster.Trust, error) {
 		return nil, exitcode.With(exitcode.Usage, err)
 	}
 	return t, nil
+}
+
+// withOtherSecret explains why a node refuses the token that follows from a cluster secret. It
+// returns other errors as they are.
+func withOtherSecret(cmd *cobra.Command, err error) error {
+	value := func(option string) string {
+		s, _ := cmd.Flags().GetString(option) // "" for a command without the option
+		return s
+	}
+	source := value("cluster-secret-file")
+	if value("cluster-secret") != "" {
+		source = envName("cluster-secret")
+	}
+	e, answered := errors.AsType[*client.Error](err)
+	if !answered || e.Status != http.StatusUnauthorized || !strings.HasPrefix(e.Path, "/api/admin/") || source == "" || value("admin-token")+value("admin-token-file") != "" {
+		return err
+	}
+	return exitcode.With(exitcode.Denied, fmt.Errorf("the secret in %s is not that of the cluster at %s (401): "+
+		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
 // withNextStep returns an error of a connection with its cause in plain words and with what to do.

@@ -128,10 +128,13 @@ func accountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, er
 }
 
 func contentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := pages[metadata](ctx, c, "/api/content", "items")
+	found, err := uploadsOf(ctx, c, nil)
 	all := make([]cobra.Completion, 0, len(found))
 	for _, m := range found {
 		all = append(all, cobra.CompletionWithDesc(m.CID, "of "+m.Uploaded.Format(time.DateTime)))
+		if m.Filename != "" && m.Filename == printable(m.Filename) {
+			all = append(all, m.Filename)
+		}
 	}
 	return all, err
 }

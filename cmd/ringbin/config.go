@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/netip"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/exitcode"
 )
 
@@ -32,6 +34,7 @@ var alternatives = [][]string{
 	{"paste-key", "paste-key-file"},
 	{"admin-token", "admin-token-file", "cluster-secret", "cluster-secret-file"},
 	{"smtp-password", "smtp-password-file"},
+	{"quiet", "verbose"},
 }
 
 // annotationGiven marks options that are taken from the command line alone.
@@ -82,7 +85,7 @@ func mergeOptions(cmd *cobra.Command) error {
 	path = cmp.Or(path, os.Getenv(envName("config")))
 	file := map[string]any{}
 	if path != "" {
-		if _, err := toml.DecodeFile(path, &file); err != nil {
+		if file, err = readOptions(path); err != nil {
 			return fmt.Errorf("config %s: %w", path, err)
 		}
 	}
@@ -95,6 +98,50 @@ func mergeOptions(cmd *cobra.Command) error {
 		return errors.Join(applyLogin(cmd), applyNode(cmd, file))
 	}
 	return errors.Join(applyNode(cmd, file), applyLogin(cmd))
+}
+
+// optionsMax is the size of the largest file with options, in bytes.
+const optionsMax = 1 << 20
+
+// readOptions reads a TOML file in UTF-8, or in UTF-16 as Windows writes it.
+func readOptions(path string) (map[string]any, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	b, err := io.ReadAll(io.LimitReader(f, optionsMax+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(b) > optionsMax {
+		return nil, errors.New("it has more than 1 MiB, so it is no file with options")
+	}
+	file := map[string]any{}
+	err = toml.Unmarshal(fields.UTF8(b), &file)
+	return file, err
+}
+
+// unknownKeys returns an error that names the keys of a configuration file that no command knows.
+func unknownKeys(root *cobra.Command, file map[string]any) error {
+	known := optionsOf(root)
+	for _, option := range notInFile {
+		delete(known, option)
+	}
+	var faults []error
+	for _, key := range slices.Sorted(maps.Keys(file)) {
+		if known[key] {
+			continue
+		}
+		hint := ""
+		if _, section := file[key].(map[string]any); section {
+			hint = fmt.Sprintf(": the file has no sections, so delete the line [%s]", printable(key))
+		} else if option := similarOption(key, known); option != "" {
+			hint = fmt.Sprintf(" (did you mean %s?)", option)
+		}
+		faults = append(faults, fmt.Errorf("unknown key %q%s", key, hint))
+	}
+	return errors.Join(faults...)
 }
 
 // takesKey reports whether a command can send a user's key.
@@ -146,11 +193,8 @@ func envName(option string) string {
 // apply sets options from environment variables and from the keys of a configuration
 // file.
 func apply(cmd *cobra.Command, file map[string]any, env func(string) (string, bool)) error {
-	known := optionsOf(cmd.Root())
-	for key := range file {
-		if !known[key] || slices.Contains(notInFile, key) {
-			return fmt.Errorf("config: unknown key %q", key)
-		}
+	if err := unknownKeys(cmd.Root(), file); err != nil {
+		return fmt.Errorf("config: %w", err)
 	}
 	variables := map[string]any{}
 	for option := range optionsOfOne(cmd) {

@@ -31,7 +31,7 @@ type input struct {
 
 // readInput opens and hashes a file. It copies a pipe, a device or standard input to a temporary
 // file first. The caller must call remove.
-func readInput(cmd *cobra.Command, name string) (*input, error) {
+func readInput(cmd *cobra.Command, name string, p *progress) (*input, error) {
 	r, regular, err := openInput(cmd, name)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func readInput(cmd *cobra.Command, name string) (*input, error) {
 	defer func() { _ = r.Close() }() // it was only read
 	in, h := &input{name: name, path: name}, storage.NewHasher()
 	if regular {
-		err = copyInput(cmd.Context(), h, r)
+		err = copyInput(cmd.Context(), io.MultiWriter(h, hashing(name, p)), r)
 	} else {
 		err = in.keep(cmd.Context(), io.TeeReader(r, h))
 	}
@@ -51,6 +51,23 @@ func readInput(cmd *cobra.Command, name string) (*input, error) {
 		return nil, err
 	}
 	return in, nil
+}
+
+// hashing returns a writer that shows how far the hashing of a large file is.
+func hashing(name string, p *progress) io.Writer {
+	info, err := os.Stat(name)
+	if err != nil || info.Size() < largeFile {
+		return io.Discard
+	}
+	return &attempt{task: p.task("hashing "+inputLabel(name), info.Size())}
+}
+
+// inputLabel returns what a progress bar calls an argument.
+func inputLabel(name string) string {
+	if name == stdinName {
+		return "standard input"
+	}
+	return filepath.Base(name)
 }
 
 // encryptMax is the size of the largest file that a command encrypts or decrypts, in bytes. It does so in memory.

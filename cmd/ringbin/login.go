@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/BurntSushi/toml"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
@@ -24,14 +24,10 @@ import (
 // loginFile is the name of the file of "ringbin login" in the user's configuration directory.
 const loginFile = "ringbin/client.toml"
 
-// login is what "ringbin login" stores. Its keys are the names of options.
+// login is what the user gives to "ringbin login".
 type login struct {
-	URL        []string `toml:"url"`
-	CAFile     string   `toml:"ca-file,omitempty"`
-	Key        string   `toml:"key,omitempty"`
-	PasteKey   string   `toml:"paste-key,omitempty"`
-	AdminToken string   `toml:"admin-token,omitempty"`
-	SecretFile string   `toml:"cluster-secret-file,omitempty"`
+	URL                                           []string
+	CAFile, Key, PasteKey, AdminToken, SecretFile string
 }
 
 // annotationLogin marks commands that use the file of "ringbin login".
@@ -45,8 +41,8 @@ func loginPath() (string, error) {
 	return filepath.Join(dir, filepath.FromSlash(loginFile)), nil
 }
 
-// applyLogin sets options from the file of "ringbin login", if the command uses it. The keys in the
-// file are sent only to the URLs in the file: with any other --url the whole file is ignored.
+// applyLogin sets options from the file of "ringbin login", if the command uses it. The keys of a
+// login are sent only to its URLs: with any other --url the login is ignored.
 func applyLogin(cmd *cobra.Command) error {
 	if cmd.Annotations[annotationLogin] == "" {
 		return nil
@@ -55,25 +51,22 @@ func applyLogin(cmd *cobra.Command) error {
 	if err != nil {
 		return nil //nolint:nilerr // without a configuration directory nobody has logged in
 	}
-	values := map[string]any{}
-	if _, err := toml.DecodeFile(path, &values); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("%s: %w; \"ringbin login\" writes it again", path, err)
+	stored, err := readLogins(path)
+	if err != nil {
+		return fmt.Errorf("%w; correct the file, or delete it with \"ringbin logout\"", err)
 	}
+	var urls []string // none: the latest login fits
 	if cmd.Flags().Changed("url") {
-		urls, err := cmd.Flags().GetStringSlice("url")
-		if err != nil {
+		if urls, err = cmd.Flags().GetStringSlice("url"); err != nil {
 			return err
 		}
-		stored, _ := values["url"].([]any) // another type can't match
-		for _, u := range urls {
-			if !slices.Contains(stored, any(strings.TrimRight(u, "/"))) {
-				return nil
-			}
+	}
+	for _, l := range stored {
+		if !slices.ContainsFunc(urls, func(u string) bool { return !l.has(u) }) {
+			return applySource(cmd, l, func(option string) string { return path + ": " + option })
 		}
 	}
-	return applySource(cmd, values, func(option string) string { return path + ": " + option })
+	return nil
 }
 
 func loginCommand() *cobra.Command {
@@ -81,7 +74,10 @@ func loginCommand() *cobra.Command {
 		Use: "login [URL...]", Short: "Store the URL and the keys that other commands use",
 		Long: `Store URLs of nodes and the keys for them, so that other commands need neither. The
 file is ` + loginFile + ` in your configuration directory ($XDG_CONFIG_HOME or
-~/.config on Linux), and only you can read it. A new login replaces the old one.
+~/.config on Linux), and only you can read it.
+
+A new login for the same URL keeps the kinds of keys that it does not give. Logins for
+other URLs stay, too: --url selects them, and a login without a key returns to them.
 
 Without a key on the command line, in a file or in a variable, the command asks for
 one, or reads it from standard input. The key is checked before it is stored.
@@ -95,35 +91,61 @@ Operators give --cluster-secret-file or --admin-token-file, with or without a ke
 		if len(args) > 0 {
 			o.urls = strings.Split(strings.Join(args, ","), ",")
 		}
-		l, err := o.login()
-		if err != nil {
-			return err
-		}
-		who, err := o.checkLogin(&l)
-		if err != nil {
-			return err
-		}
-		path, err := loginPath()
-		if err != nil {
-			return err
-		}
-		if err := l.write(path); err != nil {
-			return err
-		}
-		v := struct {
-			File string   `json:"file"`
-			URL  []string `json:"url"`
-			Who  []string `json:"who"`
-		}{path, l.URL, who}
-		return show(cmd, v, func(w io.Writer) {
-			_, _ = fmt.Fprintf(w, "%s: %s; stored in %s\n", strings.Join(l.URL, ", "), strings.Join(who, ", "), path)
-		})
+		return o.logIn()
 	}
 	return cmd
 }
 
-// login collects the values to store. It asks for a key if there is no other secret.
-func (o *clientOptions) login() (login, error) {
+// logIn checks a new login and stores it before the former ones.
+func (o *clientOptions) logIn() error {
+	path, err := loginPath()
+	if err != nil {
+		return err
+	}
+	stored, err := readLogins(path)
+	if err != nil {
+		warn(o.cmd, "%v; the new login replaces this file", oneLine(err))
+	}
+	same, others := stored.split(o.urls)
+	if ca, ok := same["ca-file"].(string); ok && o.caFile == "" {
+		o.caFile = ca
+	}
+	l, err := o.login(same != nil)
+	if err != nil {
+		return err
+	}
+	who, err := o.checkLogin(&l)
+	if err != nil {
+		return err
+	}
+	merged, kept, replaced := same.with(l)
+	if err := append(logins{merged}, others...).write(path); err != nil {
+		return err
+	}
+	v := struct {
+		File     string   `json:"file"`
+		URL      []string `json:"url"`
+		Who      []string `json:"who"`
+		Kept     []string `json:"kept,omitempty"`
+		Replaced []string `json:"replaced,omitempty"`
+	}{path, l.URL, who, kept, replaced}
+	return show(o.cmd, v, func(w io.Writer) {
+		_, _ = fmt.Fprintf(w, "%s: %s; stored in %s\n", strings.Join(l.URL, ", "), cmp.Or(strings.Join(who, ", "), "as before"), path)
+		for _, what := range kept {
+			_, _ = fmt.Fprintln(w, "kept:", what)
+		}
+		for _, what := range replaced {
+			_, _ = fmt.Fprintln(w, "replaced:", what)
+		}
+		for _, other := range others {
+			_, _ = fmt.Fprintf(w, "kept: the login for commands with --url %s\n", strings.Join(other.urls(), ","))
+		}
+	})
+}
+
+// login collects the values to store. It asks for a key if there is no other secret. If again is
+// true, these URLs have a login already, and the answer may be empty.
+func (o *clientOptions) login(again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
 	for _, u := range o.urls {
 		l.URL = append(l.URL, strings.TrimRight(u, "/"))
@@ -140,7 +162,7 @@ func (o *clientOptions) login() (login, error) {
 	if l.Key, err = o.apiKey(); err != nil {
 		return l, err
 	}
-	if l.PasteKey, err = secretOr(o.pasteKey, "paste-key-file", o.pasteKeyFile); err != nil {
+	if l.PasteKey, err = o.keyForPastes(); err != nil {
 		return l, err
 	}
 	if o.adminTokenFile != "" || o.secret != "" {
@@ -149,15 +171,18 @@ func (o *clientOptions) login() (login, error) {
 		}
 	}
 	if l.Key+l.PasteKey+l.AdminToken+l.SecretFile == "" {
-		if l.Key, err = askKey(o.cmd); err != nil {
+		if l.Key, err = askKey(o.cmd, again); err != nil {
 			return l, err
+		}
+		if l.Key == "" && !again {
+			return l, errNoKey
 		}
 	}
 	return l, nil
 }
 
 // askKey reads a key from the terminal, which does not show it, or from standard input.
-func askKey(cmd *cobra.Command) (string, error) {
+func askKey(cmd *cobra.Command, optional bool) (string, error) {
 	var text string
 	read := func() error {
 		line, err := bufio.NewReader(io.LimitReader(cmd.InOrStdin(), secretMax)).ReadString('\n')
@@ -167,7 +192,11 @@ func askKey(cmd *cobra.Command) (string, error) {
 		return err
 	}
 	if f, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		_, _ = fmt.Fprint(cmd.ErrOrStderr(), "API key: ")
+		prompt := "API key: "
+		if optional {
+			prompt = "API key, or Enter for the stored login: "
+		}
+		_, _ = fmt.Fprint(cmd.ErrOrStderr(), prompt)
 		defer func() { _, _ = fmt.Fprintln(cmd.ErrOrStderr()) }()
 		shown, err := term.GetState(int(f.Fd()))
 		if err != nil {
@@ -183,10 +212,7 @@ func askKey(cmd *cobra.Command) (string, error) {
 	if err := interruptible(cmd.Context(), read); err != nil {
 		return "", err
 	}
-	if text = strings.TrimSpace(text); text == "" {
-		return "", errNoKey
-	}
-	return text, nil
+	return strings.TrimSpace(text), nil
 }
 
 // checkLogin asks a node whether the keys are valid, and returns whose they are.
@@ -233,23 +259,10 @@ func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
 	return who, nil
 }
 
-// write replaces the file at path, which only this user can read.
-func (l login) write(path string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	b := strings.Builder{}
-	b.WriteString("# Written by \"ringbin login\". Options of the client's commands; keep it to yourself.\n")
-	if err := toml.NewEncoder(&b).Encode(l); err != nil { //nolint:gosec // the file is there to keep these secrets
-		return err
-	}
-	return writeSecret(path, strings.TrimRight(b.String(), "\n"), true)
-}
-
 func logoutCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "logout", Short: "Forget what login stored", Args: cobra.NoArgs,
-		Long: "Delete the file of \"ringbin login\". The key stays valid: \"ringbin key revoke ID\" ends it.",
+		Long: "Delete the file of \"ringbin login\", with the logins for all URLs. The keys stay valid: \"ringbin key revoke ID\" ends one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			path, err := loginPath()
 			if err != nil {

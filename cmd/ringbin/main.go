@@ -28,6 +28,9 @@ func run(s streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	root := newRoot(s)
+	if len(args) == 1 && args[0] == "-v" { // with a command it means verbose
+		args = []string{"--version"}
+	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
@@ -39,7 +42,7 @@ func run(s streams, args []string) int {
 	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // nodes end with a signal, and report what failed then
 		err = exitcode.With(exitcode.Interrupted, errors.New("interrupted"))
 	}
-	err = withNextStep(err)
+	err = withNextStep(withOtherSecret(cmd, err))
 	line := oneLine(err)
 	_, _ = fmt.Fprintln(s.err, "ringbin: "+line) // an error here can't be reported anywhere
 	return exitcode.Of(err)

@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"unicode"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"ringbin/cmd/ringbin/exitcode"
 )
 
 // group returns a command that only has subcommands. Without a subcommand it prints its
@@ -38,10 +42,27 @@ func noSuchCommand(cmd *cobra.Command, args []string) error {
 	return errors.New(text)
 }
 
+// checkOutput returns an error unless --output names a format.
+func checkOutput(cmd *cobra.Command) error {
+	o, err := cmd.Flags().GetString("output")
+	switch {
+	case err != nil || o == "text" || o == "json":
+		return nil //nolint:nilerr // a command without the option prints text
+	case cmd.Flags().ShorthandLookup("o") != nil:
+		return exitcode.Usagef("output: %q is neither text nor json. To write to that file, give -o %s", o, o)
+	}
+	return exitcode.Usagef("output: %q is neither text nor json", o)
+}
+
+func wantsJSON(cmd *cobra.Command) bool {
+	o, err := cmd.Flags().GetString("output")
+	return err == nil && o == "json"
+}
+
 // show prints a result as JSON with --output json, and otherwise calls words to
 // print it as text.
 func show(cmd *cobra.Command, v any, words func(w io.Writer)) error {
-	if o, err := cmd.Flags().GetString("output"); err == nil && o == "json" {
+	if wantsJSON(cmd) {
 		enc := json.NewEncoder(cmd.OutOrStdout())
 		enc.SetIndent("", "  ")
 		if err := enc.Encode(v); err != nil {
@@ -87,7 +108,8 @@ func printable(s string) string {
 
 // table prints a header line, and below it the cells of each row in aligned columns.
 func table[T any](w io.Writer, head string, all []T, row func(T) []any) {
-	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	var aligned strings.Builder
+	tw := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(tw, head)
 	for _, one := range all {
 		var cells []string
@@ -96,10 +118,22 @@ func table[T any](w io.Writer, head string, all []T, row func(T) []any) {
 		}
 		_, _ = fmt.Fprintln(tw, strings.Join(cells, "\t"))
 	}
-	_ = tw.Flush() // show reports an error of w
+	_ = tw.Flush() // a strings.Builder never fails
+	for line := range strings.Lines(aligned.String()) {
+		_, _ = fmt.Fprintln(w, strings.TrimRight(line, " \n")) // show reports an error of w
+	}
 }
 
 // showTable prints a list as a table, or as JSON with --output json.
 func showTable[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {
 	return show(cmd, all, func(w io.Writer) { table(w, head, all, row) })
+}
+
+// isTerminal reports whether a stream is a terminal.
+func isTerminal(stream any) bool {
+	if w, ok := stream.(*resultWriter); ok {
+		stream = w.Writer
+	}
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }

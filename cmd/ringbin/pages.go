@@ -7,17 +7,23 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/hashbin/client"
 )
 
-// pages fetches all pages of a list of the operator's API. member is the JSON member of
+// pages fetches all pages of a list. member is the JSON member of
 // a response that contains the list.
 func pages[T any](ctx context.Context, c *client.Client, path, member string) ([]T, error) {
 	all := []T{}
-	for query := "?limit=100"; ; {
+	if strings.Contains(path, "?") {
+		path += "&limit=100"
+	} else {
+		path += "?limit=100"
+	}
+	for query := ""; ; {
 		var page map[string]json.RawMessage
 		if err := c.Call(ctx, http.MethodGet, path+query, nil, &page); err != nil {
 			return nil, err
@@ -34,7 +40,7 @@ func pages[T any](ctx context.Context, c *client.Client, path, member string) ([
 		if next == nil {
 			return all, nil
 		}
-		query = "?limit=100&cursor=" + url.QueryEscape(*next)
+		query = "&cursor=" + url.QueryEscape(*next)
 	}
 }
 

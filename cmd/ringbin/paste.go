@@ -101,7 +101,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 	f.BoolVar(&encrypt, "encrypt", false, "encrypt name and content; only the whole link opens the paste")
 	f.BoolVar(&private, "private", false, "only your account can read it; needs a key")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		apiKey, err := secretOr(o.pasteKey, "paste-key-file", o.pasteKeyFile)
+		apiKey, err := o.keyForPastes()
 		if err != nil {
 			return err
 		}
@@ -110,7 +110,9 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 			return err
 		}
 		c.Key = apiKey
-		in, err := readInput(cmd, strings.Join(append(args, stdinName)[:1], ""))
+		bars := o.progress()
+		defer bars.hide()
+		in, err := readInput(cmd, append(args, stdinName)[0], bars)
 		if err != nil {
 			return err
 		}
@@ -126,7 +128,8 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 		resp, err := send(cmd, c, in, client.Request{
 			Method: http.MethodPost, Path: "/p?" + pasteQuery(name, expires, private), Once: true,
 			Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
-		})
+		}, bars.task(inputLabel(in.name), in.cid.Size()))
+		bars.hide()
 		if err != nil {
 			return pasteRefused(err, apiKey)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -32,21 +33,23 @@ func newRoot(s streams) *cobra.Command {
 	root.SetErr(s.err)
 	root.PersistentFlags().String("config", "", "TOML file with options; flags and RINGBIN_* variables win over it. With a node's file, commands ask that node")
 	root.PersistentFlags().String("output", "text", "text or json, where data is printed")
+	bindVerbosity(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		for _, warning := range mistypedVariables(root, os.Environ()) {
+			warn(cmd, "%s", warning)
+		}
 		if err := mergeOptions(cmd); err != nil {
 			return exitcode.With(exitcode.Usage, err)
 		}
-		if o, err := cmd.Flags().GetString("output"); err == nil && o != "text" && o != "json" {
-			return exitcode.Usagef("output: %q is neither text nor json", o)
-		}
-		return nil
+		return checkOutput(cmd)
 	}
 	addGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), rmCommand(), cidCommand(), pasteCommand())
 	addGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand())
-	addGroup(root, "Nodes", serveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
+	addGroup(root, "Nodes", serveCommand(), configCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
 	addGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand())
 	finish(root)
+	explainMistakes(root)
 	return root
 }
 

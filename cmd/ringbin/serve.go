@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -41,7 +42,10 @@ const (
 	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
 )
 
-func serveCommand() *cobra.Command {
+func serveCommand() *cobra.Command { return nodeCommand(serve) }
+
+// nodeCommand returns a command that reads the options of a node and passes them to use.
+func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
 	var cfg node.Config
 	var format, level, raftLog, secret string
 	var memory memoryOptions
@@ -90,7 +94,7 @@ func serveCommand() *cobra.Command {
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cfg.DataDir == "" {
-			return exitcode.Usagef("data-dir: required")
+			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
 		}
 		cfg.Secret = []byte(secret)
 		defaultPeerPorts(&cfg)
@@ -108,7 +112,7 @@ func serveCommand() *cobra.Command {
 		}
 		lines := loglines.New(cmd.ErrOrStderr())
 		defer lines.Flush()
-		if cfg.Logger, err = nodeLogger(lines, format, level); err != nil {
+		if cfg.Logger, err = nodeLogger(lines, format, logLevel(cmd, level)); err != nil {
 			return err
 		}
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
@@ -121,7 +125,7 @@ func serveCommand() *cobra.Command {
 		if waits {
 			profileWaits()
 		}
-		return serve(cmd.Context(), cmd.ErrOrStderr(), cfg)
+		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
 	}
 	return cmd
 }
@@ -214,7 +218,9 @@ func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 // tries ringbin, and the node reserves no disk space. A ballast that is there already stays.
 func isTrial(cmd *cobra.Command, dataDir string) bool {
 	trial := true
-	cmd.Flags().Visit(func(f *pflag.Flag) { trial = trial && (f.Name == "data-dir" || f.Name == "config") })
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		trial = trial && slices.Contains([]string{"data-dir", "config", "quiet", "verbose"}, f.Name)
+	})
 	_, err := os.Stat(filepath.Join(dataDir, disk.BallastFile))
 	return trial && errors.Is(err, fs.ErrNotExist)
 }

@@ -28,22 +28,24 @@ is printed.`,
 	}
 	o := bindOperator(get)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return settings(cmd, c, http.MethodGet, nil, args)
+		return settings(cmd, c, args)
 	})
 	set := &cobra.Command{
 		Use: "set NAME=VALUE...", Short: "Change settings for all nodes", Args: cobra.MinimumNArgs(1),
-		Long: `Change settings for all nodes. Sizes and times may have a unit: quota_bytes=10GiB,
+		Long: `Change settings for all nodes, and print their new values. With --output json the
+command prints all settings. Sizes and times may have a unit: quota_bytes=10GiB,
 deletion_grace_seconds=2d. Lists are separated by commas.`,
 		ValidArgsFunction: settingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
 	so := bindOperator(set)
 	so.run(so.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		in := map[string]any{}
+		in, changed := map[string]any{}, []string{}
 		for _, a := range args {
 			name, value, ok := strings.Cut(a, "=")
 			if !ok {
 				return exitcode.Usagef("%q is not NAME=VALUE", a)
 			}
+			changed = append(changed, name)
 			v, err := settingValue(name, value)
 			if err == nil {
 				err = nest(in, name, v)
@@ -52,7 +54,13 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 				return err
 			}
 		}
-		return settings(cmd, c, http.MethodPatch, in, nil)
+		return answer(cmd, c, http.MethodPatch, "/api/admin/settings", in, func(w io.Writer, all map[string]any) {
+			now := map[string]any{}
+			for _, name := range changed {
+				now[name], _ = settingAt(all, name)
+			}
+			tellSettings(w, "", now)
+		})
 	})
 	return group("settings", "The cluster's settings (operator)", get, set)
 }
@@ -140,11 +148,10 @@ func scalar(text string) any {
 	return text
 }
 
-// settings sends a request for the settings and prints the answer, or only the settings with the
-// given names.
-func settings(cmd *cobra.Command, c *client.Client, method string, in any, names []string) error {
+// settings prints all settings, or those with the given names.
+func settings(cmd *cobra.Command, c *client.Client, names []string) error {
 	v := map[string]any{}
-	if err := c.Call(cmd.Context(), method, "/api/admin/settings", in, &v); err != nil {
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &v); err != nil {
 		return err
 	}
 	if len(names) == 0 {

@@ -43,6 +43,9 @@ type Client struct {
 	// reached, and after two seconds if nodes answer with errors. It gets the last error and the
 	// time that is left. Each call of the API calls it one time at most.
 	Waiting func(last error, left time.Duration)
+	// Tried, if not nil, is called after each attempt with its status, or with the error if no node
+	// has answered.
+	Tried func(method, url, outcome string, took time.Duration)
 
 	urls     []string
 	http     *http.Client
@@ -73,6 +76,12 @@ func New(urls []string, key string, timeout time.Duration) (*Client, error) {
 	return c, nil
 }
 
+// Clone returns a client for another goroutine. The two share their connections.
+func (c *Client) Clone() *Client {
+	clone := *c
+	return &clone
+}
+
 // TrustCA makes the client accept certificates that are signed by one of the authorities in pem,
 // in addition to those that the system trusts. A self-signed certificate is its own authority.
 func (c *Client) TrustCA(pem []byte) error {
@@ -98,6 +107,8 @@ const CodeHTTPSOnly = "https_only"
 type Error struct {
 	Status  int    // 0: the client failed, and no answer came
 	Node    string // URL of the node that answered, as it was given to New
+	Path    string // of the request
+	foreign bool
 	message string
 	code    string
 	details map[string]any // the fault of each parameter, by its name
@@ -108,6 +119,12 @@ type Error struct {
 
 // Code returns the error's code in the answer, or "".
 func (e *Error) Code() string { return e.code }
+
+// Detail returns a member of the answer's details, or nil. Numbers are of type float64.
+func (e *Error) Detail(name string) any { return e.details[name] }
+
+// Foreign reports whether the answer is a page, as proxies send them, or has no body.
+func (e *Error) Foreign() bool { return e.foreign }
 
 // Unwrap returns the cause of an error of the client itself.
 func (e *Error) Unwrap() error { return e.err }
@@ -124,7 +141,11 @@ func (e *Error) Error() string {
 		if field, ok := e.details[name].(string); ok && e.details[field] != nil {
 			continue // the value is only the name of another detail
 		}
-		_, _ = fmt.Fprintf(&details, "; %s: %v", name, e.details[name]) // never fails
+		value := e.details[name]
+		if n, ok := value.(float64); ok {
+			value = strconv.FormatFloat(n, 'f', -1, 64) // without an exponent
+		}
+		_, _ = fmt.Fprintf(&details, "; %s: %v", name, value) // never fails
 	}
 	return fmt.Sprintf("%s (%s, %d)%s", e.message, e.code, e.Status, details.String())
 }
@@ -319,7 +340,7 @@ func (c *Client) once(ctx context.Context, r Request, idem string, limit *waitLi
 	if idem != "" {
 		req.Header.Set("Idempotency-Key", idem)
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.roundTrip(req)
 	if sent != nil && err != nil {
 		if fault := sent.fault.Load(); fault != nil {
 			return nil, &Error{message: (*fault).Error(), err: *fault}
@@ -334,8 +355,22 @@ func (c *Client) once(ctx context.Context, r Request, idem string, limit *waitLi
 	}
 	defer func() { _ = resp.Body.Close() }()
 	refused := ReadError(resp)
-	refused.Node = c.URL()
+	refused.Node, refused.Path = c.URL(), r.Path
 	return nil, refused
+}
+
+// roundTrip sends a request and reports it to c.Tried.
+func (c *Client) roundTrip(req *http.Request) (*http.Response, error) {
+	began := time.Now()
+	resp, err := c.http.Do(req)
+	switch {
+	case c.Tried == nil:
+	case err != nil:
+		c.Tried(req.Method, req.URL.Redacted(), fmt.Sprint(errors.Unwrap(err)), time.Since(began))
+	default:
+		c.Tried(req.Method, req.URL.Redacted(), resp.Status, time.Since(began))
+	}
+	return resp, err
 }
 
 // ErrChanged means that a body has another size than the client announced.
@@ -397,6 +432,7 @@ func ReadError(resp *http.Response) *Error {
 	case resp.StatusCode == http.StatusBadRequest && slices.ContainsFunc(httpsOnly, func(s string) bool { return strings.Contains(string(text), s) }):
 		e.message, e.code = "the port speaks HTTPS, and was asked in plain HTTP", CodeHTTPSOnly
 	}
+	e.foreign = len(text) == 0 || bytes.HasPrefix(text, []byte("<"))
 	e.noTrace = resp.StatusCode == http.StatusTooManyRequests || resp.Header.Get("X-Outcome") == "none"
 	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
 		e.retry = time.Duration(s) * time.Second
@@ -430,12 +466,13 @@ func (c *Client) CallOnce(ctx context.Context, method, path string, in, v any) e
 }
 
 func (c *Client) call(ctx context.Context, r Request, in, v any) error {
+	r.Header = map[string]string{"Accept": "application/json"}
 	if in != nil {
 		b, err := json.Marshal(in)
 		if err != nil {
 			return err
 		}
-		r.Header = map[string]string{"Content-Type": "application/json"}
+		r.Header["Content-Type"] = "application/json"
 		r.Body = func() (io.ReadCloser, int64, error) { return io.NopCloser(bytes.NewReader(b)), int64(len(b)), nil }
 	}
 	resp, err := c.Do(ctx, r)

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/semaphore"
+
+	"ringbin/api/hashbin/client"
+	"ringbin/cmd/ringbin/exitcode"
+)
+
+const (
+	parallelDefault = 8
+	parallelMax     = 64
+	// largeFile is the size from which a file has the line for itself. Side by side on a slow
+	// line, such files would wait in buffers until their requests time out.
+	largeFile = 1 << 20
+	// resultsAhead is the number of results that may wait for an earlier file.
+	resultsAhead = 1024
+)
+
+// batchFile is a file on which a batch works.
+type batchFile interface {
+	// label names the file in messages.
+	label() string
+	// alone reports whether no other file may be under way at the same time.
+	alone() bool
+}
+
+// batch works on many files, several at a time. A file that fails does not stop the others.
+type batch[F batchFile, R any] struct {
+	cmd      *cobra.Command
+	progress *progress
+	parallel int
+
+	work func(c *client.Client, f F) (R, error) // is called by several goroutines
+	done func(f F, result R) error              // is called in the order of the files
+}
+
+// bindParallel adds the option for the number of files that are under way at a time.
+func bindParallel(cmd *cobra.Command) *int {
+	return cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("how many small files are under way at a time, 1 to %d", parallelMax))
+}
+
+// run works on all files. It prints each failure, and then returns an error with their number and
+// the exit code of the first. For a single file it returns the failure itself.
+func (b batch[F, R]) run(c *client.Client, files []F) error {
+	if b.parallel < 1 || b.parallel > parallelMax {
+		return exitcode.Usagef("parallel: %d is not from 1 to %d", b.parallel, parallelMax)
+	}
+	defer b.progress.hide()
+	var stop atomic.Bool
+	var first, ending error
+	succeeded := 0
+	for o := range b.start(c, files, &stop) {
+		<-o.ready
+		if o.err == nil {
+			succeeded++
+			if err := b.done(o.file, o.result); err != nil {
+				ending = cmp.Or(ending, err)
+				stop.Store(true)
+			}
+			continue
+		}
+		err := fmt.Errorf("%s: %w", printable(o.file.label()), o.err)
+		if len(files) == 1 || endsBatch(b.cmd.Context(), err) {
+			ending = cmp.Or(ending, err)
+			continue
+		}
+		first = cmp.Or(first, err)
+		b.progress.above(func() { warn(b.cmd, "%s", oneLine(err)) })
+	}
+	left := len(files) - succeeded
+	switch {
+	case len(files) == 1 && ending != nil, left == 0:
+		return ending
+	case ending != nil:
+		return fmt.Errorf("%w. %d of %d files are not done", ending, left, len(files))
+	case first != nil:
+		return exitcode.With(exitcode.Of(first), fmt.Errorf("%d of %d files failed, see above", left, len(files)))
+	}
+	return context.Cause(b.cmd.Context())
+}
+
+// outcome is what became of a file, once ready is closed.
+type outcome[F, R any] struct {
+	file   F
+	result R
+	err    error
+	ready  chan struct{}
+}
+
+// start begins the work on the files until stop is set. It closes the channel when all goroutines
+// have ended.
+func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
+	ctx := b.cmd.Context()
+	outcomes := make(chan *outcome[F, R], resultsAhead)
+	places := semaphore.NewWeighted(int64(b.parallel))
+	clients := make(chan *client.Client, b.parallel) // each remembers which node has answered
+	for range b.parallel {
+		clients <- c.Clone()
+	}
+	go func() {
+		var workers sync.WaitGroup
+		defer close(outcomes)
+		defer workers.Wait()
+		for _, f := range files {
+			weight := int64(1)
+			if f.alone() {
+				weight = int64(b.parallel)
+			}
+			if places.Acquire(ctx, weight) != nil || stop.Load() {
+				return
+			}
+			o := &outcome[F, R]{file: f, ready: make(chan struct{})}
+			outcomes <- o
+			workers.Go(func() {
+				own := <-clients
+				if o.result, o.err = b.work(own, f); o.err != nil && endsBatch(ctx, o.err) {
+					stop.Store(true)
+				}
+				clients <- own
+				places.Release(weight)
+				close(o.ready)
+			})
+		}
+	}()
+	return outcomes
+}
+
+// endsBatch reports whether the files that follow would meet the same error.
+func endsBatch(ctx context.Context, err error) bool {
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		if e.Code() == "content_unavailable" {
+			return ctx.Err() != nil
+		}
+		switch e.Status {
+		case http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusInsufficientStorage:
+			return true
+		}
+	}
+	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || withNextStep(err) != err //nolint:errorlint // whether it was replaced
+}
+
+// countFiles returns a number of files in words.
+func countFiles(n int) string {
+	if n == 1 {
+		return "1 file"
+	}
+	return fmt.Sprintf("%d files", n)
+}

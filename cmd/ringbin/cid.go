@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/storage"
+)
+
+func cidCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "cid FILE...", Short: "Print the CID of files; - is standard input", Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, files []string) error {
+			for _, f := range files {
+				cid, err := sumFile(cmd, f)
+				if err != nil {
+					return err
+				}
+				v := map[string]string{"file": f, "cid": cid.String()}
+				if err := show(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintln(w, cid) }); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
+}
+
+func sumFile(cmd *cobra.Command, name string) (storage.CID, error) {
+	r, _, err := openInput(cmd, name)
+	if err != nil {
+		return storage.CID{}, err
+	}
+	defer func() { _ = r.Close() }() // it was only read, so an error does no harm
+	return sum(cmd.Context(), r)
+}
+
+// sum returns the CID of all that r has.
+func sum(ctx context.Context, r io.Reader) (storage.CID, error) {
+	h := storage.NewHasher()
+	if err := copyInput(ctx, h, r); err != nil {
+		return storage.CID{}, err
+	}
+	return h.CID()
+}
+
+func parseCID(s string) (storage.CID, error) {
+	cid, err := storage.ParseCID(s)
+	if err != nil {
+		return cid, exitcode.Usagef("%q is no CID: %w", s, err)
+	}
+	return cid, nil
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/node"
+)
+
+// packagedConfig is the configuration file of the service that the packages install.
+const packagedConfig = "/etc/ringbin/ringbin.toml"
+
+func configCommand() *cobra.Command {
+	check := &cobra.Command{
+		Use: "check [FILE]", Short: "Check a configuration file without starting a node", Args: cobra.MaximumNArgs(1),
+		Long: `Check the names and values of all options in a configuration file. If it has options of
+a node, also check what "ringbin serve" would with this file and the present variables:
+that the options fit together, and that the secret, the certificate and other files can
+be read. The command opens no port and no data directory, so the node may be running.
+
+FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
+		// The options must not come from the file that is in question.
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return exitcode.With(exitcode.Usage, errors.Join(apply(cmd, nil, os.LookupEnv), checkOutput(cmd)))
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			path := cmp.Or(append(args, cmd.Flag("config").Value.String(), packagedConfig)...)
+			for _, warning := range mistypedVariables(cmd.Root(), os.Environ()) {
+				warn(cmd, "%s", warning)
+			}
+			file, err := readOptions(path)
+			if err != nil {
+				return exitcode.Usagef("config %s: %w", path, err)
+			}
+			ofNode, err := checkOptions(cmd, file)
+			if err != nil {
+				return exitcode.Usagef("%s: %s", path, oneLine(err))
+			}
+			return show(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
+				_, _ = fmt.Fprintf(w, "%s is valid\n", path)
+			})
+		},
+	}
+	return group("config", "The configuration file", check)
+}
+
+// checkOptions returns the faults of a configuration file, and whether it is that of a node.
+func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err error) {
+	root := newRoot(streams{in: cmd.InOrStdin(), out: io.Discard, err: io.Discard}) // its options may be set
+	faults := []error{unknownKeys(root, file)}
+	for _, key := range slices.Sorted(maps.Keys(file)) {
+		users := commandsWith(root, key)
+		if len(users) == 0 {
+			continue
+		}
+		ofNode = ofNode || key == "data-dir" || len(users) == 1 && users[0].Name() == "serve"
+		var fault error
+		for _, user := range users { // a name may have values of different types
+			if fault = applySource(user, map[string]any{key: file[key]}, func(option string) string { return option }); fault == nil {
+				break
+			}
+		}
+		faults = append(faults, fault)
+	}
+	if err := errors.Join(faults...); err != nil || !ofNode {
+		return ofNode, err
+	}
+	serve := nodeCommand(func(_ context.Context, _ io.Writer, cfg node.Config) error { return cfg.Check() })
+	root.AddCommand(serve)
+	serve.SetContext(cmd.Context())
+	if err := apply(serve, file, os.LookupEnv); err != nil {
+		return true, err
+	}
+	return true, serve.RunE(serve, nil)
+}
+
+// commandsWith returns the commands that take an option from the configuration file.
+func commandsWith(cmd *cobra.Command, option string) (users []*cobra.Command) {
+	if f := cmd.LocalFlags().Lookup(option); f != nil && f.Annotations[annotationGiven] == nil {
+		users = append(users, cmd)
+	}
+	for _, sub := range cmd.Commands() {
+		users = append(users, commandsWith(sub, option)...)
+	}
+	return users
+}

@@ -1,0 +1,281 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/node"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+	"ringbin/testcluster"
+)
+
+// tree maps the paths below a folder to their content. The path of an empty folder ends with a slash.
+type tree map[string]string
+
+func (files tree) write(t *testing.T) (dir string) {
+	t.Helper()
+	dir = filepath.Join(t.TempDir(), "photos")
+	for name, content := range files {
+		err := os.MkdirAll(filepath.Dir(dir+"/"+name), 0o700)
+		if err == nil && !strings.HasSuffix(name, "/") {
+			err = os.WriteFile(dir+"/"+name, []byte(content), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func readTree(t *testing.T, dir string) tree {
+	t.Helper()
+	files := tree{}
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || path == dir {
+			return err
+		}
+		name := path[len(dir)+1:]
+		delete(files, filepath.Dir(name)+"/")
+		if e.IsDir() {
+			files[name+"/"] = ""
+			return nil
+		}
+		b, err := os.ReadFile(path)
+		files[name] = string(b)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// someFiles returns n files: empty ones, ones that their CID contains, equal ones, and odd names.
+func someFiles(n int) tree {
+	files := tree{"empty/": "", "-": "a dash", ".hidden": "", "a b/100% ä+#?&=;.txt": "odd", "line\nbreak\\": "odder", "large": strings.Repeat("x", largeFile)}
+	for i := 0; len(files) < n; i++ {
+		content := [...]string{"", fmt.Sprint(i), strings.Repeat("equal ", 20)}
+		name := fmt.Sprintf("%d/%d/file %d", i%7, i%31, i)
+		if files[name] = strings.Repeat(fmt.Sprint(i, " "), 40+i%500); i%10 < len(content) {
+			files[name] = content[i%10]
+		}
+	}
+	return files
+}
+
+// customer returns the options of an account with money on all nodes of a cluster.
+func customer(t *testing.T, c *testcluster.Cluster, nodes int) (key, url string) {
+	t.Helper()
+	var urls []string
+	for i := range nodes {
+		urls = append(urls, "http://"+c.Addr(i))
+	}
+	url = "--url=" + strings.Join(urls, ",")
+	operator := "--admin-token=" + c.Node(0).AdminToken()
+	account := ringbin(t, "", "account", "create", "--email=a@example.com", "--balance-cents=100000", operator, url)
+	return "--key=" + ringbin(t, "", "key", "create", "--account="+account, "--name=first", operator, url), url
+}
+
+// failing runs a command, and returns its exit code and both its outputs.
+func failing(args ...string) (code int, out, problems string) {
+	var stdout, stderr bytes.Buffer
+	code = run(streams{in: strings.NewReader(""), out: &stdout, err: &stderr}, args)
+	return code, stdout.String(), stderr.String()
+}
+
+// roundTrip uploads a folder, lists it, downloads it, and removes it.
+func roundTrip(t *testing.T, nodes, n int) {
+	t.Helper()
+	key, url := customer(t, testcluster.Start(t, nodes, testcluster.Options{}), nodes)
+	timed := func(args ...string) string {
+		began := time.Now()
+		out := ringbin(t, "", append(args, key, url)...)
+		t.Logf("%s of %d files: %s", args[0], n, time.Since(began).Round(time.Millisecond))
+		return out
+	}
+	files, out := someFiles(n), t.TempDir()
+	if lines := strings.Count(timed("put", files.write(t)), "\n") + 1; lines != n {
+		t.Errorf("put prints %d lines for %d files", lines, n)
+	}
+	var listed []metadata
+	if err := json.Unmarshal([]byte(timed("ls", "--output=json")), &listed); err != nil || len(listed) != n {
+		t.Fatalf("ls lists %d of %d files: %v", len(listed), n, err)
+	}
+	for _, m := range listed {
+		if content, ok := files[strings.TrimPrefix(m.Filename, "photos/")]; !ok || storage.SumCID([]byte(content)).String() != m.CID {
+			t.Fatalf("ls lists %q as %s", m.Filename, m.CID)
+		}
+	}
+	timed("get", "photos", "-o", out)
+	if diff := cmp.Diff(files, readTree(t, out)); diff != "" {
+		t.Error(diff)
+	}
+	timed("rm", "-r", "photos")
+	if left := timed("ls", "--output=json"); left != "[]" {
+		t.Errorf("after rm: %s", left)
+	}
+}
+
+func TestFolderComesOutEqual(t *testing.T) { roundTrip(t, 1, 120) } //nolint:paralleltest // a whole node, which looks for leaked goroutines
+
+func TestTenThousandFiles(t *testing.T) { roundTrip(t, 3, 10_000) } //nolint:paralleltest // a whole cluster
+
+// TestPutDuringAnUpgrade checks that content is stored while the cluster can't keep names.
+func TestPutDuringAnUpgrade(t *testing.T) { //nolint:paralleltest // a whole node
+	key, url := customer(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.LevelBuckets) }}), 1)
+	text := strings.Repeat("kept ", 20)
+	dir := tree{"a": text}.write(t)
+	for arg, want := range map[string]int{dir + "/a": exitcode.OK, dir: exitcode.Failed} {
+		code, out, problems := failing("put", arg, key, url)
+		if code != want || !strings.Contains(problems, "stored 1 file without a name") {
+			t.Fatalf("put %s exits with %d: %s", arg, code, problems)
+		}
+		if got := ringbin(t, "", "get", strings.Fields(out)[0], url); got != text {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
+func serverOf(t *testing.T, h http.HandlerFunc) (url string) {
+	t.Helper()
+	s := httptest.NewServer(h)
+	t.Cleanup(s.Close)
+	return "--url=" + s.URL
+}
+
+// TestNamesStayInTheFolder gets names from a server that lead outside, by themselves or through a link.
+func TestNamesStayInTheFolder(t *testing.T) {
+	t.Parallel()
+	around := tree{"out/": "", "other/": ""}.write(t)
+	if err := os.Symlink("../other", around+"/out/link"); err != nil {
+		t.Fatal(err)
+	}
+	var items []metadata
+	for _, name := range []string{"d/../up", "d/" + around + "/whole", "d/link/through", "d/link/folder/", "d/.", "e/else", "d/good"} {
+		items = append(items, metadata{CID: storage.SumCID([]byte("text")).String(), Size: 4, Filename: name})
+	}
+	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/files" {
+			_ = json.NewEncoder(w).Encode(map[string]any{"items": items, "next_cursor": nil})
+			return
+		}
+		_, _ = io.WriteString(w, "text")
+	})
+	code, _, problems := failing("get", "d/", "-o", around+"/out", "--key=k", url)
+	if code != exitcode.Refused || !strings.Contains(problems, "6 of 7 files failed") {
+		t.Errorf("exit code %d: %s", code, problems)
+	}
+	if err := os.Remove(around + "/out/link"); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(tree{"other/": "", "out/good": "text"}, readTree(t, around)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// acceptUpload answers an upload as a node does that knows no names.
+func acceptUpload(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String()})
+}
+
+// TestPutSendsSeveralAtATime uses a server that answers only once three uploads have arrived.
+func TestPutSendsSeveralAtATime(t *testing.T) {
+	t.Parallel()
+	var arrived sync.WaitGroup
+	arrived.Add(3)
+	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+		arrived.Done()
+		arrived.Wait()
+		acceptUpload(w, r)
+	})
+	dir := tree{"a": "1", "b": "2", "c": "3"}.write(t)
+	files := []string{dir + "/c", dir + "/a", dir + "/b"}
+	got, want := ringbin(t, "", append([]string{"put", "--key=k", url}, files...)...), ringbin(t, "", append([]string{"cid"}, files...)...)
+	if got != want {
+		t.Errorf("got %q, want the order of the arguments: %q", got, want)
+	}
+}
+
+// TestPutOfAGrowingFile appends to a file after it was hashed.
+func TestPutOfAGrowingFile(t *testing.T) {
+	t.Parallel()
+	text := strings.Repeat("a line\n", expectFrom)
+	file := tree{"log": text}.write(t) + "/log"
+	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+		f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		_, _ = f.WriteString("one more\n")
+		_ = f.Close()
+		acceptUpload(w, r)
+	})
+	if got, want := ringbin(t, "", "put", file, "--key=k", url), storage.SumCID([]byte(text)).String(); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestPutIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		status     int
+		body, want string
+		requests   int32
+	}{
+		{402, `{"error":"Insufficient balance","code":"insufficient_balance","details":{"required_cents":2000000000}}`, "required_cents: 2000000000. 3 of 3 files are not done", 1},
+		{413, `{"error":"Too large","code":"payload_too_large","details":{"max_bytes":5368709120}}`, "this cluster takes up to 5.0 GiB", 3},
+		{413, `<html>413 Request Entity Too Large</html>`, "a proxy in front of the node refuses 1 B", 3},
+	} {
+		var requests atomic.Int32
+		url := serverOf(t, func(w http.ResponseWriter, _ *http.Request) {
+			requests.Add(1)
+			http.Error(w, c.body, c.status)
+		})
+		code, _, problems := failing("put", tree{"a": "1", "b": "2", "c": "3"}.write(t), "--parallel=1", "--key=k", url)
+		if code != exitcode.Refused || !strings.Contains(problems, c.want) || requests.Load() != c.requests {
+			t.Errorf("%s: exit code %d after %d requests: %s", c.body, code, requests.Load(), problems)
+		}
+	}
+}
+
+func TestNameOf(t *testing.T) {
+	t.Parallel()
+	for arg, want := range map[string]string{
+		"a.txt": "a.txt", "./a//b/": "a/b", ".": "", "/": "", "/home/ann/photos/": "photos", "../up/a.txt": "a.txt", "..": "cmd", "a/../b": "b",
+	} {
+		if got := nameOf(arg); got != want {
+			t.Errorf("%q: got %q, want %q", arg, got, want)
+		}
+	}
+}
+
+// TestSpeedIsThatOfTheLine sends 1 MiB a second, after buffers have taken 4 MiB at once.
+func TestSpeedIsThatOfTheLine(t *testing.T) {
+	t.Parallel()
+	var s speedometer
+	var got []string
+	for second, mib := range []int64{4, 5, 6, 7, 0, 1, 3} { // with a retry on a faster line
+		got = append(got, s.text(time.Unix(int64(second), 0), mib<<20, 11<<20))
+	}
+	if diff := cmp.Diff([]string{"", "", "1.0 MiB/s 5s", "1.0 MiB/s 4s", "", "", "2.0 MiB/s 4s"}, got); diff != "" {
+		t.Error(diff)
+	}
+}

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"ringbin/api/hashbin/client"
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/storage"
+)
+
+// openFolder opens a folder for downloads, and makes it if it is missing.
+func openFolder(dir string) (*os.Root, error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil { //nolint:gosec // restricted by the umask
+		return nil, err
+	}
+	return os.OpenRoot(dir)
+}
+
+// getFolder downloads the files of a target into a folder.
+func getFolder(o *clientOptions, t target, dir string, parallel int) error {
+	root, err := openFolder(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // it only holds the folder open
+	p, size := o.progress(), totalSize(t.files)
+	d := folderDownload{o: o, root: root, prefix: t.prefix, counted: p.task(countFiles(len(t.files)), size)}
+	skipped := 0
+	err = batch[metadata, bool]{
+		cmd: o.cmd, progress: p, parallel: parallel, work: d.get,
+		done: func(_ metadata, equal bool) error {
+			if equal {
+				skipped++
+			}
+			return nil
+		},
+	}.run(t.client, t.files)
+	if err == nil {
+		notice(o.cmd, "%s, %s, in %s; %d were there already", countFiles(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
+	}
+	return err
+}
+
+// folderDownload writes files into a folder.
+type folderDownload struct {
+	o       *clientOptions
+	root    *os.Root
+	prefix  string // of the names, which the folder replaces
+	counted *task
+}
+
+// get writes one file, unless an equal one is there.
+func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error) {
+	if m.Filename == d.prefix { // the folder itself, which was empty once
+		return false, nil
+	}
+	rest, below := strings.CutPrefix(m.Filename, d.prefix)
+	rest, folder := strings.CutSuffix(rest, "/")
+	name, err := filepath.Localize(rest)
+	if err != nil || !below || name == "." {
+		return false, exitcode.With(exitcode.Refused, errors.New("this name can't be a file inside the folder"))
+	}
+	if folder {
+		return false, d.root.MkdirAll(name, 0o777)
+	}
+	cid, err := storage.ParseCID(m.CID)
+	if err != nil {
+		return false, fmt.Errorf("the server lists it as %q: %w", m.CID, err)
+	}
+	if d.has(name, cid) {
+		d.counted.add(0, -m.Size)
+		return true, nil
+	}
+	if err := d.root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
+		return false, err
+	}
+	return false, saveFile(d.o.cmd.Context(), c, downloadOf(cid), d.root, name, d.counted)
+}
+
+// has reports whether the folder has a file with this content.
+func (d folderDownload) has(name string, cid storage.CID) bool {
+	if info, err := d.root.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() != cid.Size() {
+		return false
+	}
+	f, err := d.root.Open(name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	got, err := sum(d.o.cmd.Context(), io.LimitReader(f, cid.Size()+1))
+	return err == nil && got == cid
+}

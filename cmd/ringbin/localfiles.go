@@ -1,0 +1,133 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+var errBadName = exitcode.Usagef(`a name must be a relative path without "..", in UTF-8, of at most %d bytes`, meta.FilenameMax)
+
+// localFile is a file that put uploads.
+type localFile struct {
+	path     string // on this machine
+	name     string // in the cluster; "": none. With a slash at the end it is an empty folder
+	size     int64
+	stream   bool // a pipe or a device, whose size is not known
+	inFolder bool
+	err      error // why it can't be uploaded
+}
+
+func (f localFile) label() string { return f.path }
+func (f localFile) alone() bool   { return f.stream || f.size >= largeFile }
+
+// read returns the content of the file.
+func (f localFile) read(cmd *cobra.Command, p *progress) (*input, error) {
+	if f.inFolder && strings.HasSuffix(f.name, "/") {
+		return &input{name: f.path, path: os.DevNull, cid: storage.SumCID(nil)}, nil
+	}
+	return readInput(cmd, f.path, p)
+}
+
+// localFiles are the files that the arguments of put name.
+type localFiles struct {
+	cmd     *cobra.Command
+	files   []localFile
+	bytes   int64
+	folders bool // an argument is a folder
+}
+
+// findFiles finds the files of the arguments, in their order. name replaces the name of an argument.
+func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
+	l := &localFiles{cmd: cmd}
+	name = strings.TrimSuffix(name, "/")
+	for _, arg := range args {
+		if arg == stdinName {
+			l.add(localFile{path: arg, name: name, stream: true})
+			continue
+		}
+		switch info, err := os.Stat(arg); {
+		case err != nil:
+			l.add(localFile{path: arg, err: err})
+		case info.IsDir():
+			l.folders = true
+			l.addFolder(arg, cmp.Or(name, nameOf(arg)))
+		case !info.Mode().IsRegular():
+			l.add(localFile{path: arg, name: name, stream: true})
+		case name == "" && !meta.ValidFilename(nameOf(arg)):
+			warn(cmd, "%s is stored without its name: %v", printable(arg), errBadName)
+			l.add(localFile{path: arg, size: info.Size()})
+		default:
+			l.add(localFile{path: arg, name: cmp.Or(name, nameOf(arg)), size: info.Size()})
+		}
+	}
+	return l
+}
+
+// nameOf returns the name in the cluster for an argument. A path below the working directory
+// stays whole, so that "put */*.jpg" gives no two files the same name.
+func nameOf(arg string) string {
+	if !filepath.IsLocal(arg) {
+		if whole, err := filepath.Abs(arg); err == nil {
+			arg = whole
+		}
+		arg = filepath.Base(arg)
+	}
+	return strings.TrimPrefix(path.Clean("/"+filepath.ToSlash(arg)), "/")
+}
+
+func (l *localFiles) add(f localFile) {
+	if f.inFolder && f.err == nil && !meta.ValidFilename(f.name) {
+		f.err = errors.Join(errBadName, errors.New("rename it"))
+	}
+	l.files, l.bytes = append(l.files, f), l.bytes+f.size
+}
+
+// addFolder adds all below a folder. It follows no symbolic link: everybody who has a CID can read
+// its content, so nothing outside the folder may slip in.
+func (l *localFiles) addFolder(dir, name string) {
+	before := len(l.files)
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		l.add(localFile{path: dir, err: err})
+	}
+	for _, e := range entries {
+		f := localFile{path: filepath.Join(dir, e.Name()), name: path.Join(name, e.Name()), inFolder: true}
+		if f.path == stdinName {
+			f.path = "./" + stdinName
+		}
+		switch {
+		case e.IsDir():
+			l.addFolder(f.path, f.name)
+		case e.Type().IsRegular():
+			var info fs.FileInfo
+			if info, f.err = e.Info(); f.err == nil {
+				f.size = info.Size()
+			}
+			l.add(f)
+		default:
+			warn(l.cmd, "%s is left out: it is a symbolic link or a special file", printable(f.path))
+		}
+	}
+	if len(l.files) == before && name != "" {
+		l.add(localFile{path: dir, name: name + "/", inFolder: true})
+	}
+}
+
+// label returns a text for a progress bar.
+func (l *localFiles) label() string {
+	if len(l.files) != 1 {
+		return countFiles(len(l.files))
+	}
+	return inputLabel(l.files[0].path)
+}

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/BurntSushi/toml"
+)
+
+// storedLogin has the options for one cluster, by their names.
+type storedLogin map[string]any
+
+// logins is the file of "ringbin login", the latest login first. That one stands at the top of the
+// file, where older versions read it. The others are tables named formerLogins.
+type logins []storedLogin
+
+const formerLogins = "former"
+
+// readLogins reads the file of logins. A missing file has none.
+func readLogins(path string) (logins, error) {
+	latest, err := readOptions(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	former, _ := latest[formerLogins].([]map[string]any)
+	delete(latest, formerLogins)
+	all := logins{latest}
+	for _, l := range former {
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+// write replaces the file at path, which only this user can read.
+func (all logins) write(path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file := maps.Clone(all[0])
+	if len(all) > 1 {
+		file[formerLogins] = all[1:]
+	}
+	b := strings.Builder{}
+	b.WriteString("# Written by \"ringbin login\". Options of the client's commands; keep it to yourself.\n")
+	if err := toml.NewEncoder(&b).Encode(file); err != nil {
+		return err
+	}
+	return writeSecret(path, strings.TrimRight(b.String(), "\n"), true)
+}
+
+// split returns the latest login that has one of the URLs, or nil, and all others.
+func (all logins) split(urls []string) (same storedLogin, others logins) {
+	for _, l := range all {
+		if same == nil && slices.ContainsFunc(urls, l.has) {
+			same = l
+		} else {
+			others = append(others, l)
+		}
+	}
+	return same, others
+}
+
+func (l storedLogin) urls() (urls []string) {
+	list, _ := l["url"].([]any)
+	for _, u := range list {
+		urls = append(urls, fmt.Sprint(u))
+	}
+	return urls
+}
+
+func (l storedLogin) has(url string) bool {
+	return slices.Contains(l.urls(), strings.TrimRight(url, "/"))
+}
+
+// with returns the stored login with what the user gave now. It also names the kinds of keys that
+// were kept, and those that were replaced by others. Keys are shown only once, so none may go unnoticed.
+func (l storedLogin) with(given login) (merged storedLogin, kept, replaced []string) {
+	merged = storedLogin{}
+	maps.Copy(merged, l)
+	if merged["url"] = given.URL; given.CAFile != "" {
+		merged["ca-file"] = given.CAFile
+	}
+	for _, kind := range []struct {
+		name    string
+		options map[string]string
+	}{
+		{"the API key", map[string]string{"key": given.Key}},
+		{"the key for pastes", map[string]string{"paste-key": given.PasteKey}},
+		{"the operator's secret", map[string]string{"admin-token": given.AdminToken, "cluster-secret-file": given.SecretFile}},
+	} {
+		before := map[string]string{}
+		for option := range kind.options {
+			if value, ok := l[option].(string); ok {
+				before[option] = value
+			}
+		}
+		maps.DeleteFunc(kind.options, func(_, value string) bool { return value == "" })
+		switch {
+		case len(before) > 0 && len(kind.options) == 0:
+			kept = append(kept, kind.name)
+			continue
+		case len(before) > 0 && !maps.Equal(before, kind.options):
+			replaced = append(replaced, kind.name)
+		}
+		for option := range before {
+			delete(merged, option)
+		}
+		for option, value := range kind.options {
+			merged[option] = value
+		}
+	}
+	return merged, kept, replaced
+}

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/exitcode"
+)
+
+// synonyms are the commands of other programs, each with what does its job here.
+var synonyms = map[string]string{
+	"status": "cluster status, doctor", "health": "doctor",
+	"upload": "put", "add": "put", "download": "get", "cat": "get",
+	"delete": "rm", "remove": "rm", "list": "ls", "info": "stat",
+	"start": "serve", "run": "serve", "validate": "config check",
+}
+
+// explainMistakes makes the errors for wrong commands and arguments name the next step.
+func explainMistakes(root *cobra.Command) {
+	explainArguments(root)
+	for word, meant := range synonyms {
+		root.AddCommand(&cobra.Command{
+			Use: word, Hidden: true, DisableFlagParsing: true,
+			PersistentPreRun: func(*cobra.Command, []string) {}, // options do not matter
+			RunE: func(*cobra.Command, []string) error {
+				return exitcode.Usagef("unknown command %q for %q\nDid you mean this?\n%s", word, root.Name(), meant)
+			},
+		})
+	}
+}
+
+// explainArguments adds an example to the errors for a wrong number of arguments.
+func explainArguments(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		explainArguments(sub)
+	}
+	check := cmd.Args
+	if check == nil || cmd.HasSubCommands() {
+		return
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
+		if err == nil {
+			return nil
+		}
+		example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")
+		example, _, _ = strings.Cut(example, "  #")
+		_, wanted, takesArguments := strings.Cut(cmd.Use, " ")
+		switch {
+		case takesArguments && len(args) == 0:
+			return exitcode.Usagef("%s needs %s, for example: %s", cmd.Name(), wanted, example)
+		case takesArguments:
+			return exitcode.Usagef("%w; for example: %s", err, example)
+		case len(args) == 1 && cmd.Flags().Lookup("data-dir") != nil:
+			return exitcode.Usagef("%s takes no arguments. Did you mean this? %s --data-dir %s", cmd.Name(), cmd.CommandPath(), args[0])
+		}
+		return exitcode.Usagef("%s takes no arguments, and got %q; for example: %s", cmd.Name(), args[0], example)
+	}
+}
+
+// similarOption returns the option that a mistyped name probably means, or "". Case, hyphens and
+// underscores do not count.
+func similarOption(typed string, known map[string]bool) string {
+	plain := func(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
+	// Cobra compares only the names of commands. Short names get less leeway, or all would be similar.
+	typed = plain(typed)
+	names, options := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}, map[string]string{}
+	for _, option := range slices.Sorted(maps.Keys(known)) {
+		options[plain(option)] = option
+		names.AddCommand(&cobra.Command{Use: plain(option), Run: func(*cobra.Command, []string) {}})
+	}
+	if option, ok := options[typed]; ok || typed == "" {
+		return option
+	}
+	if similar := names.SuggestionsFor(typed); len(similar) > 0 {
+		return options[similar[0]]
+	}
+	return ""
+}
+
+// mistypedVariables returns a warning for each variable that resembles one of an option. Other
+// variables with the prefix are none of this program's business: Kubernetes sets some, for example.
+func mistypedVariables(root *cobra.Command, environment []string) (warnings []string) {
+	known := optionsOf(root)
+	for _, variable := range environment {
+		name, _, _ := strings.Cut(variable, "=")
+		if !strings.HasPrefix(name, envPrefix) {
+			continue
+		}
+		if option := similarOption(name[len(envPrefix):], known); option != "" && envName(option) != name {
+			warnings = append(warnings, fmt.Sprintf("%s sets no option. Did you mean %s?", name, envName(option)))
+		}
+	}
+	return warnings
+}

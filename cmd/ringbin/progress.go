@@ -1,0 +1,159 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+	"github.com/vbauerster/mpb/v8"
+	"github.com/vbauerster/mpb/v8/decor"
+)
+
+const (
+	labelMax     = 24                     // characters before a bar
+	barPause     = 200 * time.Millisecond // without a bar after a printed line, since more lines may follow
+	speedSettles = time.Second            // at the start, when bytes only fill the buffers of the connection
+	speedWindow  = 10 * time.Second       // over which the speed is averaged
+)
+
+// progress shows one bar on a terminal, for the task that has last moved bytes. Several
+// goroutines may use it.
+type progress struct {
+	terminal io.Writer // nil: nothing is shown
+
+	mu     sync.Mutex // protects all below, and the counts of tasks
+	shown  *task
+	bars   *mpb.Progress
+	bar    *mpb.Bar
+	paused time.Time // until then no bar is shown
+}
+
+// newProgress returns the progress of a command. The caller must call hide at the end.
+func newProgress(cmd *cobra.Command) *progress {
+	if w := cmd.ErrOrStderr(); isTerminal(w) && !isSet(cmd, "quiet") && !isSet(cmd, "verbose") {
+		return &progress{terminal: w}
+	}
+	return &progress{}
+}
+
+// task is work on a number of bytes.
+type task struct {
+	p           *progress
+	label       string
+	done, total int64
+	speed       speedometer // used by the bar's goroutine only
+}
+
+func (p *progress) task(label string, total int64) *task {
+	if r := []rune(printable(label)); len(r) > labelMax {
+		label = string(r[:labelMax-3]) + "..."
+	}
+	return &task{p: p, label: printable(label), total: total}
+}
+
+// add adds to the bytes that are done, and to the total.
+func (t *task) add(done, total int64) {
+	p := t.p
+	if p.terminal == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.done, t.total = t.done+done, t.total+total
+	if p.shown != t {
+		if time.Now().Before(p.paused) {
+			return
+		}
+		p.removeBar()
+		p.shown, p.bars = t, mpb.New(mpb.WithOutput(p.terminal))
+		p.bar = p.bars.AddBar(0, // without a total it does not end by itself, so that a retry can use it
+			mpb.PrependDecorators(decor.Name(t.label+" "), decor.CountersKibiByte("% .1f / % .1f")),
+			mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return t.speed.text(time.Now(), s.Current, s.Total) })),
+		)
+	}
+	p.bar.SetTotal(t.total, false)
+	p.bar.SetCurrent(t.done)
+}
+
+func (p *progress) removeBar() {
+	if p.shown != nil {
+		p.bar.Abort(true)
+		p.bars.Wait()
+		p.shown = nil
+	}
+}
+
+// hide removes the bar until more bytes move.
+func (p *progress) hide() { p.above(func() {}) }
+
+// above calls write while no bar is in the way.
+func (p *progress) above(write func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.removeBar()
+	write()
+	p.paused = time.Now().Add(barPause)
+}
+
+// attempt counts the bytes of one file for a task, as an io.Writer.
+type attempt struct {
+	task *task
+
+	mu    sync.Mutex // the transport may still read the body of an attempt that has failed
+	bytes int64
+}
+
+// Write implements io.Writer.
+func (a *attempt) Write(p []byte) (int, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.bytes += int64(len(p))
+	a.task.add(int64(len(p)), 0)
+	return len(p), nil
+}
+
+// restart takes back what was counted.
+func (a *attempt) restart() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.task.add(-a.bytes, 0)
+	a.bytes = 0
+}
+
+// speedometer divides bytes by the time that has passed. The time that single reads take says
+// nothing: a file is read much faster than a line takes it.
+type speedometer struct {
+	began   time.Time
+	samples []sample // of the last speedWindow
+}
+
+type sample struct {
+	at    time.Time
+	bytes int64
+}
+
+// text returns the speed and the remaining time, or "" while they are not known.
+func (s *speedometer) text(now time.Time, done, total int64) string {
+	if s.began.IsZero() || len(s.samples) > 0 && done < s.samples[len(s.samples)-1].bytes { // a retry
+		s.began, s.samples = now, nil
+	}
+	if now.Sub(s.began) < speedSettles {
+		return ""
+	}
+	s.samples = append(s.samples, sample{now, done})
+	for now.Sub(s.samples[0].at) > speedWindow {
+		s.samples = s.samples[1:]
+	}
+	passed := now.Sub(s.samples[0].at)
+	if passed < speedSettles {
+		return ""
+	}
+	rate := float64(done-s.samples[0].bytes) / passed.Seconds()
+	if rate < 1 {
+		return "0 B/s"
+	}
+	return fmt.Sprintf("%s/s %s", humanize.IBytes(uint64(rate)), time.Duration(float64(max(0, total-done))/rate)*time.Second)
+}

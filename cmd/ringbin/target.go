@@ -1,0 +1,157 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"ringbin/api/hashbin/client"
+	"ringbin/api/paste69/encrypted"
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// targetHelp explains the arguments that get, stat and rm have in common.
+const targetHelp = `WHAT is a CID, a link to content or to a paste, or the name of a file or folder as
+"ringbin ls" shows it. A dot stands for all files that have a name.`
+
+// target is what an argument of get, stat or rm names: content, a paste, or files of the account.
+type target struct {
+	download // of the content, the paste or the one file
+
+	client *client.Client
+	link   *url.URL   // nil: the argument is no link
+	files  []metadata // that the argument names; nil for a CID or a link
+	folder bool
+	prefix string // with which the names of a folder's files begin
+}
+
+// download is content that can be fetched.
+type download struct {
+	path string
+	cid  storage.CID
+	// named reports whether the CID is known. Otherwise the node names it in its answer.
+	named bool
+	// key decrypts a paste; "": the link has none.
+	key string
+}
+
+func downloadOf(cid storage.CID) download {
+	return download{path: "/api/content/" + cid.String(), cid: cid, named: true}
+}
+
+// target returns what an argument names. An argument that can be a CID is one. A file with such
+// a name is written ./NAME.
+func (o *clientOptions) target(arg string) (target, error) {
+	if strings.HasPrefix(arg, "http://") || strings.HasPrefix(arg, "https://") {
+		return o.linked(arg)
+	}
+	c, err := o.client()
+	if err != nil {
+		return target{}, err
+	}
+	cid, err := storage.ParseCID(arg)
+	if err == nil {
+		return target{download: downloadOf(cid), client: c}, nil
+	}
+	if c.Key == "" {
+		return target{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
+	}
+	return named(o.cmd.Context(), c, arg)
+}
+
+// linked returns what a link names. Its client asks the host of the link.
+func (o *clientOptions) linked(link string) (target, error) {
+	u, err := url.Parse(link)
+	if err != nil || u.Host == "" {
+		return target{}, exitcode.Usagef("%q is no URL", link)
+	}
+	t := target{download: download{path: u.EscapedPath()}, link: u}
+	if u.RawQuery != "" {
+		t.path += "?" + u.RawQuery
+	}
+	if encrypted.IsKey(u.Fragment) {
+		t.key = u.Fragment
+	}
+	name, _, _ := strings.Cut(path.Base(u.Path), ".")
+	if cid, err := storage.ParseCID(name); err == nil {
+		t.cid, t.named = cid, true
+	}
+	at := u.Scheme + "://" + u.Host
+	if t.client, err = o.clientOf([]string{at}); err != nil {
+		return t, err
+	}
+	known := slices.ContainsFunc(o.urls, func(s string) bool { return strings.TrimRight(s, "/") == at })
+	if t.client.Key = ""; known && !t.named { // keys are only for the nodes that they were given for
+		t.client.Key, err = o.keyForPastes()
+	}
+	return t, err
+}
+
+// paste returns the id of the paste that a link names, and its key if the link is one that deletes.
+func (t target) paste() (id, deleteKey string, err error) {
+	parts := strings.Split(strings.Trim(t.link.Path, "/"), "/")
+	if len(parts) > 1 && slices.Contains([]string{"p", "raw", "download", "share", "delete"}, parts[0]) {
+		parts = parts[1:]
+	}
+	id, _, _ = strings.Cut(parts[0], ".")
+	if id == "" || len(parts) > 2 {
+		return "", "", exitcode.Usagef("the link leads neither to content nor to a paste of Paste69")
+	}
+	if len(parts) == 2 {
+		if form, _, _ := strings.Cut(parts[1], "."); form != "raw" && form != "download" {
+			deleteKey = parts[1]
+		}
+	}
+	return url.PathEscape(id), deleteKey, nil
+}
+
+// named returns the file of the account with a name, or else the files in the folder with that
+// name. With a slash at the end it is always the folder.
+func named(ctx context.Context, c *client.Client, arg string) (target, error) {
+	t, name := target{client: c}, path.Clean(arg)
+	if arg == "" || name != "." && !meta.ValidFilename(name) {
+		return t, exitcode.Usagef("%q: %w", arg, errBadName)
+	}
+	if name != "." && !strings.HasSuffix(arg, "/") {
+		var first struct {
+			Items []metadata `json:"items"`
+		}
+		err := c.Call(ctx, http.MethodGet, filesPath(name)+"&limit=1", nil, &first)
+		if err != nil {
+			return t, withoutNames(err, arg)
+		}
+		if len(first.Items) > 0 && first.Items[0].Filename == name {
+			cid, err := storage.ParseCID(first.Items[0].CID)
+			t.download, t.files = downloadOf(cid), first.Items
+			return t, err
+		}
+	}
+	if t.folder = true; name != "." {
+		t.prefix = name + "/"
+	}
+	var err error
+	if t.files, err = pages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
+		return t, withoutNames(err, arg)
+	}
+	if len(t.files) == 0 {
+		return t, exitcode.With(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
+	}
+	return t, nil
+}
+
+func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
+
+// withoutNames explains the answer of a node that has no list of files.
+func withoutNames(err error, arg string) error {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
+		return exitcode.With(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))
+	}
+	return err
+}

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+// bindVerbosity adds -q and -v to all commands. They change only what goes to standard error.
+func bindVerbosity(root *cobra.Command) {
+	f := root.PersistentFlags()
+	f.BoolP("quiet", "q", false, "print only results, warnings and errors: no progress and no notices")
+	f.BoolP("verbose", "v", false, "print each request to a node with its answer; a node logs at the level debug")
+}
+
+// isSet reports whether a command has an option that is true.
+func isSet(cmd *cobra.Command, option string) bool {
+	set, err := cmd.Flags().GetBool(option)
+	return err == nil && set
+}
+
+// warn prints a line about something that the user may have to act on.
+func warn(cmd *cobra.Command, format string, args ...any) {
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: "+format+"\n", args...) // an error here can't be reported anywhere
+}
+
+// notice is like warn for lines that -q and --output json leave out.
+func notice(cmd *cobra.Command, format string, args ...any) {
+	if !isSet(cmd, "quiet") && !wantsJSON(cmd) {
+		warn(cmd, format, args...)
+	}
+}
+
+// logLevel returns the level of a node's log: that of the option log-level, or else of -v or -q.
+func logLevel(cmd *cobra.Command, level string) string {
+	switch {
+	case cmd.Flags().Changed("log-level"):
+		return level
+	case isSet(cmd, "verbose"):
+		return "debug"
+	case isSet(cmd, "quiet"):
+		return "warn"
+	}
+	return level
+}
