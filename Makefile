@@ -59,7 +59,7 @@ LONG := \
 	TestDashboardWithoutLeader TestOperatorDrainsInBrowser TestPasswordPage TestKeysPage TestAdminPages \
 	TestDashboardFitsScreens TestPagesInBrowser TestDroppedFilesKeepTheirNames TestTextSurvivesErrors \
 	TestUploadWhileLeaderDies TestProcessSecrets \
-	TestTenThousandFiles TestScripts/names \
+	TestTenThousandFiles TestScripts/names TestScripts/mistakes \
 	TestUploadsSendNoForms TestPages/docs TestConsumer TestServeEndsAfterADiskErrorInAPeersUpload \
 	TestScripts/bench TestScripts/removed TestScripts/leave TestScripts/exit TestScripts/complete TestScripts/abuse
 

@@ -119,6 +119,9 @@ func readOptions(path string) (map[string]any, error) {
 	}
 	file := map[string]any{}
 	err = toml.Unmarshal(fields.UTF8(b), &file)
+	if err != nil && strings.Contains(err.Error(), `\u00a0`) {
+		err = fmt.Errorf("%w: that is a no-break space, as web pages have them; replace it by a plain one", err)
+	}
 	return file, err
 }
 

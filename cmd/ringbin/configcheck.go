@@ -41,12 +41,19 @@ FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
 			if err != nil {
 				return exitcode.Usagef("config %s: %w", path, err)
 			}
+			if len(file) == 0 {
+				return exitcode.Usagef("%s sets no option: a node needs data-dir at least", path)
+			}
 			ofNode, err := checkOptions(cmd, file)
 			if err != nil {
 				return exitcode.Usagef("%s: %s", path, oneLine(err))
 			}
 			return show(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "%s is valid\n", path)
+				if ofNode {
+					_, _ = fmt.Fprintf(w, "%s is valid\n", path)
+				} else {
+					_, _ = fmt.Fprintf(w, "%s is valid for clients; it has no options of a node\n", path)
+				}
 			})
 		},
 	}

@@ -25,10 +25,10 @@ import (
 	"ringbin/testcluster"
 )
 
-// tree maps the paths below a folder to their content. The path of an empty folder ends with a slash.
-type tree map[string]string
+// fileSet maps the paths below a folder to their content. The path of an empty folder ends with a slash.
+type fileSet map[string]string
 
-func (files tree) write(t *testing.T) (dir string) {
+func (files fileSet) write(t *testing.T) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "photos")
 	for name, content := range files {
@@ -43,9 +43,9 @@ func (files tree) write(t *testing.T) (dir string) {
 	return dir
 }
 
-func readTree(t *testing.T, dir string) tree {
+func readTree(t *testing.T, dir string) fileSet {
 	t.Helper()
-	files := tree{}
+	files := fileSet{}
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || path == dir {
 			return err
@@ -67,8 +67,8 @@ func readTree(t *testing.T, dir string) tree {
 }
 
 // someFiles returns n files: empty ones, ones that their CID contains, equal ones, and odd names.
-func someFiles(n int) tree {
-	files := tree{"empty/": "", "-": "a dash", ".hidden": "", "a b/100% ä+#?&=;.txt": "odd", "line\nbreak\\": "odder", "large": strings.Repeat("x", largeFile)}
+func someFiles(n int) fileSet {
+	files := fileSet{"empty/": "", "-": "a dash", ".hidden": "", "a b/100% ä+#?&=;.txt": "odd", "line\nbreak\\": "odder", "large": strings.Repeat("x", largeFile)}
 	for i := 0; len(files) < n; i++ {
 		content := [...]string{"", fmt.Sprint(i), strings.Repeat("equal ", 20)}
 		name := fmt.Sprintf("%d/%d/file %d", i%7, i%31, i)
@@ -140,7 +140,7 @@ func TestTenThousandFiles(t *testing.T) { roundTrip(t, 3, 10_000) } //nolint:par
 func TestPutDuringAnUpgrade(t *testing.T) { //nolint:paralleltest // a whole node
 	key, url := customer(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.LevelBuckets) }}), 1)
 	text := strings.Repeat("kept ", 20)
-	dir := tree{"a": text}.write(t)
+	dir := fileSet{"a": text}.write(t)
 	for arg, want := range map[string]int{dir + "/a": exitcode.OK, dir: exitcode.Failed} {
 		code, out, problems := failing("put", arg, key, url)
 		if code != want || !strings.Contains(problems, "stored 1 file without a name") {
@@ -162,7 +162,7 @@ func serverOf(t *testing.T, h http.HandlerFunc) (url string) {
 // TestNamesStayInTheFolder gets names from a server that lead outside, by themselves or through a link.
 func TestNamesStayInTheFolder(t *testing.T) {
 	t.Parallel()
-	around := tree{"out/": "", "other/": ""}.write(t)
+	around := fileSet{"out/": "", "other/": ""}.write(t)
 	if err := os.Symlink("../other", around+"/out/link"); err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func TestNamesStayInTheFolder(t *testing.T) {
 	if err := os.Remove(around + "/out/link"); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(tree{"other/": "", "out/good": "text"}, readTree(t, around)); diff != "" {
+	if diff := cmp.Diff(fileSet{"other/": "", "out/good": "text"}, readTree(t, around)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -205,7 +205,7 @@ func TestPutSendsSeveralAtATime(t *testing.T) {
 		arrived.Wait()
 		acceptUpload(w, r)
 	})
-	dir := tree{"a": "1", "b": "2", "c": "3"}.write(t)
+	dir := fileSet{"a": "1", "b": "2", "c": "3"}.write(t)
 	files := []string{dir + "/c", dir + "/a", dir + "/b"}
 	got, want := ringbin(t, "", append([]string{"put", "--key=k", url}, files...)...), ringbin(t, "", append([]string{"cid"}, files...)...)
 	if got != want {
@@ -217,7 +217,7 @@ func TestPutSendsSeveralAtATime(t *testing.T) {
 func TestPutOfAGrowingFile(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("a line\n", expectFrom)
-	file := tree{"log": text}.write(t) + "/log"
+	file := fileSet{"log": text}.write(t) + "/log"
 	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
 		f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
@@ -249,7 +249,7 @@ func TestPutIsRefused(t *testing.T) {
 			requests.Add(1)
 			http.Error(w, c.body, c.status)
 		})
-		code, _, problems := failing("put", tree{"a": "1", "b": "2", "c": "3"}.write(t), "--parallel=1", "--key=k", url)
+		code, _, problems := failing("put", fileSet{"a": "1", "b": "2", "c": "3"}.write(t), "--parallel=1", "--key=k", url)
 		if code != exitcode.Refused || !strings.Contains(problems, c.want) || requests.Load() != c.requests {
 			t.Errorf("%s: exit code %d after %d requests: %s", c.body, code, requests.Load(), problems)
 		}

@@ -43,9 +43,9 @@ type Client struct {
 	// reached, and after two seconds if nodes answer with errors. It gets the last error and the
 	// time that is left. Each call of the API calls it one time at most.
 	Waiting func(last error, left time.Duration)
-	// Tried, if not nil, is called after each attempt with its status, or with the error if no node
-	// has answered.
-	Tried func(method, url, outcome string, took time.Duration)
+	// Tried, if not nil, is called after each attempt with its URL. outcome is the status, or the
+	// error if no node has answered.
+	Tried func(method, at, outcome string, took time.Duration)
 
 	urls     []string
 	http     *http.Client
