@@ -128,7 +128,7 @@ func accountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, er
 }
 
 func contentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := uploadsOf(ctx, c, nil)
+	found, err := uploadsOf(ctx, c, nil, true)
 	all := make([]cobra.Completion, 0, len(found))
 	for _, m := range found {
 		all = append(all, cobra.CompletionWithDesc(m.CID, "of "+m.Uploaded.Format(time.DateTime)))

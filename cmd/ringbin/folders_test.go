@@ -114,7 +114,7 @@ func roundTrip(t *testing.T, nodes, n int) {
 		t.Errorf("put prints %d lines for %d files", lines, n)
 	}
 	var listed []metadata
-	if err := json.Unmarshal([]byte(timed("ls", "--output=json")), &listed); err != nil || len(listed) != n {
+	if err := json.Unmarshal([]byte(timed("ls", "--names", "--output=json")), &listed); err != nil || len(listed) != n {
 		t.Fatalf("ls lists %d of %d files: %v", len(listed), n, err)
 	}
 	for _, m := range listed {

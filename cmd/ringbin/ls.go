@@ -38,18 +38,23 @@ func totalSize(files []metadata) (bytes int64) {
 }
 
 func lsCommand() *cobra.Command {
-	var pastes bool
+	var pastes, names bool
 	cmd := &cobra.Command{
 		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: cobra.MaximumNArgs(1),
 		Long: `List what the account of the key has uploaded, newest first. With NAME, list that file,
 or all below that folder in the order of their names. A dot lists all files that have
-a name. Equal files have one CID, and a line for each of their names.`,
+a name. Equal files have one CID, and a line for each of their names.
+
+Scripts read the CID from the end of each line. So in a pipe, plain "ringbin ls" prints
+one line for each upload, without its name. --names adds the names there, too.`,
 	}
 	o := bindClient(cmd)
 	o.bindPasteKey()
 	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
 	cmd.Flags().BoolVar(&pastes, "pastes", false, "list the pastes that were made with a key for pastes of your account")
 	onlyGiven(cmd.Flags(), "pastes")
+	cmd.Flags().BoolVar(&names, "names", false, "print a line for each name, also in a pipe")
+	onlyGiven(cmd.Flags(), "names")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if pastes && len(args) > 0 {
 			return exitcode.Usagef("pastes: they are in no folder, so leave out %q", args[0])
@@ -61,27 +66,31 @@ a name. Equal files have one CID, and a line for each of their names.`,
 		if err != nil {
 			return err
 		}
-		all, err := uploadsOf(cmd.Context(), c, args)
+		names = names || len(args) > 0 || isTerminal(cmd.OutOrStdout())
+		all, err := uploadsOf(cmd.Context(), c, args, names)
 		if err != nil {
 			return err
 		}
-		// The name is last: it may contain spaces, and scripts count the columns before it.
-		return showTable(cmd, all, "UPLOADED\tEXPIRES\tSIZE\tCID\tNAME", func(m metadata) []any {
-			row := []any{m.Uploaded.Format(time.DateOnly), m.Expires.Format(time.DateOnly), humanize.IBytes(uint64(m.Size)), m.CID}
-			return append(row, m.Filename)
-		})
+		const head = "UPLOADED\tEXPIRES\tSIZE\tCID"
+		row := func(m metadata) []any {
+			return []any{m.Uploaded.Format(time.DateOnly), m.Expires.Format(time.DateOnly), humanize.IBytes(uint64(m.Size)), m.CID}
+		}
+		if !names {
+			return showTable(cmd, all, head, row)
+		}
+		return showTable(cmd, all, head+"\tNAME", func(m metadata) []any { return append(row(m), m.Filename) })
 	}
 	return cmd
 }
 
-// uploadsOf returns what ls lists for its arguments.
-func uploadsOf(ctx context.Context, c *client.Client, args []string) ([]metadata, error) {
+// uploadsOf returns the uploads that ls lists for its arguments. With eachName, an upload is there once for each of its names.
+func uploadsOf(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
 	if len(args) > 0 {
 		t, err := named(ctx, c, args[0])
 		return t.files, err
 	}
 	uploads, err := pages[metadata](ctx, c, "/api/content", "items")
-	if err != nil || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
+	if err != nil || !eachName || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
 		return uploads, err
 	}
 	files, err := pages[metadata](ctx, c, filesPath(""), "items")
