@@ -54,10 +54,14 @@ type CreateBin struct {
 	SchemaRevision uint64            `cbor:"8,keyasint,omitempty"`
 	Receipts       []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
 	XL             bool              `cbor:"10,keyasint,omitempty"`
+	Imported       *Origin           `cbor:"11,keyasint,omitempty"` // nil: the id is made of Random
 }
 
 // needs returns the lowest level at which the command may be proposed.
 func (c CreateBin) needs() Level {
+	if c.Imported != nil {
+		return LevelDates
+	}
 	if c.XL {
 		return LevelBuckets
 	}
@@ -180,7 +184,7 @@ func (t *tx) createBin(h Header, c CreateBin) Bin {
 	t.roomFor(a, c.CID, nil)
 	has := t.binAccount(c.Account)
 	withinCount(has.Bins, binsMax)
-	id, created := has.newID(t.now.Date, c.Random)
+	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
 	t.idUnused(binKey(id))
 	has.Bins++
 	b := Bin{
@@ -257,6 +261,7 @@ func (t *tx) deleteBin(h Header, c DeleteBin) Bin {
 	t.leaveVersions(b)
 	t.putBinAccount(b.Account, has)
 	bins.remove(t, b.ID)
+	t.retireBin(b.ID)
 	return b
 }
 

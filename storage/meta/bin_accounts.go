@@ -51,6 +51,8 @@ type binAccount struct {
 
 	Month    int64 `cbor:"6,keyasint,omitempty"` // beginning of the month to which Requests applies
 	Requests int64 `cbor:"7,keyasint,omitempty"` // number of requests that were reserved in that month
+
+	Imported bool `cbor:"8,keyasint,omitempty"` // some ids are from another host, and begin with no time of this account
 }
 
 func binAccountKey(account string) []byte { return key(tableBinAccounts).str(account) }

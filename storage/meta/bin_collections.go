@@ -20,9 +20,10 @@ type Collection struct {
 
 // CreateCollection makes a collection; applying it returns a [Collection].
 type CreateCollection struct {
-	Account string   `cbor:"1,keyasint"`
-	Random  RandomID `cbor:"2,keyasint"`
-	Name    string   `cbor:"3,keyasint"`
+	Account  string   `cbor:"1,keyasint"`
+	Random   RandomID `cbor:"2,keyasint"`
+	Name     string   `cbor:"3,keyasint"`
+	Imported *Origin  `cbor:"4,keyasint,omitempty"` // nil: the id is made of Random
 }
 
 // RenameCollection gives a collection another name; applying it returns a [Collection].
@@ -103,7 +104,7 @@ func (t *tx) createCollection(h Header, c CreateCollection) Collection {
 	missingIf(!ok)
 	has := t.binAccount(c.Account)
 	withinCount(has.Collections, collectionsMax)
-	id, created := has.newID(t.now.Date, c.Random)
+	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
 	t.idUnused(collectionKey(id))
 	has.Collections++
 	n := Collection{ID: id, Account: c.Account, Name: c.Name, Created: created}

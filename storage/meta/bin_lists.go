@@ -54,7 +54,7 @@ const idTimeDigits = 12
 
 // checkAfter refuses a position that no page of the account's bins has ended with. The
 // bin may be deleted by now, so there may be no record of it. But its id begins with a time
-// between the creation of the account and that of its newest bin.
+// between the creation of the account and that of its newest bin, unless it was imported.
 func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	if l.After == "" {
 		return
@@ -62,7 +62,7 @@ func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	owner, _ := table.Get[Account](r, key(tableAccounts).str(l.Account))
 	created, malformed := strconv.ParseInt(l.After[:min(len(l.After), idTimeDigits)], 16, 64)
 	b, known := bins.Get(r, l.After)
-	unknown := malformed != nil || created < owner.Created || created > has.Created || known && b.Account != l.Account
+	unknown := malformed != nil || !has.Imported && (created < owner.Created || created > has.Created) || known && b.Account != l.Account
 	invalidIf(unknown, "after", "the id of the last bin on the page before")
 }
 

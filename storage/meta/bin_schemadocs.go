@@ -27,6 +27,7 @@ type CreateSchemaDoc struct {
 	Name     string            `cbor:"3,keyasint"`
 	CID      storage.CID       `cbor:"4,keyasint"`
 	Receipts []storage.Receipt `cbor:"5,keyasint,omitempty"` // empty if the CID itself contains the content
+	Imported *Origin           `cbor:"6,keyasint,omitempty"` // nil: the id is made of Random
 }
 
 // UpdateSchemaDoc changes the fields that are not nil; applying it returns a
@@ -70,7 +71,7 @@ func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 	t.roomFor(a, c.CID, nil)
 	has := t.binAccount(c.Account)
 	withinCount(has.SchemaDocs, schemaDocsMax)
-	id, created := has.newID(t.now.Date, c.Random)
+	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
 	t.idUnused(schemaDocKey(id))
 	has.SchemaDocs++
 	d := SchemaDoc{ID: id, Account: c.Account, Name: c.Name, Created: created, CID: c.CID, Revision: 1}

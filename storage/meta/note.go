@@ -85,6 +85,7 @@ type CreateNote struct {
 	Created  int64             `cbor:"11,keyasint"`
 	Expires  int64             `cbor:"12,keyasint,omitempty"` // 0: never
 	Receipts []storage.Receipt `cbor:"13,keyasint,omitempty"` // empty if the CID itself contains the content
+	Imported bool              `cbor:"14,keyasint,omitempty"` // hash and code are from another host
 }
 
 // DeleteNote removes a note, also an expired or burned one; applying it returns the
@@ -128,6 +129,7 @@ func (n Note) check() {
 
 func (t *tx) createNote(h Header, c CreateNote) Note {
 	ownAccount(h, c.Account)
+	checkImporter(h, c.Account, c.Imported)
 	n := Note{
 		Hash: c.Hash, Code: c.Code, Account: c.Account, Title: c.Title, Language: c.Language, Privacy: c.Privacy, Burn: c.Burn,
 		Password: c.Password, CID: c.CID, Sealed: c.Sealed, Created: c.Created, Expires: c.Expires, Revision: 1,

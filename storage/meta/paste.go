@@ -41,6 +41,7 @@ type CreatePaste struct {
 	Expires   int64             `cbor:"10,keyasint"` // 0: never
 	DeleteKey [32]byte          `cbor:"11,keyasint"`
 	Receipts  []storage.Receipt `cbor:"12,keyasint,omitempty"` // empty if the CID itself contains the content
+	Imported  bool              `cbor:"13,keyasint,omitempty"` // the id is from another host
 }
 
 // DeletePaste removes a paste; applying it returns the removed [Paste].
@@ -76,6 +77,7 @@ func (p Paste) live(now int64) bool { return p.Expires == 0 || p.Expires > now }
 
 func (t *tx) createPaste(h Header, c CreatePaste) Paste {
 	ownAccount(h, c.Account)
+	checkImporter(h, c.Account, c.Imported)
 	t.idFree(c.ID)
 	t.endAhead(c.Expires)
 	a, ok := t.holder(c.Account)

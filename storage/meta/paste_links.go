@@ -32,9 +32,10 @@ type CreateLink struct {
 	Expires   int64    `cbor:"6,keyasint"` // 0: never
 	DeleteKey [32]byte `cbor:"7,keyasint"`
 	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id, which earlier versions would not find
+	Imported  bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
 }
 
-func (c CreateLink) needs() Level { return levelIf(c.Chosen) }
+func (c CreateLink) needs() Level { return levelIf(c.Chosen || c.Imported) }
 
 // UpdateLink changes the fields of a short link that are not nil; applying it returns the
 // [Link]. A link that was reported keeps its target until the operator has decided.
@@ -94,6 +95,7 @@ func (l Link) live(now int64) bool { return l.Expires == 0 || l.Expires > now }
 
 func (t *tx) createLink(h Header, c CreateLink) Link {
 	ownAccount(h, c.Account)
+	checkImporter(h, c.Account, c.Imported)
 	t.idFree(c.ID)
 	t.endAhead(c.Expires)
 	a, ok := t.account(c.Account)

@@ -47,7 +47,7 @@ const (
 	tablePastesOf  byte = 0x31 // account, newest first, id
 	tableLinks     byte = 0x32 // id -> Link
 	tableLinksOf   byte = 0x33 // account, newest first, id
-	tableIssued    byte = 0x34 // id of each paste, short link and note, and code of each note; kept for ever, so that none is issued twice
+	tableIssued    byte = 0x34 // id of each paste, short link and note, code of each note, and id of each deleted bin; kept for ever, so that none is issued twice
 	tableClicks    byte = 0x35 // link, day -> dayRecord; link, day, sort of name, name -> count
 	tableVisitors  byte = 0x36 // day, link, hash
 	tableSalts     byte = 0x37 // day -> Salt

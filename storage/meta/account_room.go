@@ -1,0 +1,24 @@
+package meta
+
+// Room is a quota of an account, and how much of it is used.
+type Room struct {
+	Setting          string // quota_bytes or free_quota_bytes; "": the account's own quota
+	FreeOnly         bool   // content that is paid for does not count
+	Bytes, UsedBytes int64
+	Items, UsedItems int64
+}
+
+// Rooms returns the quotas that limit an account.
+func (s Settings) Rooms(a Account) []Room {
+	var all []Room
+	for i, q := range s.quotas(a, true) {
+		r := Room{FreeOnly: i > 0, Bytes: q.bytes, UsedBytes: q.used.Bytes, Items: q.references(), UsedItems: q.used.References}
+		if a.QuotaBytes == 0 {
+			r.Setting = q.reason + "_bytes"
+		}
+		if q.bytes != 0 {
+			all = append(all, r)
+		}
+	}
+	return all
+}

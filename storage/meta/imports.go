@@ -1,0 +1,89 @@
+package meta
+
+import (
+	"strings"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// An import creates a paste, short link, note, bin, collection or schema doc under the id
+// that it had on another host. Two rules keep one account from getting another's links:
+//
+//   - Only the operator imports. Commands with a user's key are refused.
+//   - The id must be new to this cluster. Ids of deleted pastes, links, notes and bins stay taken.
+
+// Origin is what a bin, collection or schema doc keeps from the host that it comes from.
+type Origin struct {
+	ID      string `cbor:"1,keyasint"` // 24 hexadecimal digits in lower case
+	Created int64  `cbor:"2,keyasint"`
+}
+
+// binIDDigits is the length of the ids of bins, collections and schema docs.
+const binIDDigits = 24
+
+func (c CreatePaste) needs() Level      { return levelIf(c.Imported) }
+func (c CreateNote) needs() Level       { return levelIf(c.Imported) }
+func (c CreateCollection) needs() Level { return levelIf(c.Imported != nil) }
+func (c CreateSchemaDoc) needs() Level  { return levelIf(c.Imported != nil) }
+
+// checkImporter refuses an import that is not the operator's, or that is for no account.
+func checkImporter(h Header, account string, imported bool) {
+	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, "not_authorized")
+}
+
+// identify returns the id and the time of creation of a new bin, collection or schema doc.
+// from is nil unless the record is imported. The caller writes has.
+func (t *tx) identify(h Header, account string, has *binAccount, random RandomID, from *Origin) (id string, created int64) {
+	if from == nil {
+		return has.newID(t.now.Date, random)
+	}
+	checkImporter(h, account, true)
+	invalidIf(len(from.ID) != binIDDigits || strings.Trim(from.ID, "0123456789abcdef") != "", "id", "24 hexadecimal digits in lower case")
+	t.idFree(retiredBin(from.ID))
+	has.Imported = true
+	return from.ID, from.Created
+}
+
+// retiredBin returns the name under which tableIssued has the id of a deleted bin. No id of a
+// paste, link or note has a slash.
+func retiredBin(id string) string { return "b/" + id }
+
+// retireBin keeps imports from giving the id of a deleted bin to another account.
+func (t *tx) retireBin(id string) {
+	if t.level() >= LevelDates {
+		t.issue(retiredBin(id))
+	}
+}
+
+// Issued reports whether a paste, short link or note has or had an id. It returns false if the
+// state can't be read.
+func (f *FSM) Issued(id string) (issued bool) {
+	if len(id) > issuedMax || strings.ContainsRune(id, 0) {
+		return false
+	}
+	err := f.viewAtOnce("Issued", func(r table.Reader) { issued = table.Has(r, key(tableIssued).str(id)) })
+	return err == nil && issued
+}
+
+// ListBins calls each with the id of every bin of an account, XL bins included.
+func (f *FSM) ListBins(account string, each func(id string)) error {
+	return f.viewAtOnce("ListBins", func(r table.Reader) {
+		table.Scan(r, key(tableBinsOf).str(account), func(k, _ []byte) bool {
+			each(string(k[len(k)-1-binIDDigits : len(k)-1]))
+			return true
+		})
+	})
+}
+
+// ListSchemaDocs calls each with the id of every schema doc of an account. It reads those of
+// all accounts, because they have no index.
+func (f *FSM) ListSchemaDocs(account string, each func(id string)) error {
+	return f.view("ListSchemaDocs", func(r table.Reader) {
+		countRecords(r, tableSchemaDocs, func(d SchemaDoc) {
+			if d.Account == account {
+				each(d.ID)
+			}
+		})
+	})
+}
