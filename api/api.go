@@ -79,6 +79,7 @@ func publicRoutes(s *node.Service) *root {
 	}
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
+	s.Moving.SetReserved(ownPaths(pastes))
 	open := newCustomers(s)
 	buckets := s3.New(s3.Services{Keys: s.Accounts, Objects: s.Objects, Limits: s.Limits, Memory: s.Content, Customers: open, Node: s})
 	desk := dashboard.New(s, dashboard.APIs{

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/limits"
+	"ringbin/node/moving"
 	"ringbin/node/notes"
 	"ringbin/node/objects"
 	"ringbin/node/openid"
@@ -47,6 +48,7 @@ type Service struct {
 	Objects  *objects.Service
 	Requests *requestlog.Service
 	Abuse    *abuse.Service
+	Moving   *moving.Service
 }
 
 func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service {
@@ -61,6 +63,7 @@ func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.sealer, n.trust)
+	s.Moving = moving.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content)
 	s.Requests = requestlog.New(requestlog.Options{
 		State: st, Accounts: s.Accounts, Self: n.self, Peers: n.peers, Logger: n.logger,

@@ -104,3 +104,23 @@ func (d *dialect) revokeCredential(w http.ResponseWriter, r *http.Request, c acc
 	}
 	return answer(w, http.StatusOK, out)
 }
+
+// createOwnS3Key makes a key of S3 for the caller's account, as the dashboard does. Only the operator
+// chooses an access key id or a secret.
+func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadObject(r)
+	if err != nil {
+		return err
+	}
+	k := accounts.NewKey{API: accounts.APIS3, Scopes: or(in.Strings("scopes"), nil), Buckets: or(in.Strings("buckets"), nil)}
+	for _, chosen := range []string{"access_key", "secret"} {
+		if in.Has(chosen) {
+			return storage.Invalid("hashbin.createOwnS3Key", web.CodeInvalidParameter, chosen, "only the operator chooses it: ask again without it")
+		}
+	}
+	made, err := d.makeKey(r, c, c.Account, in, k)
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, made)
+}

@@ -16,6 +16,7 @@ tags:
   - name: money
   - name: content
   - name: buckets
+  - name: moving
   - name: operator
 paths:
   /api/auth/session:
@@ -156,6 +157,109 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Revocation'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/auth/s3keys:
+    post:
+      operationId: createS3Key
+      tags: [keys]
+      summary: Make a key of S3 for the account (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/S3KeyWish'}
+      responses:
+        "200":
+          description: The access key id, and the secret, which is shown this once
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/NewKeyOfAnyAPI'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/quota:
+    get:
+      operationId: getQuota
+      tags: [moving]
+      summary: The quotas of the account, and how much of them is used (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      responses:
+        "200":
+          description: The quotas that are set
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Quotas'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/items/{kind}:
+    get:
+      operationId: listItems
+      tags: [moving]
+      summary: The account's items of one kind in the other APIs, by id (extension)
+      description: A page ends after 500 items. Each version of a bin is an item, and those of one bin share a page.
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/kind'
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        "200":
+          description: A page of items
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/MovedItems'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/items/{kind}/{id}:
+    get:
+      operationId: readItem
+      tags: [moving]
+      summary: The content of an item of the account; counts no view (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/kind'
+        - $ref: '#/components/parameters/id'
+        - {name: version, in: query, description: Of a bin; 0 is its base, schema: {type: integer, minimum: 0, default: 0}}
+      responses:
+        "200":
+          description: The bytes
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -881,6 +985,47 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/items:
+    post:
+      operationId: importItem
+      tags: [operator, moving]
+      summary: Create an item under the id that it had on another host
+      description: >-
+        The body is a MovedItem in one line of at most 64 KiB, a line feed, and the content that its cid names. The
+        versions of a bin come in order. An item that exists never changes, so the request can be repeated. 409 if the
+        id belongs to something else on this cluster, or did.
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/id'
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        "200":
+          description: The account has the item
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ImportedItem'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/NoRoom'
   /api/admin/accounts/{id}/credentials:
     get:
       operationId: listCredentialsOf
@@ -1502,6 +1647,7 @@ components:
     withCreated: {name: with_created, in: query, description: "true: revoke also the keys and tokens that were created with it", schema: {type: boolean, default: false}}
     member: {name: id, in: path, required: true, description: "The member's id or its name; 409 when several members have the name", schema: {type: string}}
     target: {name: name, in: path, required: true, description: "1 to 64 letters, digits, hyphens and underscores", schema: {type: string}}
+    kind: {name: kind, in: path, required: true, description: "paste, link, note, schema, collection or bin", schema: {type: string}}
     cid: {name: cid, in: path, required: true, description: A 256t CID, schema: {type: string}}
     file: {name: file, in: path, required: true, description: "A 256t CID, with or without an extension", schema: {type: string}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
@@ -1833,6 +1979,64 @@ components:
       properties:
         credentials: {type: array, items: {$ref: '#/components/schemas/Credential'}}
         next_cursor: {type: string, nullable: true}
+    Quotas:
+      type: object
+      required: [account_id, quotas, price_cents_per_gib_month]
+      additionalProperties: false
+      properties:
+        account_id: {type: string}
+        quotas: {type: array, items: {$ref: '#/components/schemas/Quota'}}
+        price_cents_per_gib_month: {type: integer, format: int64, minimum: 0}
+    Quota:
+      type: object
+      required: [setting, free_only, bytes, used_bytes, items, used_items]
+      additionalProperties: false
+      properties:
+        setting: {type: string, nullable: true, description: "quota_bytes or free_quota_bytes. Null: the account's own quota"}
+        free_only: {type: boolean, description: Uploads that are paid for do not count}
+        bytes: {type: integer, format: int64, minimum: 1}
+        used_bytes: {type: integer, format: int64, minimum: 0}
+        items: {type: integer, format: int64, minimum: 1}
+        used_items: {type: integer, format: int64, minimum: 0}
+    MovedItems:
+      type: object
+      required: [items, next_cursor]
+      additionalProperties: false
+      properties:
+        items: {type: array, items: {$ref: '#/components/schemas/MovedItem'}}
+        next_cursor: {type: string, nullable: true}
+    MovedItem:
+      type: object
+      description: Members without a value are left out
+      required: [kind, id]
+      additionalProperties: false
+      properties:
+        kind: {type: string, enum: [paste, link, note, schema, collection, bin]}
+        id: {type: string}
+        version: {type: integer, minimum: 1, description: Of a bin; without it the base}
+        name: {type: string, description: "A file name, a title, or the name in JSONBin"}
+        created: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        privacy: {type: string, enum: [public, unlisted, private], description: An import without it is private}
+        cid: {type: string, description: Of the content}
+        uses: {type: integer, format: int64, description: Views or clicks; an import does not keep them}
+        extension: {type: string, description: Of a paste}
+        target: {type: string, description: Of a link}
+        delete_key_sha256: {type: string, description: Of a paste or link}
+        code: {type: string, description: The short code of a note}
+        language: {type: string}
+        burn_after_read: {type: boolean}
+        password_argon2id: {type: string}
+        collection: {type: string, description: Of a bin}
+        schema: {type: string, description: Of a collection}
+        xl: {type: boolean}
+        withheld: {type: string, description: Why the content can't be exported}
+    ImportedItem:
+      type: object
+      required: [created]
+      additionalProperties: false
+      properties:
+        created: {type: boolean, description: "false: the account had it already"}
     ObjectBuckets:
       type: object
       required: [buckets]
@@ -2481,6 +2685,14 @@ components:
         name: {type: string, minLength: 1}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, default: 365, nullable: true}
         expires_at: {type: string, format: date-time, nullable: true, description: "Instead of expiresInDays. The key lasts for the whole days until then"}
+    S3KeyWish:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string, minLength: 1}
+        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: Without it the key does not expire}
+        scopes: {type: array, items: {type: string}, description: As in KeyWishOfOperator}
+        buckets: {type: array, maxItems: 20, items: {type: string}, description: As in KeyWishOfOperator}
     KeyWishOfOperator:
       type: object
       properties:

@@ -41,7 +41,7 @@ var dialect = &dialogue.Dialect{
 	IsForeign: isForeign,
 	IsUnknown: func(a dialogue.Answer) bool { return code(a) == "endpoint_not_found" },
 	IsContent: func(operation string, a dialogue.Answer) bool {
-		return a.Status < http.StatusBadRequest && (strings.HasSuffix(operation, "AtRoot") || operation == "getContent")
+		return a.Status < http.StatusBadRequest && (strings.HasSuffix(operation, "AtRoot") || operation == "getContent" || operation == "readItem")
 	},
 	Note: code,
 }

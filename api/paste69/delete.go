@@ -10,14 +10,15 @@ import (
 	"ringbin/storage"
 )
 
-// linkIDLength is the length of a short link's id, unless its owner chose it. Ids of pastes have another length.
+// linkIDLength is the length of a short link's id, unless its owner chose it. Only imported pastes have
+// ids of this length.
 const linkIDLength = 6
 
 // isLink reports whether the id in the path belongs to a short link and not to a paste. An ending that an owner chose
 // may look like the id of a paste, so such links are only deleted below /u.
 func (c *call) isLink() bool {
 	if len(c.pasteID()) == linkIDLength {
-		return true
+		return !c.service().Pastes.IsPaste(c.pasteID())
 	}
 	if !strings.HasPrefix(c.r.URL.Path, "/u/") {
 		return false

@@ -62,12 +62,12 @@ func TestReservedIDs(t *testing.T) {
 	t.Parallel()
 	d := &Dialect{reserved: firstSegments(append(Routes(), web.Route{Method: "GET", Pattern: "/manifest.json"}))}
 	for _, id := range []string{"download", "manifest", "upload", "delete", "AAAAAAAA"} {
-		if !d.isReserved(id) {
+		if !d.IsReserved(id) {
 			t.Errorf("%s may be issued", id)
 		}
 	}
 	for _, id := range []string{"abc12345", "abc123", "Download", "AAAAAAAB"} {
-		if d.isReserved(id) {
+		if d.IsReserved(id) {
 			t.Errorf("%s may not be issued", id)
 		}
 	}

@@ -76,7 +76,7 @@ func (c *call) createLink(in shortenForm) (l pastes.Link, deleteKey string, err 
 	if in.Title == "" && c.service().Settings().Paste69.FetchTitles {
 		in.Title = c.d.fetcher.Title(c.r.Context(), in.URL)
 	}
-	reserved := c.d.isReserved
+	reserved := c.d.IsReserved
 	if in.Ending != "" {
 		reserved = func(id string) bool { return id == "list" } // GET /u/list is another route
 	}

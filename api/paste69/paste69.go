@@ -107,9 +107,9 @@ func (d *Dialect) CreateFor(w http.ResponseWriter, r *http.Request, c accounts.C
 	return made.createPaste()
 }
 
-// isReserved reports whether an id must not be issued: it equals the first segment of
+// IsReserved reports whether an id must not be issued: it equals the first segment of
 // a route, or it is a CID, under which clients find content.
-func (d *Dialect) isReserved(id string) bool {
+func (d *Dialect) IsReserved(id string) bool {
 	_, err := storage.ParseCID(id)
 	return err == nil || d.reserved[id]
 }

@@ -153,7 +153,7 @@ func (c *call) storePaste(in *create) (p pastes.Paste, deleteKey string, err err
 	if err != nil {
 		return p, "", err
 	}
-	paste.Reserved = c.d.isReserved
+	paste.Reserved = c.d.IsReserved
 	return incoming.Commit(c.r.Context(), paste)
 }
 

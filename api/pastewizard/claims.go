@@ -50,7 +50,7 @@ func IsPage(path string) bool {
 // has no forms there. So the id of a private note gets the same answer as an unknown one.
 func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	id, ok := strings.CutPrefix(r.URL.Path, "/p/")
-	if !ok || r.URL.RawPath != "" || !isHash(id) || len(id) != hashDrawn {
+	if !ok || r.URL.RawPath != "" || !isHash(id) {
 		return false
 	}
 	switch r.Method {
@@ -60,6 +60,9 @@ func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 		return err == nil && found == notes.FoundNote
 	case http.MethodPost:
 		found, err := d.find(r, id)
+		if len(id) != hashDrawn {
+			return err == nil && found == notes.FoundNote
+		}
 		return err != nil || found != notes.FoundPaste
 	}
 	return false
@@ -74,8 +77,8 @@ func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
 	return d.s.Notes.Find(r.Context(), notes.NoteReader{Caller: v.caller}, id)
 }
 
-// Lengths of hashes in characters. Nodes create only hashes of hashDrawn characters. The API also
-// accepts other lengths, but finds nothing under them.
+// Lengths of hashes in characters. Nodes create only hashes of hashDrawn characters. Imported notes
+// may have other lengths.
 const (
 	hashMin   = 4
 	hashMax   = 32

@@ -131,7 +131,7 @@ func (s *Service) blockTarget(ctx context.Context, op, target string, block bool
 
 // contentOf returns the CID that a link names.
 func contentOf(link string) (storage.CID, bool) {
-	for _, i := range itemsOf(link) {
+	for _, i := range itemsOf(link, noneIssued) {
 		if i.Kind == meta.ItemContent {
 			cid, err := storage.ParseCID(i.ID)
 			return cid, err == nil
@@ -145,7 +145,7 @@ func contentOf(link string) (storage.CID, bool) {
 // (invalid_parameter) if the text is not a link of a cluster. It returns KindNotFound
 // (not_found) if the link shows nothing.
 func (s *Service) find(ctx context.Context, op, link string) (meta.Shown, error) {
-	items := itemsOf(link)
+	items := itemsOf(link, s.o.State.Applied.Issued)
 	if len(items) == 0 {
 		return meta.Shown{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
 	}

@@ -22,8 +22,8 @@ const (
 // itemsOf returns the items that a link may show, the likeliest first. A link is a URL,
 // its path, or an id alone. The host does not matter, nor does the path prefix of a
 // reverse proxy. itemsOf drops parts of the link from the front until it recognizes the
-// rest.
-func itemsOf(link string) (items []meta.Item) {
+// rest. issued reports the ids that exist, since imported ones may have any length.
+func itemsOf(link string, issued func(id string) bool) (items []meta.Item) {
 	link = strings.TrimSpace(link)
 	if len(link) > LinkMax {
 		return nil
@@ -34,16 +34,16 @@ func itemsOf(link string) (items []meta.Item) {
 	link, _, _ = strings.Cut(link, "#")
 	path, query, _ := strings.Cut(link, "?")
 	if values, err := url.ParseQuery(query); err == nil && strings.HasSuffix(path, ".php") { // PasteWizard's API
-		return itemOf(meta.ItemNote, values.Get("hash"), longID)
+		return itemOf(meta.ItemNote, values.Get("hash"), longID, issued)
 	}
 	for parts := strings.Split(path, "/"); len(parts) > 0; parts = parts[1:] {
-		items = append(items, itemsAt(parts)...)
+		items = append(items, itemsAt(parts, issued)...)
 	}
 	return items
 }
 
 // itemsAt returns the items that a path may show, which is split at its slashes.
-func itemsAt(parts []string) []meta.Item {
+func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
 	if len(parts) == 0 {
 		return nil
 	}
@@ -53,14 +53,14 @@ func itemsAt(parts []string) []meta.Item {
 	}
 	switch id {
 	case "p", "raw", "download", "delete", "content":
-		return itemsAt(parts[1:min(2, len(parts))])
+		return itemsAt(parts[1:min(2, len(parts))], issued)
 	case "u", "url":
 		if pastes.IsEnding(next) {
 			return []meta.Item{{Kind: meta.ItemLink, ID: next}}
 		}
 		return nil
 	case "s":
-		return append(itemOf(meta.ItemNote, next, shortID), itemOf(meta.ItemNote, next, codeID)...)
+		return append(itemOf(meta.ItemNote, next, shortID, issued), itemOf(meta.ItemNote, next, codeID, issued)...)
 	}
 	if cid, err := storage.ParseCID(id); err == nil {
 		return []meta.Item{{Kind: meta.ItemContent, ID: cid.String()}}
@@ -68,17 +68,20 @@ func itemsAt(parts []string) []meta.Item {
 	if bin := strings.ToLower(id); len(bin) == binID && strings.Trim(bin, "0123456789abcdef") == "" {
 		return []meta.Item{meta.BinItem(bin, versionOf(next))}
 	}
-	items := append(itemOf(meta.ItemPaste, id, longID), itemOf(meta.ItemNote, id, longID)...)
-	return append(items, itemOf(meta.ItemLink, id, shortID)...)
+	items := append(itemOf(meta.ItemPaste, id, longID, issued), itemOf(meta.ItemNote, id, longID, issued)...)
+	return append(items, itemOf(meta.ItemLink, id, shortID, issued)...)
 }
+
+// noneIssued makes itemsOf go by the form of ids alone.
+func noneIssued(string) bool { return false }
 
 func withoutExtension(part string) string {
 	part, _, _ = strings.Cut(part, ".")
 	return part
 }
 
-func itemOf(kind meta.ItemKind, id string, length int) []meta.Item {
-	if !ids.Fits(id, length) {
+func itemOf(kind meta.ItemKind, id string, length int, issued func(id string) bool) []meta.Item {
+	if !ids.Fits(id, length) && !issued(id) {
 		return nil
 	}
 	return []meta.Item{{Kind: kind, ID: id}}

@@ -52,7 +52,7 @@ func TestLinks(t *testing.T) {
 				if !strings.HasPrefix(l, "/") && base != "" {
 					continue
 				}
-				all := itemsOf(base + l)
+				all := itemsOf(base+l, noneIssued)
 				found := false
 				for i, item := range all {
 					found = found || item == want && (i == 0 || want.Kind == meta.ItemNote || want.Kind == meta.ItemLink)
@@ -64,7 +64,7 @@ func TestLinks(t *testing.T) {
 		}
 	}
 	for _, l := range []string{"", "/", "https://paste.example/", "/docs", "/p/", "/u", "/u/a", "/v3/b/x", "%", "::", "/" + strings.Repeat("a/", LinkMax)} {
-		if all := itemsOf(l); len(all) > 0 {
+		if all := itemsOf(l, noneIssued); len(all) > 0 {
 			t.Errorf("%q leads to %v", l, all)
 		}
 	}
@@ -79,7 +79,7 @@ func TestLinkTo(t *testing.T) {
 		{Kind: meta.ItemContent, ID: "AAAAAAAFSGVsbG8"},
 		meta.BinItem("665c6a0e4f3a2b1c0d9e8f7a", 3),
 	} {
-		if all := itemsOf(LinkTo(i)); len(all) == 0 || all[0] != i {
+		if all := itemsOf(LinkTo(i), noneIssued); len(all) == 0 || all[0] != i {
 			t.Errorf("%s leads to %v", LinkTo(i), all)
 		}
 	}

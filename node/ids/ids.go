@@ -62,6 +62,10 @@ func IsAlphanumeric(s string) bool {
 // without asking the leader.
 func Fits(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
 
+// Possible is Fits, and also accepts the ids of other forms that imports have brought. It looks
+// for those on this node only, so that requests for any other path do not reach the leader.
+func Possible(applied *meta.FSM, id string, n int) bool { return Fits(id, n) || applied.Issued(id) }
+
 // New returns a new id, with a prefix that names the kind of thing: user, key.
 func New(prefix string) string { return prefix + "_" + Random(idSymbols) }
 

@@ -246,7 +246,7 @@ func (k preparedContent) sealedKey(sealers secrets.Source, hash string) ([]byte,
 
 // findNote returns an up-to-date note, even a burned or expired one.
 func (s *Service) findNote(ctx context.Context, op, hash string) (meta.Note, error) {
-	if !ids.Fits(hash, noteHashSymbols) {
+	if !ids.Possible(s.state.Applied, hash, noteHashSymbols) {
 		return meta.Note{}, state.NotFound(op)
 	}
 	return state.LookUpLatest(ctx, s.state, state.NotFound(op), func() (meta.Note, bool, error) {
@@ -423,7 +423,7 @@ func (s *Service) decrypt(n meta.Note, sealed []byte) ([]byte, error) {
 // private note.
 func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (meta.Note, error) {
 	const op = "node.NoteByCode"
-	if !ids.Fits(code, noteCodeSymbols) && !ids.Fits(code, longCodeSymbols) {
+	if !ids.Fits(code, noteCodeSymbols) && !ids.Possible(s.state.Applied, code, longCodeSymbols) {
 		return meta.Note{}, state.NotFound(op)
 	}
 	return state.LookUpLatest(ctx, s.state, state.NotFound(op), func() (meta.Note, bool, error) {
@@ -450,7 +450,7 @@ const (
 // unknown id. So the response time does not reveal that the note exists. Find does this
 // for private pastes too, even for their owners, since it does not know Paste69's keys.
 func (s *Service) Find(ctx context.Context, r NoteReader, id string) (Found, error) {
-	if !ids.Fits(id, noteHashSymbols) {
+	if !ids.Possible(s.state.Applied, id, noteHashSymbols) {
 		return FoundNothing, nil
 	}
 	r = r.withReadScope()

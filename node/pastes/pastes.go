@@ -14,11 +14,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Sizes of pastes.
-const (
-	pasteIDSymbols = 8
-	pasteHeadBytes = 3072 // first bytes of the content, from which its type is guessed
-)
+const pasteIDSymbols = 8
+
+// HeadBytes is the number of first bytes of a paste from which its type is guessed.
+const HeadBytes = 3072
 
 // Announcement is what a client sends about a paste before its content.
 type Announcement struct {
@@ -98,7 +97,7 @@ func (s *Service) admitPaste(c accounts.Caller, a Announcement) error {
 // Read writes the content to this node's disk. It returns KindTooLarge
 // (payload_too_large) if the content is too large.
 func (in *Incoming) Read(ctx context.Context, body io.Reader) (err error) {
-	in.received, err = in.s.content.Receive(ctx, body, in.s.UploadLimit(in.caller), in.length, pasteHeadBytes)
+	in.received, err = in.s.content.Receive(ctx, body, in.s.UploadLimit(in.caller), in.length, HeadBytes)
 	return err
 }
 
@@ -180,10 +179,17 @@ func find[T any](ctx context.Context, s *Service, op, id string, look func(id st
 }
 
 func (s *Service) findPaste(ctx context.Context, op, id string, allowed func(owned) error) (meta.Paste, error) {
-	if !ids.Fits(id, pasteIDSymbols) {
+	if !ids.Possible(s.state.Applied, id, pasteIDSymbols) {
 		return meta.Paste{}, state.NotFound(op)
 	}
 	return find(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(ofPaste(p)) })
+}
+
+// IsPaste reports whether this node has a paste with an id. It checks no rights, so callers use
+// it only to choose between pastes and short links.
+func (s *Service) IsPaste(id string) bool {
+	_, found, err := s.state.Applied.Paste(id, s.state.Now())
+	return err == nil && found
 }
 
 // checkShown returns not_found for a thing that is hidden from strangers because it was

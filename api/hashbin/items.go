@@ -1,0 +1,207 @@
+package hashbin
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"math"
+	"net/http"
+	"regexp"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/jsonbin/schema"
+	"ringbin/api/paste69/naming"
+	"ringbin/api/paste69/weburl"
+	"ringbin/api/web"
+	"ringbin/api/web/rawjson"
+	"ringbin/node/accounts"
+	"ringbin/node/moving"
+	"ringbin/node/pastes"
+	"ringbin/storage"
+)
+
+// Limits of imports.
+const (
+	itemLineMax = 64 << 10 // bytes of the description of an item
+	itemNameMax = 255      // characters of the name of a note, bin, collection or schema doc
+)
+
+const opImport = "hashbin.importItem"
+
+// languageName is what PasteWizard accepts as the language of a note. An import may leave it out.
+var languageName = regexp.MustCompile(`^[A-Za-z0-9+#._-]{0,32}$`)
+
+// quotaJSON is one quota of an account.
+type quotaJSON struct {
+	Setting   *string `json:"setting"` // null: the account has a quota of its own
+	FreeOnly  bool    `json:"free_only"`
+	Bytes     int64   `json:"bytes"`
+	UsedBytes int64   `json:"used_bytes"`
+	Items     int64   `json:"items"`
+	UsedItems int64   `json:"used_items"`
+}
+
+// quota answers with what a client needs to find out whether a move fits into the account.
+func (d *dialect) quota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	rooms, err := d.s.Moving.Rooms(r.Context(), c)
+	if err != nil {
+		return err
+	}
+	quotas := make([]quotaJSON, len(rooms))
+	for i, q := range rooms {
+		quotas[i] = quotaJSON{web.OrNull(q.Setting), q.FreeOnly, q.Bytes, q.UsedBytes, q.Items, q.UsedItems}
+	}
+	return answer(w, http.StatusOK, struct {
+		Account string      `json:"account_id"`
+		Quotas  []quotaJSON `json:"quotas"`
+		Price   int64       `json:"price_cents_per_gib_month"`
+	}{c.Account, quotas, d.s.Settings().PriceCentsPerGiB})
+}
+
+func (d *dialect) listItems(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	page, err := d.s.Moving.Items(r.Context(), c, moving.Kind(p.ByName("kind")), r.URL.Query().Get("cursor"))
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, struct {
+		Items []moving.Item `json:"items"`
+		Next  *string       `json:"next_cursor"`
+	}{append([]moving.Item{}, page.Items...), web.OrNull(page.Next)})
+}
+
+func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	text := r.URL.Query().Get("version")
+	version, ok := web.ParseUint(text, math.MaxInt32)
+	if text != "" && !ok {
+		return storage.Invalid("hashbin.readItem", web.CodeInvalidParameter, "version", "an integer from 0")
+	}
+	content, err := d.s.Moving.Content(r.Context(), c, moving.Kind(p.ByName("kind")), p.ByName("id"), version)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = content.Close() }() // it was only read
+	w.Header().Set("Content-Type", rawType)
+	w.Header().Set("Cache-Control", "no-store")
+	return web.ServeContent(w, r, content, time.Time{})
+}
+
+// importItem creates an item under its old id. The body is the item's description in one line of JSON,
+// followed by its content. The description can have the hash of a password, which a URL must not have.
+func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	ctx, body := r.Context(), bufio.NewReaderSize(r.Body, itemLineMax)
+	in := moving.Incoming{Account: p.ByName("id")}
+	line, err := body.ReadSlice('\n')
+	if err != nil && !errors.Is(err, io.EOF) || json.Unmarshal(line, &in.Item) != nil {
+		return &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "invalid_json", Text: "The first line of the body must describe an item, in at most 64 KiB of JSON"}
+	}
+	sizeMax, err := d.s.Moving.Check(ctx, c, in.Account, in.Item)
+	if err == nil {
+		err = checkTexts(&in.Item)
+	}
+	if err != nil {
+		return err
+	}
+	if in.Kind.HasContent() {
+		release, err := d.receiveItem(ctx, &in, body, sizeMax)
+		defer release()
+		if err != nil {
+			return err
+		}
+	}
+	created, err := d.s.Moving.Import(ctx, c, in)
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, map[string]bool{"created": created})
+}
+
+// checkTexts cleans or refuses the texts of an item, as the API of its kind does.
+func checkTexts(i *moving.Item) error {
+	switch {
+	case !languageName.MatchString(i.Language):
+		return storage.Invalid(opImport, web.CodeInvalidParameter, "language", "at most 32 letters, digits and +#._-")
+	case i.Kind == moving.Link:
+		i.Name = naming.Title(i.Name)
+		if _, err := weburl.Parse(i.Target); err != nil {
+			return storage.Invalid(opImport, web.CodeInvalidParameter, "target", "an absolute URL with http or https")
+		}
+	case len([]rune(i.Name)) > itemNameMax && i.Kind != moving.Paste:
+		return storage.Invalid(opImport, web.CodeInvalidParameter, "name", "at most 255 characters")
+	}
+	return nil
+}
+
+// receiveItem reads the content of an item, and checks it against the item's CID and the rules of its kind.
+// Pastes and XL bins go to disk. release frees the content and is never nil.
+func (d *dialect) receiveItem(ctx context.Context, in *moving.Incoming, body io.Reader, sizeMax int64) (release func(), err error) {
+	release = func() {}
+	size, sent := in.CID.Size(), storage.NewHasher()
+	if size == 0 {
+		return release, storage.Invalid(opImport, web.CodeInvalidParameter, "cid", "the CID of the content, which must not be empty")
+	}
+	if size > sizeMax {
+		return release, &storage.Error{Op: opImport, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": sizeMax}}
+	}
+	var text naming.UTF8
+	body = io.TeeReader(io.TeeReader(io.LimitReader(body, size+1), sent), textWriter{&text})
+	if in.Kind == moving.Bin || in.Kind == moving.Schema {
+		body = rawjson.NewReader(body)
+	}
+	if in.Kind == moving.Paste || in.XL && in.Kind == moving.Bin {
+		if in.Received, err = d.s.Content.Receive(ctx, body, size+1, -1, pastes.HeadBytes); err == nil {
+			release = in.Received.Close
+		}
+	} else {
+		free, busy := d.s.Content.ReserveMemory(ctx, opImport, size, sizeMax)
+		if busy != nil {
+			return release, busy
+		}
+		release = free
+		in.Content, err = io.ReadAll(body)
+	}
+	switch {
+	case errors.Is(err, rawjson.ErrInvalid), errors.Is(err, rawjson.ErrBlank), errors.Is(err, rawjson.ErrTooDeep):
+		return release, storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON object or list")
+	case err != nil && storage.CodeOf(err) == "":
+		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: web.CodeIncompleteBody, Err: err}
+	case err != nil:
+		return release, err
+	}
+	if cid, err := sent.CID(); err != nil || cid != in.CID {
+		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The content is not the one that cid names"}
+	}
+	return release, describeContent(in, &text)
+}
+
+// describeContent sets the fields of an item that follow from its content. It refuses content that the
+// API of the item's kind would not store.
+func describeContent(in *moving.Incoming, text *naming.UTF8) error {
+	switch {
+	case in.Kind == moving.Note && !text.Valid():
+		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "text in UTF-8")
+	case in.Kind == moving.Schema && schema.Check(in.Content) != nil:
+		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON Schema of draft 7 without remote $ref")
+	case in.Kind == moving.Paste:
+		in.UTF8 = naming.Text(text, in.Received.Head)
+		described := naming.Describe([]string{in.Name}, []string{in.Extension}, in.Received.Head, in.UTF8)
+		in.Name, in.Extension, in.MediaType = described.Name, described.Extension, described.MediaType
+	case in.Received != nil:
+		in.CID = in.Received.CID // JSON is stored without white space
+	default:
+		in.CID = storage.SumCID(in.Content)
+	}
+	return nil
+}
+
+// textWriter makes a naming.UTF8 an io.Writer.
+type textWriter struct{ text *naming.UTF8 }
+
+// Write implements io.Writer.
+func (w textWriter) Write(p []byte) (int, error) {
+	w.text.Write(p)
+	return len(p), nil
+}

@@ -1,0 +1,17 @@
+package api
+
+import (
+	"ringbin/api/dashboard"
+	"ringbin/api/operator"
+	"ringbin/api/paste69"
+	"ringbin/api/site"
+)
+
+// ownPaths returns a function that reports whether a node answers /ID with something other than
+// a paste. Imports refuse such ids.
+func ownPaths(pastes *paste69.Dialect) func(id string) bool {
+	return func(id string) bool {
+		path := "/" + id
+		return pastes.IsReserved(id) || !isPaste69(path) || site.IsAsset(path) || operator.IsPage(path) || dashboard.IsPage(path)
+	}
+}
