@@ -42,6 +42,7 @@ ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -paralle
 # What `make test` leaves to `make check`: long tests, and second looks at what a quicker one covers. Each word is a test,
 # or TEST/SUBTEST.
 LONG := \
+	TestImportChecksFirst TestOtherHostsIDs TestMoveManyFiles TestMoveManyLinks TestMovingPage \
 	TestAllAreKilled TestPartitions TestNoMajority TestNodeWasAway TestUnknownOutcome TestRevokedEverywhere \
 	TestTwoDeadAreRemoved TestJoin TestUploadsAreCutOff TestBinUpdates TestTamperedBackup TestS3KeyIsRevoked \
 	TestAwayWhileCondemned TestUploadsWhileCondemned TestNamesakeReplacesDeadVoter TestFormerOwnersErase \

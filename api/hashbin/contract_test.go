@@ -11,8 +11,14 @@ import (
 
 func TestDocument(t *testing.T) {
 	t.Parallel()
-	dialect.CheckDocument(t, "Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
-		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid")
+	optional := []string{
+		"Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
+		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
+	}
+	for member := range dialect.Contract(t).Components.Schemas["MovedItem"].Value.Properties {
+		optional = append(optional, "MovedItem."+member) // each kind has other members
+	}
+	dialect.CheckDocument(t, optional...)
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

@@ -18,7 +18,7 @@ const linkIDLength = 6
 // may look like the id of a paste, so such links are only deleted below /u.
 func (c *call) isLink() bool {
 	if len(c.pasteID()) == linkIDLength {
-		return !c.service().Pastes.IsPaste(c.pasteID())
+		return !c.service().Pastes.OwnsPaste(c.caller, c.pasteID())
 	}
 	if !strings.HasPrefix(c.r.URL.Path, "/u/") {
 		return false

@@ -60,7 +60,8 @@ type account struct {
 func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 func accountCommand() *cobra.Command {
-	return group("account", "Accounts (operator)", accountCreate(), accountList(), accountDeposit(), accountDisable(), accountRole())
+	return group("account", "Accounts (operator), and moving them in and out", accountCreate(), accountList(), accountDeposit(), accountDisable(), accountRole(),
+		accountQuota(), accountExport(), accountFetch(), accountImport())
 }
 
 func accountCreate() *cobra.Command {

@@ -33,6 +33,7 @@ var alternatives = [][]string{
 	{"key", "key-file"},
 	{"paste-key", "paste-key-file"},
 	{"admin-token", "admin-token-file", "cluster-secret", "cluster-secret-file"},
+	{"from-key", "from-key-file"},
 	{"smtp-password", "smtp-password-file"},
 	{"quiet", "verbose"},
 }

@@ -185,11 +185,11 @@ func (s *Service) findPaste(ctx context.Context, op, id string, allowed func(own
 	return find(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(ofPaste(p)) })
 }
 
-// IsPaste reports whether this node has a paste with an id. It checks no rights, so callers use
-// it only to choose between pastes and short links.
-func (s *Service) IsPaste(id string) bool {
-	_, found, err := s.state.Applied.Paste(id, s.state.Now())
-	return err == nil && found
+// OwnsPaste reports whether the caller has a paste with an id. It does not ask the leader, so callers
+// use it only to choose between pastes and short links.
+func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
+	p, found, err := s.state.Applied.Paste(id, s.state.Now())
+	return err == nil && found && ofPaste(p).ownedBy(c)
 }
 
 // checkShown returns not_found for a thing that is hidden from strangers because it was

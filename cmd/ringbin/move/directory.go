@@ -1,0 +1,445 @@
+// Package move moves accounts between hosts. Every move passes a directory of ordinary files:
+// [Export] fills it from a ringbin, [Fetch] from a hosted service, and [Import] writes it into an
+// account. Each of the three can be repeated, and reports what it left out.
+package move
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringbin/api/web/fields"
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/node/moving"
+	"ringbin/storage"
+)
+
+// The files of a directory, beside the content.
+const (
+	headerFile  = "account.json"
+	indexFile   = "items.jsonl"
+	ledgerFile  = "ledger.json"
+	leftOutFile = "left-out.json"
+	partFolder  = ".unfinished" // files get their names only when they are whole
+)
+
+// format is the version of the directory's layout. It rises if older programs would misread it.
+const format = 1
+
+// Limits of a directory. A move holds all entries in memory.
+const (
+	entriesMax = 5_000_000
+	lineMax    = 1 << 20 // bytes of an entry
+)
+
+// The kinds that move through the APIs of HashBin and S3.
+const (
+	kindFile   moving.Kind = "file"
+	kindBucket moving.Kind = "bucket"
+	kindObject moving.Kind = "object"
+)
+
+// kinds lists all kinds in the order of reports and imports.
+var kinds = slices.Concat([]moving.Kind{kindFile}, moving.Kinds, []moving.Kind{kindBucket, kindObject})
+
+// header says whose directory this is.
+type header struct {
+	Format       int       `json:"format"`
+	Service      string    `json:"service"`
+	URL          string    `json:"url"`
+	Account      string    `json:"account_id,omitempty"`
+	Email        string    `json:"email,omitempty"`
+	Name         string    `json:"name,omitempty"`
+	BalanceCents int64     `json:"balance_cents,omitempty"`
+	Pass         int       `json:"pass"`              // counts the passes over the source; a pass may take several runs
+	Finished     time.Time `json:"finished,omitzero"` // zero while the pass is unfinished
+}
+
+// entry is a line of the index. The id of a file is its CID, and that of an object its key. The
+// versions of an object are numbered from 0, oldest first.
+type entry struct {
+	moving.Item
+
+	Path string `json:"path,omitempty"` // of the content, with slashes; "": there is none
+	Size int64  `json:"size,omitempty"`
+	Pass int    `json:"pass,omitempty"` // in which the source last had it
+
+	ContentType string `json:"content_type,omitempty"` // of a file
+
+	Settings map[string]string `json:"settings,omitempty"` // of a bucket: S3's documents, by their subresource
+
+	Bucket     string            `json:"bucket,omitempty"`
+	OldVersion string            `json:"old_version_id,omitempty"` // S3's id of a version that is not the newest
+	Deleted    bool              `json:"delete_marker,omitempty"`
+	ETag       string            `json:"etag,omitempty"`
+	Headers    map[string]string `json:"headers,omitempty"`
+}
+
+// identity tells the entries of a directory apart.
+type identity struct {
+	kind       moving.Kind
+	bucket, id string
+	version    int64
+	oldVersion string
+	filename   string
+}
+
+func (e entry) identity() identity {
+	if e.Kind == kindObject { // its number changes when older versions are deleted
+		return identity{kind: e.Kind, bucket: e.Bucket, id: e.ID, oldVersion: e.OldVersion}
+	}
+	if e.Kind == kindFile && e.Name != "" { // equal bytes may have several names
+		return identity{kind: e.Kind, filename: e.Name}
+	}
+	return identity{kind: e.Kind, id: e.ID, version: e.Version}
+}
+
+// directory is an open directory of a move. No path in its index leads out of it.
+type directory struct {
+	root   *os.Root
+	header header
+
+	mu      sync.Mutex // protects the fields below
+	entries map[identity]entry
+	names   *names
+	journal *os.File // the index while it grows; a later line replaces an earlier one
+}
+
+// open reads a directory.
+func open(dir string) (*directory, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	d := &directory{root: root, entries: map[identity]entry{}, names: newNames()}
+	if err := d.read(); err != nil {
+		d.close()
+		return nil, exitcode.Usagef("%s: %w", dir, err)
+	}
+	return d, nil
+}
+
+func (d *directory) read() error {
+	text, err := d.root.ReadFile(headerFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.New(`it has no ` + headerFile + `, so it is no export. "ringbin account export" and "fetch" make one in a new or empty directory`)
+	}
+	if err == nil {
+		err = json.Unmarshal(fields.UTF8(text), &d.header)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", headerFile, err)
+	}
+	if d.header.Format != format {
+		return fmt.Errorf("%s has format %d, and this program reads format %d: use the version that wrote it", headerFile, d.header.Format, format)
+	}
+	index, err := d.root.Open(indexFile)
+	if errors.Is(err, fs.ErrNotExist) && d.header.Finished.IsZero() {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { _ = index.Close() }() // it was only read
+	return d.readIndex(fields.JSONText(index, ""))
+}
+
+func (d *directory) readIndex(index io.Reader) error {
+	lines := bufio.NewScanner(index)
+	lines.Buffer(nil, lineMax)
+	for n := 1; lines.Scan(); n++ {
+		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
+			continue
+		}
+		var e entry
+		err := json.Unmarshal(lines.Bytes(), &e)
+		switch {
+		case err != nil && d.header.Finished.IsZero() && !lines.Scan():
+			// A crash has cut off the last line, perhaps inside a character.
+			if storage.CodeOf(lines.Err()) == "invalid_json" {
+				return nil
+			}
+			return lines.Err()
+		case err != nil:
+			return fmt.Errorf("%s, line %d: %w", indexFile, n, err)
+		case !slices.Contains(kinds, e.Kind):
+			return fmt.Errorf("%s, line %d: this program does not know the kind %q", indexFile, n, e.Kind)
+		case len(d.entries) == entriesMax:
+			return errTooMany
+		}
+		d.entries[e.identity()] = e
+		d.names.reserve(e.Path)
+	}
+	return lines.Err()
+}
+
+var errTooMany = fmt.Errorf("a move has at most %d items: move large buckets with rclone", entriesMax)
+
+// create opens a directory for a pass over the source h. It must be new, empty, or one of that source.
+func create(dir string, h header) (*directory, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	inside, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	h.Format, h.Pass = format, 1
+	var d *directory
+	if slices.ContainsFunc(inside, func(e fs.DirEntry) bool { return e.Name() != partFolder }) {
+		d, err = reopen(dir, &h)
+	} else {
+		d = &directory{entries: map[identity]entry{}, names: newNames()}
+		d.root, err = os.OpenRoot(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.header = h
+	if err := d.begin(); err != nil {
+		d.close()
+		return nil, err
+	}
+	return d, nil
+}
+
+// reopen opens the directory of an earlier run, and sets the number of the pass in h.
+func reopen(dir string, h *header) (*directory, error) {
+	d, err := open(dir)
+	if err != nil {
+		return nil, err
+	}
+	was := d.header
+	other := was.Service != h.Service || was.Account != h.Account || h.Account == "" && was.URL != h.URL
+	if other && len(d.entries) > 0 {
+		d.close()
+		return nil, exitcode.Usagef("%s has another account, of %s at %s: choose a new directory", dir, was.Service, was.URL)
+	}
+	if h.Pass = was.Pass; !was.Finished.IsZero() {
+		h.Pass++
+	}
+	return d, nil
+}
+
+// begin marks the directory as unfinished, and opens the index for more lines.
+func (d *directory) begin() (err error) {
+	if err := cmp.Or(d.root.RemoveAll(partFolder), d.root.Mkdir(partFolder, 0o700), d.writeJSON(headerFile, d.header), d.writeIndex()); err != nil {
+		return err
+	}
+	d.journal, err = d.root.OpenFile(indexFile, os.O_WRONLY|os.O_APPEND, 0)
+	return err
+}
+
+// finish ends a pass. With prune, it drops the entries that the source no longer has. Their files stay.
+func (d *directory) finish(prune bool, left []LeftOut) error {
+	folders := map[string]bool{".": true}
+	for id, e := range d.entries {
+		if prune && e.Pass != d.header.Pass {
+			delete(d.entries, id)
+			continue
+		}
+		for at := path.Dir(e.Path); !folders[at]; at = path.Dir(at) {
+			folders[at] = true
+		}
+	}
+	if err := cmp.Or(d.writeIndex(), d.writeJSON(leftOutFile, left)); err != nil {
+		return err
+	}
+	for folder := range folders {
+		d.syncFolder(folder)
+	}
+	d.header.Finished = time.Now().UTC().Truncate(time.Second)
+	err := cmp.Or(d.writeJSON(headerFile, d.header), d.root.RemoveAll(partFolder))
+	d.syncFolder(".")
+	return err
+}
+
+// syncFolder makes the names in a folder durable, on the file systems that can.
+func (d *directory) syncFolder(name string) {
+	if f, err := d.root.Open(name); err == nil {
+		_, _ = f.Sync(), f.Close()
+	}
+}
+
+func (d *directory) close() {
+	if d.journal != nil {
+		_ = d.journal.Close() // finish writes the whole index again
+	}
+	_ = d.root.Close() // it has no buffers
+}
+
+// sorted returns all entries by kind, name and version.
+func (d *directory) sorted() []entry {
+	return slices.SortedFunc(maps.Values(d.entries), func(a, b entry) int {
+		return cmp.Or(
+			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)),
+			cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.identity().filename, b.identity().filename), cmp.Compare(a.ID, b.ID),
+			cmp.Compare(a.Version, b.Version),
+		)
+	})
+}
+
+func encoder(w io.Writer) *json.Encoder {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	return enc
+}
+
+func (d *directory) writeIndex() error {
+	return d.write(indexFile, func(w io.Writer) error {
+		buffered := bufio.NewWriter(w)
+		enc := encoder(buffered)
+		for _, e := range d.sorted() {
+			if err := enc.Encode(e); err != nil {
+				return err
+			}
+		}
+		return buffered.Flush()
+	})
+}
+
+func (d *directory) writeJSON(name string, v any) error {
+	return d.write(name, func(w io.Writer) error {
+		enc := encoder(w)
+		enc.SetIndent("", "  ")
+		return enc.Encode(v)
+	})
+}
+
+// write creates or replaces a file, whole or not at all.
+func (d *directory) write(name string, fill func(io.Writer) error) error {
+	part := path.Join(partFolder, rand.Text())
+	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if err = cmp.Or(fill(f), f.Sync(), f.Close()); err == nil {
+		err = d.root.MkdirAll(path.Dir(name), 0o700)
+	}
+	if err == nil {
+		err = d.root.Rename(part, name)
+	}
+	if err != nil {
+		_ = d.root.Remove(part) // else the next run removes it
+	}
+	return err
+}
+
+// earlier returns the entry that an earlier run made for the same item.
+func (d *directory) earlier(e entry) (entry, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	was, found := d.entries[e.identity()]
+	return was, found
+}
+
+// add puts an entry into the index.
+func (d *directory) add(e entry) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, known := d.entries[e.identity()]; !known && len(d.entries) >= entriesMax {
+		return errTooMany
+	}
+	e.Pass = d.header.Pass
+	d.entries[e.identity()] = e
+	if err := encoder(d.journal).Encode(e); err != nil || !e.Burn {
+		return err
+	}
+	d.syncFolder(path.Dir(e.Path)) // the source no longer has a note that burned
+	return d.journal.Sync()
+}
+
+// save writes the content of an entry to a file, and adds the entry. The file is kept only if right
+// accepts its CID. right may be nil.
+func (d *directory) save(e entry, content io.Reader, right func(storage.CID) bool) error {
+	d.mu.Lock()
+	if e.Path = d.entries[e.identity()].Path; e.Path == "" {
+		e.Path = d.names.choose(e.wish())
+	}
+	d.mu.Unlock()
+	err := d.write(e.Path, func(w io.Writer) (err error) {
+		sum := storage.NewHasher()
+		if _, err := io.Copy(io.MultiWriter(w, sum), content); err != nil {
+			return err
+		}
+		if e.CID, err = sum.CID(); err == nil && right != nil && !right(e.CID) {
+			return errWrongBytes
+		}
+		return err
+	})
+	if err != nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.entries[e.identity()].Path == "" {
+			d.names.release(e.Path) // for the next attempt
+		}
+		return err
+	}
+	if !e.Created.IsZero() {
+		_ = d.root.Chtimes(e.Path, e.Created, e.Created) // the index has the time, too
+	}
+	e.Size = e.CID.Size()
+	return d.add(e)
+}
+
+// saveFolder makes the folder that an entry stands for, and adds the entry.
+func (d *directory) saveFolder(e entry) error {
+	d.mu.Lock()
+	folder := d.names.folder(strings.TrimSuffix(e.wish(), "/"))
+	d.mu.Unlock()
+	if err := d.root.MkdirAll(folder, 0o700); err != nil {
+		return err
+	}
+	return d.add(e)
+}
+
+// verify returns an error unless the file of an entry has the bytes that the entry names. It also writes
+// the bytes to the writers in also.
+func (d *directory) verify(e entry, also ...io.Writer) error {
+	if e.Path == "" && e.CID.Size() == 0 {
+		return nil
+	}
+	f, err := d.root.Open(e.Path)
+	if err != nil {
+		return leaveOutf("%w", err)
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	sum := storage.NewHasher()
+	if _, err := io.Copy(io.MultiWriter(append(also, sum)...), f); err != nil {
+		return leaveOutf("%w", err)
+	}
+	if cid, err := sum.CID(); err != nil || cid != e.CID {
+		return leaveOutf("%s has changed since the export: export again", e.Path)
+	}
+	return nil
+}
+
+// body returns the body of a request: head, and size bytes of an entry's file from offset on.
+func (d *directory) body(head []byte, e entry, offset, size int64) func() (io.ReadCloser, int64, error) {
+	if size == 0 {
+		return bodyOf(head)
+	}
+	return func() (io.ReadCloser, int64, error) {
+		f, err := d.root.Open(e.Path)
+		if err != nil {
+			return nil, 0, err
+		}
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.MultiReader(bytes.NewReader(head), io.NewSectionReader(f, offset, size)), f}, int64(len(head)) + size, nil
+	}
+}

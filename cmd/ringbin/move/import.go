@@ -1,0 +1,343 @@
+package move
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
+	"ringbin/api/hashbin/client"
+	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/node/moving"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Uploads are kept for whole months of 30 days.
+const (
+	monthDays = 30
+	monthsMax = 1216
+)
+
+// ImportOptions are the options of an import.
+type ImportOptions struct {
+	Options
+
+	OperatorToken string // "": the items with ids are left out
+	DryRun        bool   // only check the quota and the balance
+}
+
+// task is an item with all its versions, oldest first.
+type task struct {
+	entries []entry
+	had     []entry // what the account has under the item's id
+}
+
+// importer is a run that imports.
+type importer struct {
+	*run
+
+	token  string
+	limits Limits
+	began  time.Time
+}
+
+// Import writes a directory into the account of a key. It adds what the account lacks, and replaces nothing.
+// Files are paid for from the account's balance; the ledger in the directory moves no money. Import stores
+// nothing if the quota or the balance is too small. The report is valid after an error, too.
+func Import(ctx context.Context, o ImportOptions) (Report, error) {
+	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now()}
+	err := im.importAll(ctx, o.DryRun)
+	return im.outcome(), err
+}
+
+func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
+	if im.dir, err = open(im.Dir); err != nil {
+		return err
+	}
+	defer im.dir.close()
+	if im.dir.header.Finished.IsZero() {
+		return exitcode.Usagef("%s is unfinished: repeat the export or fetch that fills it", im.Dir)
+	}
+	c := im.connect(im.Client, nil)
+	if im.limits, err = ReadLimits(ctx, c); err != nil {
+		return err
+	}
+	entries := im.dir.sorted()
+	work := func(s3 *client.Client) error {
+		tasks, err := im.plan(ctx, c, s3, entries)
+		if err != nil {
+			return err
+		}
+		if err := im.check(ctx, c, tasks, dryRun); err != nil || dryRun {
+			return err
+		}
+		if err := im.importItems(ctx, c, tasks); err != nil {
+			return err
+		}
+		return im.importBuckets(ctx, s3, tasks)
+	}
+	if !slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == kindBucket }) {
+		return work(nil)
+	}
+	return im.withS3(ctx, c, []string{"read", "write"}, work)
+}
+
+// leaveOut records that entries do not move.
+func (im *importer) leaveOut(entries []entry, reason string) {
+	for _, e := range entries {
+		_ = im.record(e, false, leaveOutf("%s", reason)) // such an error ends no run
+	}
+}
+
+// plan groups the entries into tasks, and finds what the account has of them. It leaves out those that can't move.
+func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
+	itemOf := func(e entry) identity {
+		e.Version, e.OldVersion = 0, ""
+		return e.identity()
+	}
+	present, err := listAccount(ctx, c, s3, entries)
+	if err != nil {
+		return nil, err
+	}
+	had := map[identity][]entry{}
+	for _, e := range present {
+		had[itemOf(e)] = append(had[itemOf(e)], e)
+	}
+	for _, e := range entries {
+		last := len(tasks) - 1
+		switch {
+		case !e.Expires.IsZero() && !e.Expires.After(im.began):
+			im.leaveOut([]entry{e}, "it has expired")
+		case im.token == "" && slices.Contains(moving.Kinds, e.Kind):
+			im.leaveOut([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
+		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
+			tasks[last].entries = append(tasks[last].entries, e)
+		default:
+			tasks = append(tasks, task{[]entry{e}, had[itemOf(e)]})
+		}
+	}
+	return slices.DeleteFunc(tasks, func(t task) bool {
+		headless := t.entries[len(t.entries)-1].OldVersion != ""
+		if headless { // an old version must not become the current one
+			im.leaveOut(t.entries, "the directory lacks its newest version")
+		}
+		return headless
+	}), nil
+}
+
+// listAccount returns what the account has of the kinds and in the buckets of some sorted entries.
+func listAccount(ctx context.Context, c, s3 *client.Client, entries []entry) (all []entry, err error) {
+	own := map[string]bool{} // names of buckets
+	for i, e := range entries {
+		if i > 0 && entries[i-1].Kind == e.Kind && entries[i-1].Bucket == e.Bucket {
+			continue
+		}
+		var some []entry
+		switch {
+		case e.Kind == kindBucket:
+			some, err = listBuckets(ctx, c)
+			for _, b := range some {
+				own[b.ID] = true
+			}
+		case e.Kind != kindObject:
+			some, err = listItems(ctx, c, e.Kind)
+		case own[e.Bucket]:
+			var versions []listedVersion
+			versions, err = listVersions(ctx, s3, e.Bucket)
+			for _, v := range versions {
+				some = append(some, v.entry)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+func ofKind(tasks []task, kind moving.Kind) []task {
+	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
+}
+
+// months returns the retention with which a file is kept at least as long as on the old host.
+func (im *importer) months(e entry) int {
+	const month = monthDays * 24 * time.Hour
+	return int(min(max(1, (e.Expires.Sub(im.began)-1)/month+1), monthsMax))
+}
+
+// cost returns what the upload of a file costs, in cents. Other items are free.
+func (im *importer) cost(e entry) int64 {
+	if e.Kind != kindFile {
+		return 0
+	}
+	return meta.PriceCents(e.CID.Size(), im.months(e)*monthDays, im.limits.Price)
+}
+
+// check returns an error if the quota or the balance would stop the import.
+func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, dryRun bool) error {
+	var free, paid Load
+	var cents int64
+	uploaded := map[storage.CID]bool{} // a file with several names is stored and paid for once
+	for _, t := range ofKind(tasks, kindFile) {
+		if len(t.had) > 0 {
+			uploaded[t.had[0].CID] = true
+		}
+	}
+	for _, t := range tasks {
+		for _, e := range t.entries[min(len(t.had), len(t.entries)):] {
+			load, cost := &free, im.cost(e)
+			if cost > 0 {
+				load = &paid
+			}
+			load.Items += e.quotaItems()
+			if e.CID.Size() <= storage.InlineMax || e.Kind == kindFile && uploaded[e.CID] {
+				continue
+			}
+			uploaded[e.CID] = true // files come first, so other kinds change nothing here
+			load.Bytes, cents = load.Bytes+e.CID.Size(), cents+cost
+		}
+	}
+	if dryRun {
+		im.remark("the import would add %s with %s, and cost %s",
+			english.Plural(int(free.Items+paid.Items), "item", ""), humanize.IBytes(uint64(free.Bytes+paid.Bytes)), dollars(cents))
+	}
+	if err := im.limits.Check(free, paid); err != nil {
+		return err
+	}
+	has, err := balance(ctx, c)
+	if err != nil || has >= cents {
+		return err
+	}
+	return exitcode.With(exitcode.Refused, fmt.Errorf(
+		`the files cost %s, and the balance is %s. An import moves no money: the operator credits it with "ringbin account deposit %s --amount-cents %d --reference TEXT"`,
+		dollars(cents), dollars(has), im.limits.Account, cents-has))
+}
+
+// quotaItems returns how many items of a quota an entry uses. Long texts count as one for each KiB.
+func (e entry) quotaItems() int64 {
+	length := 0
+	switch {
+	case e.Kind == moving.Collection || e.Kind == kindBucket:
+		return 0
+	case e.Kind == kindFile:
+		length = 2 * len(e.Name) // the state has each name twice
+	case e.Kind == moving.Link:
+		length = len(e.Target) + len(e.Name)
+	case e.Kind == kindObject:
+		length = len(e.ID)
+		for name, value := range e.Headers {
+			length += len(name) + len(value)
+		}
+	}
+	return int64(max(1, (length+itemBytes-1)/itemBytes))
+}
+
+func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
+
+// inOrder calls put for the versions of a task, with the version that the account has in that place, or nil.
+// After a version that is left out, the later ones would get wrong numbers. So they are left out, too.
+func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, err error)) error {
+	for i, e := range t.entries {
+		var had *entry
+		if i < len(t.had) {
+			had = &t.had[i]
+		}
+		placed := e
+		placed.Version = int64(i)
+		copied, refused := put(placed, had)
+		if err := im.record(e, copied, refused); err != nil {
+			return err
+		}
+		if refused != nil {
+			im.leaveOut(t.entries[i+1:], "an earlier version was left out")
+			break
+		}
+		if copied && e.Kind == moving.Bin && placed.Version != e.Version {
+			im.remark("bin %s is version %d now, because the directory lacks an earlier one", e.label(), i)
+		}
+	}
+	return nil
+}
+
+// importItems imports the files and the items with ids among tasks.
+func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []task) error {
+	operator := c.Clone()
+	operator.Key = im.token
+	// Items with ids come first: a wrong token then ends the import before it has cost anything.
+	for _, kind := range moving.Kinds {
+		err := each(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
+			return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+				if had != nil && had.Same(e.Item) && had.Schema == e.Schema {
+					return false, nil
+				}
+				return im.putItem(ctx, c, e)
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return each(ctx, im.run, c, ofKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
+		return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+			switch {
+			case had == nil:
+				return true, im.putFile(ctx, c, e)
+			case had.CID != e.CID:
+				return false, leaveOutf("the account has other content under this name, which stays")
+			}
+			return false, nil
+		})
+	})
+}
+
+func (im *importer) putItem(ctx context.Context, operator *client.Client, e entry) (created bool, err error) {
+	if err := im.dir.verify(e); err != nil {
+		return false, err
+	}
+	line, err := json.Marshal(e.Item)
+	if err != nil {
+		return false, leaveOutf("%w", err)
+	}
+	answer, err := callJSON[struct{ Created bool }](ctx, operator, client.Request{
+		Method: http.MethodPost, Path: "/api/admin/accounts/" + url.PathEscape(im.limits.Account) + "/items",
+		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.body(append(line, '\n'), e, 0, e.CID.Size()),
+	})
+	if statusOf(err) == http.StatusNotFound { // it would be the same for all items
+		return false, exitcode.With(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
+	}
+	return answer.Created, err
+}
+
+func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) error {
+	if err := im.dir.verify(e); err != nil {
+		return err
+	}
+	query := url.Values{"retention_months": {strconv.Itoa(im.months(e))}, "max_cost_cents": {strconv.FormatInt(im.cost(e), 10)}}
+	if e.Name != "" {
+		query.Set("filename", e.Name)
+	}
+	header := map[string]string{"X-Content-Hash": e.CID.String()}
+	// Only a type that the old node has guessed has parameters. The new node then guesses the same.
+	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
+		header["Content-Type"] = e.ContentType
+	}
+	answer, err := callJSON[struct {
+		Cents int64 `json:"cost_cents"`
+	}](ctx, c, client.Request{
+		Method: http.MethodPost, Path: "/api/content?" + query.Encode(), Write: true, Header: header, Body: im.dir.body(nil, e, 0, e.CID.Size()),
+	})
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.report.CostCents += answer.Cents
+	return err
+}

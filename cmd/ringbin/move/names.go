@@ -1,0 +1,98 @@
+package move
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"ringbin/api/paste69/naming"
+)
+
+// nameMax is the length of a name in bytes that leaves room for a number within the usual 255.
+const nameMax = 240
+
+// extensionMax is the length in bytes of the longest extension that stays at the end of a name.
+const extensionMax = 20
+
+// deviceName matches the names that Windows keeps for devices.
+var deviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)`)
+
+// names gives files their paths in a directory. People carry exports to other systems. So the paths
+// are valid on Linux, macOS and Windows, and no two of them mean the same file on any of these.
+type names struct {
+	taken map[string]string // paths by their folded form; those of folders end in a slash
+	last  map[string]int    // the last number that was added to a file's path, by its folded form
+}
+
+func newNames() *names { return &names{taken: map[string]string{}, last: map[string]int{}} }
+
+func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
+
+// reserve marks a path and its folders as taken.
+func (n *names) reserve(file string) {
+	n.taken[fold(file)] = file
+	for at := path.Dir(file); at != "." && at != "/"; at = path.Dir(at) {
+		n.taken[fold(at)] = at + "/"
+	}
+}
+
+// release frees the path of a file that was not written.
+func (n *names) release(file string) { delete(n.taken, fold(file)) }
+
+// folder returns the path for a folder with a slash at its end, and takes it. Equal wishes get the same path.
+func (n *names) folder(wish string) (folder string) {
+	for part := range strings.SplitSeq(wish, "/") {
+		plain := folder + portable(part)
+		name := plain
+		for i := 2; n.taken[fold(name)] != "" && n.taken[fold(name)] != name+"/"; i++ {
+			name = fmt.Sprintf("%s (%d)", plain, i)
+		}
+		folder = name + "/"
+		n.taken[fold(name)] = folder
+	}
+	return folder
+}
+
+// choose returns a free path that is as close to wish as possible, and takes it. wish is inside a folder.
+func (n *names) choose(wish string) string {
+	folder, name := path.Split(wish)
+	plain := n.folder(strings.TrimSuffix(folder, "/")) + portable(name)
+	file, extension := plain, extensionOf(plain)
+	for n.taken[fold(file)] != "" {
+		n.last[fold(plain)]++
+		file = fmt.Sprintf("%s (%d)%s", strings.TrimSuffix(plain, extension), n.last[fold(plain)]+1, extension)
+	}
+	n.reserve(file)
+	return file
+}
+
+func extensionOf(name string) string {
+	if extension := path.Ext(name); len(extension) <= extensionMax {
+		return extension
+	}
+	return ""
+}
+
+// portable turns one part of a path into a name that all systems accept.
+func portable(name string) string {
+	name = strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || strings.ContainsRune(`\:*?"<>|`, r) {
+			return '_'
+		}
+		return r
+	}, name)
+	if extension := extensionOf(name); len(name) > nameMax {
+		name = naming.CutText(name, nameMax-len(extension)) + extension
+	}
+	if deviceName.MatchString(name) {
+		name = "_" + name
+	}
+	if name == "" || strings.HasSuffix(name, ".") || strings.HasSuffix(name, " ") {
+		name += "_"
+	}
+	return name
+}

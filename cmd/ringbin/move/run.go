@@ -1,0 +1,260 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"ringbin/api/hashbin/client"
+	"ringbin/node/moving"
+)
+
+// Limits of a run.
+const (
+	workersMax    = 8   // items under way at a time
+	perWorker     = 600 // requests a minute that take one more worker; more of them would only wait
+	attemptsMax   = 3   // for an item whose download breaks off or is wrong
+	progressEvery = 10 * time.Second
+)
+
+// Options are what all moves have in common.
+type Options struct {
+	Dir       string
+	Client    *client.Client // with the key of the account
+	PerMinute int            // the most requests in a minute; 0: any number
+	Progress  func(items int)
+}
+
+// Report is the outcome of a run.
+type Report struct {
+	Kinds     []Count   `json:"kinds"`
+	LeftOut   []LeftOut `json:"left_out"`
+	CostCents int64     `json:"cost_cents"` // that an import has charged for files
+	Remarks   []string  `json:"remarks"`
+}
+
+// Count has the numbers of one kind of item. Each version counts.
+type Count struct {
+	Kind      moving.Kind `json:"kind"`
+	Copied    int         `json:"copied"`
+	Unchanged int         `json:"unchanged"` // were there already
+	LeftOut   int         `json:"left_out"`
+}
+
+// LeftOut is an item that did not move.
+type LeftOut struct {
+	Kind   moving.Kind `json:"kind"`
+	ID     string      `json:"id"`
+	Reason string      `json:"reason"`
+}
+
+// itemError is a reason to leave out one item and to go on with the others.
+type itemError struct {
+	error
+
+	again bool // another attempt may succeed
+}
+
+// Unwrap returns the reason.
+func (e itemError) Unwrap() error { return e.error }
+
+func leaveOutf(format string, args ...any) error {
+	return itemError{error: fmt.Errorf(format, args...)}
+}
+
+// errWrongBytes is the fault of a download whose length or checksum is not the expected one.
+var errWrongBytes = itemError{error: errors.New("the bytes that came are not those that the source has listed"), again: true}
+
+// statusOf returns the status of the answer that an error reports, or 0.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		return e.Status
+	}
+	return 0
+}
+
+// concernsOne reports whether an error is about one item. Others, such as a wrong key, a full disk or a
+// host that is down, end the run.
+func concernsOne(err error) bool {
+	if _, ok := errors.AsType[itemError](err); ok {
+		return true
+	}
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && (e.Code() == "content_unavailable" || slices.Contains([]int{
+		http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed,
+		http.StatusRequestEntityTooLarge, http.StatusInternalServerError, http.StatusNotImplemented,
+	}, e.Status))
+}
+
+// run is one export, fetch or import.
+type run struct {
+	Options
+
+	dir  *directory
+	pace *pacer
+
+	mu       sync.Mutex // protects the fields below
+	counts   map[moving.Kind]*Count
+	report   Report
+	done     int
+	reported time.Time
+}
+
+func newRun(o Options) *run {
+	r := &run{Options: o, pace: &pacer{}, counts: map[moving.Kind]*Count{}, reported: time.Now(), report: Report{Kinds: []Count{}, LeftOut: []LeftOut{}, Remarks: []string{}}}
+	if o.PerMinute > 0 {
+		r.pace.gap = time.Minute / time.Duration(o.PerMinute)
+	}
+	return r
+}
+
+// connect returns a client that keeps the pace of this run. sign may be nil.
+func (r *run) connect(c *client.Client, sign func(*http.Request) *http.Request) *client.Client {
+	c = c.Through(func(next http.RoundTripper) http.RoundTripper { return wire{next, r.pace, sign} })
+	c.Timeout += workersMax * r.pace.gap // the wait for a turn is no fault of the host
+	return c
+}
+
+// each calls do for all items, several at a time, until one call fails.
+func each[T any](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
+	workers := workersMax
+	if r.PerMinute > 0 {
+		workers = min(workers, 1+r.PerMinute/perWorker)
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	var next atomic.Int64
+	for range workers {
+		own := c.Clone()
+		group.Go(func() error {
+			for i := next.Add(1) - 1; i < int64(len(all)); i = next.Add(1) - 1 {
+				if ctx.Err() != nil {
+					return context.Cause(ctx)
+				}
+				if err := do(ctx, own, all[i]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// label names an entry for people.
+func (e entry) label() string {
+	switch {
+	case e.Kind == kindFile && e.Name != "":
+		return e.Name
+	case e.Kind == kindObject && e.OldVersion != "":
+		return e.Bucket + "/" + e.ID + " version " + e.OldVersion
+	case e.Kind == kindObject:
+		return e.Bucket + "/" + e.ID
+	case e.Version > 0:
+		return fmt.Sprintf("%s version %d", e.ID, e.Version)
+	}
+	return e.ID
+}
+
+// record counts what became of an entry. It returns err if that ends the run.
+func (r *run) record(e entry, copied bool, err error) error {
+	if err != nil && !concernsOne(err) {
+		return fmt.Errorf("%s %s: %w", e.Kind, e.label(), err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	count := cmp.Or(r.counts[e.Kind], &Count{Kind: e.Kind})
+	r.counts[e.Kind] = count
+	switch {
+	case err != nil:
+		count.LeftOut++
+		r.report.LeftOut = append(r.report.LeftOut, LeftOut{e.Kind, e.label(), err.Error()})
+	case copied:
+		count.Copied++
+	default:
+		count.Unchanged++
+	}
+	if r.done++; r.Progress != nil && time.Since(r.reported) >= progressEvery {
+		r.reported = time.Now()
+		r.Progress(r.done)
+	}
+	return nil
+}
+
+// remark adds a sentence to the report.
+func (r *run) remark(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Remarks = append(r.report.Remarks, fmt.Sprintf(format, args...))
+}
+
+// outcome returns the report. All workers must have ended.
+func (r *run) outcome() Report {
+	report := r.report
+	for _, kind := range kinds {
+		if count := r.counts[kind]; count != nil {
+			report.Kinds = append(report.Kinds, *count)
+		}
+	}
+	slices.SortFunc(report.LeftOut, func(a, b LeftOut) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) })
+	return report
+}
+
+// take brings an item into the directory and records the outcome. If an earlier run has saved it, current
+// reports whether that content is still the source's. Otherwise take calls download, which saves it.
+func (r *run) take(e entry, current func(was entry) bool, download func() error) error {
+	was, found := r.dir.earlier(e)
+	if found && current(was) && r.dir.verify(was) == nil {
+		if e.Created.IsZero() { // the source describes such an item only together with its content
+			e = was
+		}
+		e.Path, e.CID, e.Size = was.Path, was.CID, was.Size
+		return r.record(e, false, r.dir.add(e))
+	}
+	err := download()
+	for range attemptsMax - 1 {
+		if fault, ok := errors.AsType[itemError](err); ok && fault.again {
+			err = download()
+		}
+	}
+	if err != nil {
+		return r.miss(e, err)
+	}
+	now, _ := r.dir.earlier(e)
+	return r.record(e, !found || !now.Same(was.Item), nil)
+}
+
+// describe is take for an item without content.
+func (r *run) describe(e entry) error {
+	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.add(e) })
+}
+
+// miss records that an item could not be read. What an earlier run has saved of it stays in the index.
+func (r *run) miss(e entry, reason error) error {
+	if was, found := r.dir.earlier(e); found && concernsOne(reason) {
+		if err := r.dir.add(was); err != nil {
+			return err
+		}
+	}
+	return r.record(e, false, reason)
+}
+
+// fill makes one pass over a source. prune is false if read does not see all that the source has.
+func (r *run) fill(h header, prune bool, read func() error) (_ Report, err error) {
+	if r.dir, err = create(r.Dir, h); err != nil {
+		return r.outcome(), err
+	}
+	defer r.dir.close()
+	if err := read(); err != nil {
+		return r.outcome(), err
+	}
+	report := r.outcome()
+	return report, r.dir.finish(prune, report.LeftOut)
+}
