@@ -353,7 +353,7 @@ func TestExportAndImport(t *testing.T) { //nolint:paralleltest // whole clusters
 		t.Errorf("a key of the import is left:\n%s", keys)
 	}
 
-	// What was deleted or changed on the new host stays so.
+	// An import undoes no deletion and no change on the new host.
 	to.must("", "DELETE "+deleteURL, "")
 	to.putFile("short", "newer")
 	to.must("s3", "PUT /photos/a", "b")

@@ -236,7 +236,7 @@ func (r *run) describe(e entry) error {
 	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.add(e) })
 }
 
-// miss records that an item could not be read. What an earlier run has saved of it stays in the index.
+// miss records that an item could not be read. The index keeps its entry from an earlier run.
 func (r *run) miss(e entry, reason error) error {
 	if was, found := r.dir.earlier(e); found && concernsOne(reason) {
 		if err := r.dir.add(was); err != nil {

@@ -111,7 +111,7 @@ type listedVersion struct {
 	versionID string
 }
 
-// listVersions returns all versions of the objects in a bucket. Those of one object follow each other,
+// listVersions returns all versions of the objects in a bucket. The versions of one object follow each other,
 // oldest first.
 func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []listedVersion, err error) {
 	query := url.Values{"versions": {""}, "encoding-type": {"url"}}

@@ -2,12 +2,6 @@ package client
 
 import "net/http"
 
-// Clone returns a client for another goroutine. Both share their connections.
-func (c *Client) Clone() *Client {
-	clone := *c
-	return &clone
-}
-
 // Through returns a client whose requests pass a transport of the caller, each attempt anew. wrap
 // gets the transport of c. TrustCA works only before.
 func (c *Client) Through(wrap func(http.RoundTripper) http.RoundTripper) *Client {
