@@ -1,6 +1,8 @@
 package node
 
 import (
+	"runtime"
+	"runtime/debug"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,6 +30,8 @@ func (n *Node) registerMetrics() {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		healthReasons{n.health.now},
+		buildInfo(n.cfg.Version),
+		&totals{fsm: n.fsm, logger: n.logger},
 	)
 	gauge := func(name, help string, read func() float64) {
 		n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "ringbin", Name: name, Help: help}, read))
@@ -44,6 +48,22 @@ func (n *Node) registerMetrics() {
 	n.eventMetrics(gauge)
 	n.service.Counts.Metrics(n.counter)
 	n.service.Requests.Metrics(n.counter)
+}
+
+// buildInfo returns the metric whose labels describe the program. The revision is empty for a
+// program that was built outside a clone.
+func buildInfo(version string) prometheus.Collector {
+	labels := prometheus.Labels{"version": version, "goversion": runtime.Version(), "revision": ""}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				labels["revision"] = s.Value
+			}
+		}
+	}
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "ringbin_build_info", Help: "Always 1. The labels have the program's version, its commit, and the version of Go.", ConstLabels: labels,
+	}, func() float64 { return 1 })
 }
 
 // healthReasons is a collector with one metric for each reason that a health report can have.
@@ -146,6 +166,10 @@ func (n *Node) ledgerMetrics(gauge gaugeFunc) {
 	gauge("ledger_accounts", "Accounts.", count(func(c meta.Counts) int64 { return c.Accounts }))
 	gauge("catalogue_pastes", "Pastes, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.Pastes }))
 	gauge("catalogue_links", "Short links, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.Links }))
+	gauge("catalogue_bins", "JSON bins.", count(func(c meta.Counts) int64 { return c.Bins }))
+	gauge("catalogue_notes", "Pastes of PasteWizard, burned and expired ones included.", count(func(c meta.Counts) int64 { return c.Notes }))
+	gauge("s3_buckets", "Buckets.", count(func(c meta.Counts) int64 { return c.Buckets }))
+	gauge("s3_objects", "Current objects of all buckets.", count(func(c meta.Counts) int64 { return c.Objects }))
 	gauge("abuse_reports_open", "Things that were reported as abuse and wait for the operator.", count(func(c meta.Counts) int64 { return c.Reports }))
 	gauge("abuse_reports_hidden", "Of those, things that are hidden until the operator has decided.", count(func(c meta.Counts) int64 { return c.Hidden }))
 	gauge("catalogue_references", "References, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.References }))
@@ -170,8 +194,11 @@ func (n *Node) repairMetrics(gauge gaugeFunc) {
 	gauge("replica_pass_restored_copies", "Copies that the running or last pass restored.", func() float64 { return float64(r.Status().Progress.Restored) })
 	gauge("replica_pass_restored_bytes", "Bytes of the copies that the running or last pass restored.", func() float64 { return float64(r.Status().Progress.RestoredBytes) })
 	gauge("store_rebuild", "1 while a corrupt database of blobs is being replaced.", func() float64 { return float64(count(r.Rebuilding())) })
-	gauge("scrub_bytes", "Bytes that the scrub has read and found right, ever.", func() float64 { return float64(r.Scrub().Bytes) })
-	gauge("scrub_found_copies", "Copies that the scrub found wrong, ever.", func() float64 { return float64(r.Scrub().Found) })
+	checked, corrupt := func() float64 { return float64(r.Scrub().Bytes) }, func() float64 { return float64(r.Scrub().Found) }
+	n.counter("scrub_checked_bytes_total", "Bytes that the scrub has read and found right, ever.", checked)
+	n.counter("scrub_corrupt_copies_total", "Copies that the scrub found wrong, ever.", corrupt)
+	gauge("scrub_bytes", "Deprecated: ringbin_scrub_checked_bytes_total is the same as a counter.", checked)
+	gauge("scrub_found_copies", "Deprecated: ringbin_scrub_corrupt_copies_total is the same as a counter.", corrupt)
 	gauge("scrub_age_seconds", "Since the last whole round of the scrub ended, or since the first one began.", func() float64 { return r.Scrub().Age(time.Now()).Seconds() })
 	gauge("scrub_last_round_timestamp_seconds", "When the last whole round of the scrub ended; 0 before the first.", func() float64 {
 		if at := r.Scrub().Finished; !at.IsZero() {
