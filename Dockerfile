@@ -6,11 +6,12 @@ COPY go.mod go.sum ./
 RUN go mod download
 
 COPY . .
-# The history, from which the version comes otherwise, is not copied.
-ARG VERSION=dev
+# Empty: the version of the source.
+ARG VERSION=
 RUN make build VERSION="$VERSION"
 
-# Slim rather than distroless: compose.yaml needs a shell to make the secret.
+# Slim rather than distroless: compose.yaml needs a shell to make the secret, and Kubernetes
+# runs sleep before it stops a node.
 FROM debian:trixie-slim
 # A fixed id, so that the owner of a volume's files outlives the image. The
 # directories exist with that owner because a new named volume takes it from them.

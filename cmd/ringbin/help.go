@@ -160,6 +160,9 @@ func printUsage(cmd *cobra.Command, width int) {
 	if cmd.HasAvailableSubCommands() {
 		line("\nUse \"%s [command] --help\" for more information about a command.", cmd.CommandPath())
 	}
+	if !cmd.HasParent() {
+		line("%s", manualLine())
+	}
 }
 
 // commandList describes the commands below cmd, under their headings if they have some.

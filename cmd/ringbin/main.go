@@ -16,7 +16,7 @@ import (
 	"ringbin/storage"
 )
 
-// version is set by builds that can't derive it, see programVersion.
+// version is set by builds that are given another one than release.
 var version string
 
 func main() {

@@ -1,24 +1,43 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 )
 
-// programVersion returns the version that the build was given, or the one that Go derived from the
-// git tag or commit. It is "dev" for a build outside a clone.
-func programVersion() string {
-	if version != "" {
-		return version
+// release is the version of this source. Packages, archives and metrics take it from the program.
+// TestOneVersion holds the manual to it.
+const release = "1.0.0"
+
+// programVersion returns the version that the build was given, or else release.
+func programVersion() string { return cmp.Or(version, release) }
+
+// manualLine returns a sentence that names the folder of the manual.
+func manualLine() string {
+	program, err := os.Executable()
+	if err == nil {
+		program, err = filepath.EvalSymlinks(program)
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
+	if dir := manualBeside(program); err == nil && dir != "" {
+		return "The manual is in " + dir
 	}
-	return "dev"
+	return "The manual is in the folder docs of the source, and in /usr/share/doc/ringbin/docs with a package"
+}
+
+// manualBeside returns the folder of the manual that belongs to a program, or "". The program is in
+// the folder bin of an installation or of a clone.
+func manualBeside(program string) string {
+	prefix := filepath.Dir(filepath.Dir(program))
+	for _, dir := range []string{filepath.Join(prefix, "share", "doc", "ringbin", "docs"), filepath.Join(prefix, "docs")} {
+		if _, err := os.Stat(filepath.Join(dir, "recovery.md")); err == nil {
+			return dir
+		}
+	}
+	return ""
 }
 
 // manCommand writes the manual pages. It is for packages, so the help does not list it.

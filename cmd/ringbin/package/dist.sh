@@ -2,6 +2,9 @@
 # dist.sh writes archives, packages and their checksums to dist/. It builds for other systems
 # with a C compiler for them where there is one. Go's own code takes its place elsewhere, which
 # needs more memory. $TARGETS limits the systems.
+#
+# The archives come first, and need no module beyond those of the program. The packages need nfpm.
+# $PACKAGES lists their formats, and may be empty.
 set -eu
 go=${GO:-go}
 package=cmd/ringbin/package
@@ -9,7 +12,7 @@ nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
-SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 export SOURCE_DATE_EPOCH
 rm -rf dist
 mkdir dist
@@ -31,6 +34,7 @@ archive() {
 		tar --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - -T -) | gzip -n >"dist/$name.tar.gz"
 }
 
+linux= # the architectures that get packages
 for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64 darwin/amd64 windows/amd64}; do
 	os=${target%/*}
 	arch=${target#*/}
@@ -38,7 +42,7 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64 darwin/amd64 windo
 	[ "$os" != windows ] || program=$program.exe
 	cc=
 	if [ "$target" = "$($go env GOHOSTOS)/$($go env GOHOSTARCH)" ]; then
-		cc=$($go env CC)
+		[ "$($go env CGO_ENABLED)" = 0 ] || cc=$($go env CC) # Go switches cgo off if it finds no compiler
 	elif [ "$target" = linux/arm64 ]; then
 		cc=$(command -v aarch64-linux-gnu-gcc || true)
 	elif [ "$target" = linux/amd64 ]; then
@@ -51,11 +55,22 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64 darwin/amd64 windo
 		GOOS=$os GOARCH=$arch CGO_ENABLED=0 sh $package/build.sh "$program"
 	fi
 	archive "$os" "$arch" "$program"
-	[ "$os" = linux ] || continue
-	DESTDIR="$work/$os-$arch" PREFIX=/usr sh $package/install.sh "$program" "$work/host"
-	for format in deb rpm; do
-		STAGE="$work/$os-$arch" VERSION=$version ARCH=$arch $go run $nfpm package --config $package/nfpm.yaml --packager $format --target dist/
+	[ "$os" != linux ] || linux="$linux $arch"
+done
+
+checksums() { (cd dist && sha256sum -- ringbin* >SHA256SUMS); }
+checksums
+echo "The archives are in dist/."
+
+for arch in $linux; do
+	stage=$work/linux-$arch
+	DESTDIR=$stage PREFIX=/usr sh $package/install.sh "$stage/ringbin" "$work/host"
+	for format in ${PACKAGES-deb rpm}; do
+		STAGE=$stage VERSION=$version ARCH=$arch $go run $nfpm package --config $package/nfpm.yaml --packager "$format" --target dist/ || {
+			echo "No $format package: see the error above. The archives are complete; \"make dist PACKAGES=\" writes only them." >&2
+			exit 1
+		}
+		checksums
 	done
 done
-(cd dist && sha256sum -- * >SHA256SUMS)
 ls -l dist

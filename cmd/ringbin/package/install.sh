@@ -1,6 +1,6 @@
 #!/bin/sh
 # install.sh PROGRAM [HOST-PROGRAM] copies the program and its files to $DESTDIR$PREFIX.
-# HOST-PROGRAM is the same version for this machine; it writes the manual and the completions.
+# HOST-PROGRAM is the same version for this machine; it writes the man pages and the completions.
 set -eu
 program=$1
 host=${2:-$1}
@@ -14,6 +14,11 @@ install -m 755 "$program" "$to/bin/"
 install -m 755 $package/setup.sh "$to/share/ringbin/"
 install -m 644 $package/ringbin.toml "$to/share/ringbin/"
 sed "s|/usr/bin/ringbin|$prefix/bin/ringbin|" $package/ringbin.service >"$to/lib/systemd/system/ringbin.service"
+# The manual keeps the folders of the source, so that its links work.
+find README.md docs -type f | while IFS= read -r file; do
+	install -d "$to/share/doc/ringbin/$(dirname "$file")"
+	install -m 644 "$file" "$to/share/doc/ringbin/$file"
+done
 "$host" man "$to/share/man/man1"
 "$host" completion bash >"$to/share/bash-completion/completions/ringbin"
 "$host" completion zsh >"$to/share/zsh/site-functions/_ringbin"

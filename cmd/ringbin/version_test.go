@@ -1,0 +1,41 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestOneVersion(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		"docs/upgrading.md":            "This is version " + release + ".",
+		"docs/kubernetes/ringbin.yaml": "image: ringbin:" + release + "\n",
+	} {
+		if !strings.Contains(source(t, file), want) {
+			t.Errorf("%s lacks %q", file, want)
+		}
+	}
+}
+
+func TestManualBeside(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, page, want string }{
+		{"installed", "share/doc/ringbin/docs/recovery.md", "share/doc/ringbin/docs"},
+		{"a clone", "docs/recovery.md", "docs"},
+		{"documents of something else", "docs/letter.md", ""},
+	} {
+		prefix := t.TempDir()
+		page := filepath.Join(prefix, c.page)
+		if err := os.MkdirAll(filepath.Dir(page), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(page, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := manualBeside(filepath.Join(prefix, "bin", "ringbin")); strings.TrimPrefix(got, prefix+"/") != c.want {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}
