@@ -6,7 +6,7 @@ x-image: &image
   build:
     context: .
     args:
-      VERSION: ${VERSION:-dev}
+      VERSION: ${VERSION:-}
   networks: [ring]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -17,9 +17,15 @@ x-node: &node
     secret:
       condition: service_completed_successfully
   restart: unless-stopped
-  # SIGTERM drains requests and hands over leadership; the default of 10 s is
-  # too short for both.
-  stop_grace_period: 30s
+  # After SIGTERM a node finishes its requests and hands over leadership. It ends
+  # by itself within 30 s.
+  stop_grace_period: 40s
+  # Healthy means ready for requests. "docker inspect" shows the reasons if it is not.
+  healthcheck:
+    test: [CMD, ringbin, doctor, --ready]
+    interval: 10s
+    timeout: 15s
+    start_period: 60s
 
 services:
   # All nodes derive their trust in each other from one secret, so it is made

@@ -63,6 +63,7 @@ func guard(s *node.Service, next http.Handler, render web.ErrorFunc) http.Handle
 		if !proxied && len(r.Header["X-Forwarded-For"]) > 0 {
 			s.ReportForwarder(web.ClientAddr(r, nil))
 		}
+		watchLinks(s, w, r)
 		if !proxied && hsts != nil { // a proxy sets this header for its own name
 			w.Header()["Strict-Transport-Security"] = hsts
 		}

@@ -153,6 +153,7 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 	reasons = append(reasons, health.JumpReasons(n.times(), time.Duration(n.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
 	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(n.date()))...)
 	reasons = append(append(reasons, health.SecretReasons(n.openSecrets())...), health.ProxyReasons(n.untrustedProxy.Load(), n.cfg.TrustedProxies, time.Now())...)
+	reasons = append(reasons, health.LinkReasons(n.wrongLinks.Load(), time.Now())...)
 	reasons = append(reasons, health.ReportReasons(n.fsm.Counts().Reports)...)
 	if seen, last, err := n.fsm.Observed(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, n.date())...)

@@ -108,6 +108,7 @@ type Node struct {
 	certs          *ports.Certificate               // nil without TLS on the public port
 	backupRead     atomic.Int64                     // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
+	wrongLinks     atomic.Pointer[health.WrongLinks]
 	public         *drain.Server
 	admin          *drain.Server
 

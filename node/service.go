@@ -130,9 +130,21 @@ func (s *Service) Now() int64 { return s.state.Now() }
 // it is on a private network, or nothing but a proxy should reach this node. Other
 // senders are clients that try to fake their address, and are ignored.
 func (s *Service) ReportForwarder(addr netip.Addr) {
-	if s.n.cfg.BehindTLS || addr.IsLoopback() || addr.IsPrivate() {
+	if s.mayBeProxy(addr) {
 		s.n.untrustedProxy.Store(&health.Forwarder{Addr: addr, At: time.Now()})
 	}
+}
+
+// ReportWrongLinks records why links don't lead back to the sender of a request. It ignores
+// the same senders as [Service.ReportForwarder].
+func (s *Service) ReportWrongLinks(sender netip.Addr, why string) {
+	if s.mayBeProxy(sender) {
+		s.n.wrongLinks.Store(&health.WrongLinks{Why: why, At: time.Now()})
+	}
+}
+
+func (s *Service) mayBeProxy(addr netip.Addr) bool {
+	return s.n.cfg.BehindTLS || addr.IsLoopback() || addr.IsPrivate()
 }
 
 // SetSettings changes settings for the whole cluster, and returns all settings.

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,12 +17,17 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/testcluster/links"
+	"ringbin/testcluster/wait"
 )
 
 // composeNode is a node in compose.yaml.
 type composeNode struct {
 	Command []string `yaml:"command"`
 	Ports   []string `yaml:"ports"`
+	Grace   string   `yaml:"stop_grace_period"`
+	Health  struct {
+		Test []string
+	} `yaml:"healthcheck"`
 }
 
 // composeNodes returns the nodes of compose.yaml by their names.
@@ -55,10 +61,10 @@ func TestComposeLinksOpen(t *testing.T) {
 	if len(nodes) != 3 {
 		t.Fatalf("%d nodes, want 3", len(nodes))
 	}
-	public, rpc := map[string]string{}, map[string]string{}
+	public, rpc, admin := map[string]string{}, map[string]string{}, map[string]string{}
 	var names []string // pairs of an address among containers and the one of this test
 	for name := range nodes {
-		public[name], rpc[name] = links.FreeAddr(t), links.FreeAddr(t)
+		public[name], rpc[name], admin[name] = links.FreeAddr(t), links.FreeAddr(t), links.FreeAddr(t)
 		names = append(names, name+":8081", rpc[name])
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -67,7 +73,7 @@ func TestComposeLinksOpen(t *testing.T) {
 		args := []string{"--free-floor-bytes=-1", "--ballast-bytes=0"}
 		here := map[string]string{
 			"--data-dir": filepath.Join(dir, name), "--cluster-secret-file": secret, "--http": public[name], "--rpc": rpc[name],
-			"--gossip": links.FreeAddr(t), "--admin": links.FreeAddr(t), "--advertise-host": "127.0.0.1",
+			"--gossip": links.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1",
 		}
 		for _, arg := range n.Command {
 			if flag, _, _ := strings.Cut(arg, "="); here[flag] != "" {
@@ -77,6 +83,9 @@ func TestComposeLinksOpen(t *testing.T) {
 		}
 		root := newRoot(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 		root.SetArgs(args)
+		if healthy(t, n, admin[name]) {
+			t.Errorf("%s is healthy before it runs", name)
+		}
 		go func() { ended <- root.ExecuteContext(ctx) }()
 	}
 	t.Cleanup(func() {
@@ -93,7 +102,23 @@ func TestComposeLinksOpen(t *testing.T) {
 			t.Errorf("%s publishes %q, want port 8080 on loopback", name, n.Ports)
 		}
 		sendAndFollow(t, public[name], published)
+		wait.For(t, scriptWait, name+" healthy", func() bool { return healthy(t, n, admin[name]) })
+		if grace, err := time.ParseDuration(n.Grace); err != nil || grace <= closeWithin {
+			t.Errorf("%s has %q to stop, and a node may take %s", name, n.Grace, closeWithin)
+		}
 	}
+}
+
+// healthy runs the health check of a container against an admin port.
+func healthy(t *testing.T, n composeNode, admin string) bool {
+	t.Helper()
+	const program = 2 // the words CMD and ringbin
+	if len(n.Health.Test) <= program {
+		t.Fatalf("the health check is %q", n.Health.Test)
+	}
+	root := newRoot(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+	root.SetArgs(slices.Concat(n.Health.Test[program:], []string{"--admin-url", "http://" + admin}))
+	return root.ExecuteContext(t.Context()) == nil
 }
 
 // sendAndFollow sends a form to a node that the client knows under another address, and opens the

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,14 +48,17 @@ func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Explain what is wrong, and what to do", Args: cobra.NoArgs,
 		Long: `Ask nodes how they are, and explain each reason for which they are not well, and
-what to do. The admin ports tell numbers and times; a public URL tells the reasons.
+what to do. The admin ports tell numbers and times; a public URL tells the reasons,
+and shows whether links lead back to it through a proxy.
 With --data-dir, this machine is looked at, too. The exit code is 0 when
 nothing was found.`,
 	}
 	var admins []string
 	var dir string
+	var ready bool
 	cmd.Flags().StringSliceVar(&admins, "admin-url", []string{"http://" + defaultAdmin}, "URLs of nodes' admin ports, or public ports")
 	cmd.Flags().StringVar(&dir, "data-dir", "", "a node's data directory on this machine, to be looked at")
+	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for health checks of containers")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var all []examined
 		for _, u := range admins {
@@ -64,7 +69,9 @@ nothing was found.`,
 		}
 		found := 0
 		for _, e := range all {
-			found += len(e.Findings)
+			if !ready || e.Status == "unavailable" || e.Status == "unreachable" {
+				found += len(e.Findings)
+			}
 		}
 		if err := show(cmd, all, func(w io.Writer) { printExamined(w, all) }); err != nil {
 			return err
@@ -94,6 +101,9 @@ func printExamined(w io.Writer, all []examined) {
 			}
 		}
 	}
+	if slices.ContainsFunc(all, func(e examined) bool { return len(e.Findings) > 0 }) {
+		_, _ = fmt.Fprintf(w, "\n%s\n", manualLine())
+	}
 }
 
 // examine queries the health of one node.
@@ -101,7 +111,7 @@ func examine(ctx context.Context, u string) examined {
 	e := examined{Where: u, Findings: []diagnosis{}}
 	ctx, cancel := context.WithTimeout(ctx, examineWithin)
 	defer cancel()
-	found, off, err := askHealth(ctx, u)
+	found, err := askHealth(ctx, u)
 	if err != nil {
 		e.Status = "unreachable"
 		e.Findings = append(e.Findings, diagnosis{Code: "unreachable", Text: err.Error(), Advice: health.Advice{
@@ -122,7 +132,11 @@ func examine(ctx context.Context, u string) examined {
 		}
 		e.Findings = append(e.Findings, f)
 	}
-	if off != 0 {
+	if text := wrongLink(u, found.link); text != "" {
+		e.Findings = slices.DeleteFunc(e.Findings, func(f diagnosis) bool { return f.Code == health.CodeLinks }) // this one has details
+		e.Findings = append(e.Findings, diagnosis{Code: health.CodeLinks, Text: text, Advice: health.AdviceFor(health.CodeLinks)})
+	}
+	if off := found.off; off != 0 {
 		e.Findings = append(e.Findings, diagnosis{Code: "clock_differs", Text: fmt.Sprintf("this machine's clock is off from the node's by %s", off), Advice: health.Advice{
 			Meaning: "One of the two clocks is wrong. Nodes whose clocks are off do not serve.", Do: "Mend the time service of both.",
 		}})
@@ -130,12 +144,35 @@ func examine(ctx context.Context, u string) examined {
 	return e
 }
 
-// askHealth returns a node's health, and by how much the node's clock is ahead of
-// this machine's. Small differences count as 0.
-func askHealth(ctx context.Context, u string) (h node.Health, off time.Duration, err error) {
+// wrongLink returns what is wrong if a link in the answer of a URL leads to another site, or "".
+func wrongLink(asked, link string) string {
+	site := func(text string) string {
+		u, err := url.Parse(text)
+		if err != nil || u.Host == "" {
+			return ""
+		}
+		usualPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+		return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
+	}
+	if site(link) == "" || site(link) == site(asked) {
+		return ""
+	}
+	return fmt.Sprintf("visitors of %s get links to %s", site(asked), site(link))
+}
+
+// healthAnswer is a node's health, with what the headers of the answer show.
+type healthAnswer struct {
+	node.Health
+
+	off  time.Duration // by how much the node's clock is ahead of this machine's; small differences count as 0
+	link string        // the node's link to this answer; empty from admin ports and older versions
+}
+
+// askHealth asks the node at a URL for its health.
+func askHealth(ctx context.Context, u string) (h healthAnswer, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u+"/healthz", http.NoBody)
 	if err != nil {
-		return h, 0, err
+		return h, err
 	}
 	c := &http.Client{Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectWithin}).DialContext, DisableKeepAlives: true,
@@ -143,23 +180,24 @@ func askHealth(ctx context.Context, u string) (h node.Health, off time.Duration,
 	before := time.Now()
 	resp, err := c.Do(req)
 	if err != nil {
-		return h, 0, err
+		return h, err
 	}
 	took := time.Since(before)
 	defer func() { _ = resp.Body.Close() }() // opened for reading only
 	b, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
 	if err != nil {
-		return h, 0, err
+		return h, err
 	}
-	if h, err = parseHealth(b); err != nil {
-		return h, 0, err
+	if h.Health, err = parseHealth(b); err != nil {
+		return h, err
 	}
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
 		if d := at.Sub(before); d > clockOffMax+took || d < -(clockOffMax+time.Second) {
-			off = d.Round(time.Second)
+			h.off = d.Round(time.Second)
 		}
 	}
-	return h, off, nil
+	h.link = resp.Header.Get("Content-Location")
+	return h, nil
 }
 
 // parseHealth decodes a health report of the admin port or the public port. The public

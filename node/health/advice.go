@@ -133,6 +133,10 @@ var advice = map[string]Advice{
 		"Requests come with the addresses of clients from a host that is no trusted proxy. The node does not believe them: to it, all these clients have one address, and one rate limit.",
 		"If the host is your proxy, name it in --trusted-proxies. If it is not, let only the proxy reach the public port.",
 	},
+	CodeLinks: {
+		"Requests come through a proxy, and the links that the node hands out don't lead back to it.",
+		"Set behind-tls = true, and let the proxy pass on Host and set X-Forwarded-Proto. The page proxy.md of the manual has the lines for Caddy, nginx and Traefik.",
+	},
 	CodeUnlimited: {
 		"Some limits are not set, so that clients can fill the disks without paying, or take all connections. A cluster from before these limits has none. Nothing else changes.",
 		"Run the command that the reason names on a node's admin port; its numbers are what a new cluster has. Give more if more than that is stored already. If there shall be no limits: \"ringbin settings set unlimited_ok=true\".",

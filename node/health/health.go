@@ -65,7 +65,8 @@ const (
 	CodeNoRoom       = "no_room"     // too few nodes have room to take a write of content
 	CodeSecretOpen   = "secret_open" // other users of the machine can read a secret of this node
 	CodeProxy        = "proxy_untrusted"
-	CodeUnlimited    = "unlimited" // limits are not set
+	CodeLinks        = "links_wrong" // links in answers don't lead back to the proxy
+	CodeUnlimited    = "unlimited"   // limits are not set
 	CodeOtherSecret  = "secret_differs"
 	CodeCertificate  = "certificate_ends"     // a public port's certificate has expired or soon will
 	CodeCertFiles    = "certificate_not_read" // a public port still uses its old certificate, because the new files are unusable
@@ -77,7 +78,7 @@ const (
 
 // Advisory are the codes of reasons that do not degrade the status. A cluster that is switched
 // off every night always has a clock jump.
-var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeDiskSoon}
+var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeDiskSoon, CodeLinks}
 
 // byItself are the codes of reasons that end without the operator, and of those that follow from a member that is down.
 var byItself = []string{

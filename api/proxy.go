@@ -1,0 +1,51 @@
+package api
+
+import (
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"ringbin/api/web"
+	"ringbin/node"
+)
+
+// watchLinks lets the operator find out that links don't lead back to a proxy. It reports such
+// requests to the node's health. It also gives the answer of /healthz a link to itself, which
+// "ringbin doctor" compares with the URL that it asked.
+func watchLinks(s *node.Service, w http.ResponseWriter, r *http.Request) {
+	cfg := s.Config()
+	if r.URL.Path == "/healthz" {
+		w.Header().Set("Content-Location", web.BaseURL(r, cfg.TrustedProxies, cfg.BehindTLS)+r.URL.Path)
+	}
+	if why := wrongLinks(r, cfg); why != "" {
+		s.ReportWrongLinks(web.ClientAddr(r, nil), why)
+	}
+}
+
+// wrongLinks returns why links in the answer to a request would not lead back to the proxy that sent
+// it. It returns "" if they would, or if the request shows no sign of a proxy. The texts contain
+// nothing of the request, because clients choose its headers.
+func wrongLinks(r *http.Request, cfg node.Config) string {
+	// Without further lines, nginx adds no header. It speaks HTTP/1.0, where other clients have no
+	// reason to ask for the end of the connection.
+	plain := !r.ProtoAtLeast(1, 1) && r.Header.Get("Connection") == "close"
+	forwarded := len(r.Header["X-Forwarded-For"]) > 0
+	if !plain && !forwarded || isHealth(r.URL.Path) { // the checks of balancers get no links
+		return ""
+	}
+	scheme, host := web.Origin(r, cfg.TrustedProxies, cfg.BehindTLS)
+	switch {
+	case scheme == "http" && !web.FromProxy(r, cfg.TrustedProxies) && strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https"):
+		return "visitors come by https, and get links with http: the node does not trust the proxy"
+	case web.IsLoopbackHost(host) && (!forwarded || isRemote(r)):
+		return "visitors get links to their own machine, such as 127.0.0.1: the proxy does not pass on the header Host"
+	}
+	return ""
+}
+
+// anyHost contains all addresses.
+var anyHost = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+
+// isRemote reports whether the first address of X-Forwarded-For is another machine. It only informs
+// the operator, so it believes any proxy.
+func isRemote(r *http.Request) bool { return !web.ClientAddr(r, anyHost).IsLoopback() }
