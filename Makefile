@@ -31,7 +31,7 @@ try-install: ## the commands of docs/install.md, in a root directory without any
 	sh cmd/ringbin/package/try/try.sh
 
 try-cluster: ## the commands of docs/cluster.md and others, on machines that are network namespaces
-	RINGBIN_MACHINES=1 $(GO) test -count=1 -v -timeout 20m -run TestThreeMachines ./testcluster/manual
+	RINGBIN_MACHINES=1 $(GO) test -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
 
 # Tests of clusters wait most of the time. So more tests and packages run at once than there are cores, and the longest
 # packages, those with clusters, start first. `make lint` vets the code. A compiler that collects its garbage less often

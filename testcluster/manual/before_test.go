@@ -3,10 +3,6 @@ package manual
 // before has, for some pages, what its readers have done or seen already. It is written as pages are:
 // the output gives things the ids that they have on the page.
 var before = map[string]string{
-	"docs/monitoring.md": `
-    $ curl -sS -o page.html http://127.0.0.1:8080/
-`,
-
 	"docs/security.md": `
     $ OLD=$(ringbin key create --account $ACCOUNT --name laptop)
     $ ringbin key create --name ci --key "$OLD"

@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/wait"
 )
 
 // machine is a host with a name, a root directory and a network of its own. It has the programs of
@@ -37,6 +39,9 @@ var machinePages = []string{
 	"docs/cluster.md", "docs/upgrading.md", "docs/security.md", "docs/backup.md", "docs/members.md", "docs/recovery.md",
 }
 
+// ownMachines are the pages whose commands for machines have a test of their own.
+var ownMachines = []string{proxyPage, monitoringPage, kubernetesPage}
+
 // founds reports whether a machine belongs to the cluster from the beginning.
 func founds(m machine) bool { return m.name < "d" }
 
@@ -46,15 +51,8 @@ var place = regexp.MustCompile(`^# on (each machine|your computer|[a-z]\.example
 // TestThreeMachines runs the lines for several machines, each where the page says. The machines have
 // no network but the one between them.
 func TestThreeMachines(t *testing.T) {
-	if os.Getenv("RINGBIN_MACHINES") == "" {
-		t.Skip("make try-cluster runs this")
-	}
-	lacks := exec.CommandContext(t.Context(), "sh", "cmd/ringbin/package/try/lacks.sh", "bash", "openssl", "nft")
-	lacks.Dir = root
-	if out, err := lacks.CombinedOutput(); err != nil || len(out) > 0 {
-		t.Skipf("left out: %s", out)
-	}
-	all := startMachines(t, processes.Build(t))
+	needMachines(t, "openssl", "nft")
+	all := startMachines(t, processes.Build(t), hosts)
 	for _, m := range all {
 		m.must("/usr/share/ringbin/setup.sh") // packages run it
 		if !founds(m) {                       // the others get their names from the manual
@@ -105,16 +103,84 @@ func TestThreeMachines(t *testing.T) {
 	}
 }
 
-// must runs a command that can't fail.
-func (m machine) must(command string) {
-	m.t.Helper()
-	if out, ok := m.run(command); !ok {
-		m.t.Fatalf("%s: %s: %s", m.name, command, out)
+// needMachines skips a test unless machines were asked for, and this machine has the programs.
+func needMachines(t *testing.T, programs ...string) {
+	t.Helper()
+	if os.Getenv("RINGBIN_MACHINES") == "" {
+		t.Skip("make try-cluster runs this")
+	}
+	lacks := exec.CommandContext(t.Context(), "sh", append([]string{"cmd/ringbin/package/try/lacks.sh", "bash"}, programs...)...)
+	lacks.Dir = root
+	if out, err := lacks.CombinedOutput(); err != nil || len(out) > 0 {
+		t.Skipf("left out: %s", out)
 	}
 }
 
-// startMachines starts the hosts, with a shell on each.
-func startMachines(t *testing.T, bin string) []machine {
+// typePage runs the blocks of a page that are for machines and that pass a filter.
+func typePage(t *testing.T, page string, all []machine, filter func(text string) bool) {
+	t.Helper()
+	var steps []step
+	on := map[step][]*shell{}
+	for _, b := range blocks(t, page) {
+		m := place.FindStringSubmatch(b.text)
+		if m == nil || !filter(b.text) {
+			continue
+		}
+		at := slices.IndexFunc(all, func(h machine) bool { return h.name == m[1] })
+		if at < 0 {
+			t.Fatalf("%s:%d: the test has no machine %q", page, b.line, m[1])
+		}
+		for _, s := range b.steps() {
+			steps, on[s] = append(steps, s), []*shell{all[at].shell}
+		}
+	}
+	if len(steps) == 0 {
+		t.Fatalf("%s has none of the commands that the test is about", page)
+	}
+	tryAll(t, steps, func(s step) []*shell { return on[s] }, func(text string) string { return text })
+}
+
+// must runs a command that can't fail, and returns its output without the last line break.
+func (m machine) must(command string) string {
+	m.t.Helper()
+	out, ok := m.run(command)
+	if !ok {
+		m.t.Fatalf("%s: %s: %s", m.name, command, out)
+	}
+	return strings.TrimSuffix(out, "\n")
+}
+
+// eventually repeats a command until it succeeds, and returns its output.
+func (m machine) eventually(command string) (out string) {
+	m.t.Helper()
+	wait.Until(m.t, commandWait, m.name+": "+command, func() string {
+		var ok bool
+		if out, ok = m.run(command); ok {
+			return ""
+		}
+		time.Sleep(pollEvery) // each try starts processes
+		return "it fails: " + out
+	})
+	return strings.TrimSuffix(out, "\n")
+}
+
+// bring makes programs of this machine available on m, wherever they are installed.
+func (m machine) bring(programs ...string) {
+	m.t.Helper()
+	for _, name := range programs {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			m.t.Fatal(err)
+		}
+		if out, err := exec.Command("cp", path, m.dir).CombinedOutput(); err != nil {
+			m.t.Fatalf("%v: %s", err, out)
+		}
+		m.must(fmt.Sprintf("ln -sf %s/%s /usr/local/bin/", m.inside, name))
+	}
+}
+
+// startMachines starts some hosts, with a shell on each.
+func startMachines(t *testing.T, bin string, some []machine) []machine {
 	t.Helper()
 	work, prefix := t.TempDir(), fmt.Sprintf("rbm%d", os.Getpid()%100_000)
 	install := exec.CommandContext(t.Context(), "sh", "cmd/ringbin/package/install.sh", bin)
@@ -144,7 +210,7 @@ func startMachines(t *testing.T, bin string) []machine {
 	t.Cleanup(func() { must("netns", "del", hub) })
 	must("-n", hub, "link", "add", "switch", "type", "bridge")
 	must("-n", hub, "link", "set", "switch", "up")
-	all := slices.Clone(hosts)
+	all := slices.Clone(some)
 	for i, h := range all {
 		ns, port := fmt.Sprintf("%s-%d", prefix, i), fmt.Sprintf("port%d", i)
 		must("netns", "add", ns)

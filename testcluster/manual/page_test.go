@@ -112,31 +112,16 @@ func dedent(lines []string) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// metric is the name of a metric in an expression for Prometheus.
-var metric = regexp.MustCompile(`\b(?:ringbin|process)_\w+`)
-
 // steps returns the commands of a block. One that has prompts ("$ ") also has output. Any other one
 // is a single script. Blocks with files lead to commands that check these. Fenced blocks without a
 // language hold figures and drawings.
 func (b block) steps() []step {
 	switch {
-	case b.fenced && (b.language == "" || b.language == "ini"):
+	case b.fenced && (b.language == "" || b.language == "ini" || b.language == "yaml"):
 		return nil
 	case b.language == "toml":
 		check := "cat >shown.toml <<'EOF'\n" + b.text + "\nEOF\nringbin version --config shown.toml"
 		return []step{{page: b.page, line: b.line, command: check}}
-	case b.language == "yaml":
-		var all []step
-		for i, l := range strings.Split(b.text, "\n") {
-			if !strings.Contains(l, "expr: ") {
-				continue
-			}
-			for _, name := range metric.FindAllString(l, -1) {
-				check := "curl -sS http://127.0.0.1:8083/metrics | grep '^" + name + "[{ ]' >/dev/null"
-				all = append(all, step{page: b.page, line: b.line + i, command: check})
-			}
-		}
-		return all
 	case !prompt.MatchString(b.text):
 		return []step{{page: b.page, line: b.line, command: b.text}}
 	}

@@ -72,11 +72,11 @@ func left(b block, used map[int]bool) string {
 	return ""
 }
 
-// onMachines reports whether TestThreeMachines runs a block.
+// onMachines reports whether a test with machines runs a block.
 func onMachines(t *testing.T, b block) bool {
 	t.Helper()
 	found := place.MatchString(b.text)
-	if found && !slices.Contains(machinePages, b.page) {
+	if found && !slices.Contains(machinePages, b.page) && !slices.Contains(ownMachines, b.page) {
 		t.Errorf("%s has commands for several machines, and is not in machinePages", b.page)
 	}
 	return found

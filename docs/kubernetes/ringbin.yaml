@@ -1,0 +1,154 @@
+# Three nodes of ringbin. ../kubernetes.md has the steps, and makes the secret "ringbin" first.
+
+# Gives each pod a name. Nodes must find each other before any of them is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: ringbin-nodes
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: ringbin}
+  ports:
+    - {name: rpc, port: 8081, targetPort: rpc}
+    - {name: admin, port: 8083, targetPort: admin}
+---
+# For clients, and for the ingress that ends TLS.
+apiVersion: v1
+kind: Service
+metadata:
+  name: ringbin
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  selector: {app.kubernetes.io/name: ringbin}
+  ports:
+    - {name: http, port: 80, targetPort: http}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: ringbin
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  serviceName: ringbin-nodes
+  replicas: 3
+  podManagementPolicy: Parallel # one pod alone never becomes ready
+  selector:
+    matchLabels: {app.kubernetes.io/name: ringbin}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: ringbin}
+    spec:
+      terminationGracePeriodSeconds: 45 # preStop, and the 30 s within which a node ends by itself
+      enableServiceLinks: false # they would be variables RINGBIN_*, as options are
+      automountServiceAccountToken: false
+      affinity:
+        podAntiAffinity: # three copies on one machine are one copy
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: ringbin}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch # or each start would change the rights of all files
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: ringbin
+          image: ringbin:1.0.0
+          args:
+            - serve
+            - --data-dir=/data/node # the volume's root belongs to root, so the node could not close it to others
+            - --name=$(POD_NAME)
+            - --advertise-host=$(POD_NAME).ringbin-nodes
+            - --bootstrap-expect=3
+            - --join=ringbin-0.ringbin-nodes:8081,ringbin-1.ringbin-nodes:8081,ringbin-2.ringbin-nodes:8081
+            - --http=0.0.0.0:8080
+            - --behind-tls
+            - --admin=0.0.0.0:8083
+            - --log-format=json
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: RINGBIN_CLUSTER_SECRET_FILE # also for commands in "kubectl exec"
+              value: /secret/cluster.secret
+          ports:
+            - {name: http, containerPort: 8080}
+            - {name: rpc, containerPort: 8081}
+            - {name: gossip-tcp, containerPort: 8082}
+            - {name: gossip-udp, containerPort: 8082, protocol: UDP}
+            - {name: admin, containerPort: 8083}
+          startupProbe: # opening a large store after a crash takes time
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe: # a node that is not ready mends itself, and a restart only delays it
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          lifecycle:
+            preStop: # the pod leaves the service before the node refuses requests
+              exec: {command: [sleep, "5"]}
+          resources:
+            requests: {cpu: 250m, memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: secret, mountPath: /secret, readOnly: true}
+      volumes:
+        - name: secret
+          secret:
+            secretName: ringbin
+            defaultMode: 288 # 0440
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 100Gi}
+---
+# Three nodes can spare one.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ringbin
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: ringbin}
+---
+# The admin port asks for no key, so only the namespace "monitoring" reaches it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: ringbin
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: ringbin}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8080}]
+    - ports: [{port: 8081}, {port: 8082}, {port: 8082, protocol: UDP}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: ringbin}
+    - ports: [{port: 8083}]
+      from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}

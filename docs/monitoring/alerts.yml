@@ -1,0 +1,94 @@
+# Alert rules for ringbin. ../monitoring.md says what to do about each.
+# Each cluster is one job of Prometheus, whose name begins with "ringbin".
+groups:
+  # Wake somebody: users notice, or content is at risk.
+  - name: ringbin-critical
+    rules:
+      - alert: RingbinNodeDown
+        expr: up{job=~"ringbin.*"} == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: RingbinNoLeader
+        expr: sum by (job) (ringbin_raft_is_leader) < 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has no leader, so nothing can be written."}
+      - alert: RingbinSecretDiffers
+        expr: max by (job) (ringbin_health_reason{code="secret_differs"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Members of {{ $labels.job }} run with different cluster secrets."}
+      - alert: RingbinContentLost
+        expr: sum by (job) (ringbin_replica_lost_blobs) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations: {summary: "Content of {{ $labels.job }} has no good copy."}
+      - alert: RingbinErrors
+        # 501 is the client's mistake, and 503 of a health check reaches no user.
+        expr: >-
+          sum by (job) (rate(ringbin_http_requests_total{status=~"50[02-9]", route!~"/(livez|readyz|healthz)"}[5m]))
+          / sum by (job) (rate(ringbin_http_requests_total{route!~"/(livez|readyz|healthz)"}[5m])) > 0.01
+        for: 10m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail."}
+      - alert: RingbinNoRoom
+        expr: max by (job) (ringbin_health_reason{code="no_room"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The disks of {{ $labels.job }} are full, so uploads are refused."}
+      - alert: RingbinDiskFullInFourDays
+        expr: predict_linear(ringbin_store_free_bytes[12h], 4 * 86400) < 0
+        for: 1h
+        labels: {severity: critical}
+        annotations: {summary: "At this pace the disk of {{ $labels.instance }} is full within four days."}
+
+  # Look at it the same week.
+  - name: ringbin-warning
+    rules:
+      - alert: RingbinCopiesMissing
+        expr: sum by (job) (ringbin_replica_missing_copies) > 0
+        for: 6h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} lacks {{ $value }} copies."}
+      - alert: RingbinDiskRots
+        expr: increase(ringbin_scrub_corrupt_copies_total[1d]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "The scrub has found damaged copies on {{ $labels.instance }}."}
+      - alert: RingbinSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (job, le)
+          (rate(ringbin_http_request_seconds_bucket{method="GET", route!~"/(livez|readyz|healthz)"}[10m]))) > 2
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "One in 100 reads of {{ $labels.job }} takes {{ $value | humanizeDuration }} or longer."}
+      - alert: RingbinNodeBehind
+        expr: max by (job) (ringbin_raft_commit_index) - on (job) group_right () ringbin_fsm_applied_index > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is {{ $value }} log entries behind."}
+      - alert: RingbinFewFileDescriptors
+        expr: process_open_fds{job=~"ringbin.*"} / process_max_fds > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."}
+      - alert: RingbinUpgradeUnfinished
+        expr: ringbin_cluster_level < ringbin_known_level
+        for: 1d
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} waits for other members to be upgraded."}
+      - alert: RingbinCertificate
+        expr: max by (job, code) (ringbin_health_reason{code=~"certificate_.*"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A certificate of {{ $labels.job }} needs attention: {{ $labels.code }}."}
+      - alert: RingbinBackup
+        expr: max by (job, code) (ringbin_health_reason{code=~"backup_.*"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} has no recent backup."}
+      - alert: RingbinAbuseReports
+        expr: max by (job) (ringbin_abuse_reports_open) > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} reports of abuse wait in {{ $labels.job }}."}
