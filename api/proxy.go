@@ -37,6 +37,7 @@ func wrongLinks(r *http.Request, cfg node.Config) string {
 	switch {
 	case scheme == "http" && !web.FromProxy(r, cfg.TrustedProxies) && strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https"):
 		return "visitors come by https, and get links with http: the node does not trust the proxy"
+	case web.IsLoopbackHost(r.Header.Get("X-Forwarded-Host")): // the visitor asked for that host, as scanners do
 	case web.IsLoopbackHost(host) && (!forwarded || isRemote(r)):
 		return "visitors get links to their own machine, such as 127.0.0.1: the proxy does not pass on the header Host"
 	}

@@ -28,6 +28,7 @@ func TestWrongLinks(t *testing.T) {
 		{name: "no Host for a visitor", url: own, headers: visitor, behindTLS: true, want: "Host"},
 		{name: "a visitor on this machine", url: own, headers: "X-Forwarded-For: ::1", behindTLS: true},
 		{name: "the host in another header", url: own, headers: visitor + "\nX-Forwarded-Host: a.example", behindTLS: true},
+		{name: "a visitor who asks for loopback", url: own, headers: visitor + "\nX-Forwarded-Host: 127.0.0.1", behindTLS: true},
 		{name: "a bare Caddy", url: "http://a.example/p", headers: visitor + "\nX-Forwarded-Proto: https", want: "https"},
 		{name: "Caddy that is trusted", url: "http://a.example/p", headers: visitor + "\nX-Forwarded-Proto: https", behindTLS: true},
 		{name: "a proxy without TLS", url: "http://a.example/p", headers: visitor + "\nX-Forwarded-Proto: http"},

@@ -154,10 +154,12 @@ func wrongLink(asked, link string) string {
 		usualPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
 		return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 	}
-	if site(link) == "" || site(link) == site(asked) {
+	from, to := site(asked), site(link)
+	// A node with behind-tls gives https to a request that went around the proxy, as an operator's may.
+	if to == "" || to == from || to == strings.Replace(from, "http://", "https://", 1) {
 		return ""
 	}
-	return fmt.Sprintf("visitors of %s get links to %s", site(asked), site(link))
+	return fmt.Sprintf("visitors of %s get links to %s", from, to)
 }
 
 // healthAnswer is a node's health, with what the headers of the answer show.

@@ -15,6 +15,7 @@ func TestWrongLink(t *testing.T) {
 		{"https://a.example", "https://a.example/healthz", ""},
 		{"https://A.example:443/prefix", "https://a.example/healthz", ""},
 		{"https://a.example", "", ""},
+		{"http://10.0.0.1:8080", "https://10.0.0.1:8080/healthz", ""},
 		{"https://name:secret@a.example", "http://a.example/healthz", "visitors of https://a.example get links to http://a.example"},
 		{"https://a.example:8443", "https://a.example/healthz", "visitors of https://a.example:8443 get links to https://a.example"},
 	} {
