@@ -27,7 +27,7 @@ contents:
   - {src: "${STAGE}/usr/share/fish/vendor_completions.d/ringbin.fish", dst: /usr/share/fish/vendor_completions.d/ringbin.fish, expand: true}
   - {src: "${STAGE}/usr/share/zsh/site-functions/_ringbin", dst: /usr/share/zsh/vendor-completions/_ringbin, expand: true, packager: deb}
   - {src: "${STAGE}/usr/share/zsh/site-functions/_ringbin", dst: /usr/share/zsh/site-functions/_ringbin, expand: true, packager: rpm}
-  - {src: "${STAGE}/usr/share/doc/ringbin/", dst: /usr/share/doc/ringbin/, expand: true}
+  - {src: "${STAGE}/usr/share/doc/ringbin", dst: /usr/share/doc/ringbin, type: tree, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/ringbin/copyright}
   - {src: cmd/ringbin/package/ringbin.toml, dst: /etc/ringbin/ringbin.toml, type: config|noreplace}
 scripts:

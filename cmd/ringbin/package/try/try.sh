@@ -25,7 +25,7 @@ commands() {
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
-[ -e dist/SHA256SUMS ] || ${MAKE:-make} dist
+grep -qs '_amd64.deb$' dist/SHA256SUMS || ${MAKE:-make} dist
 (cd dist && sha256sum --quiet --check SHA256SUMS)
 
 # run DIRECTORY SECTION... runs sections in a new root directory. They begin in a directory below
