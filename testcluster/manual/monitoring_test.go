@@ -150,7 +150,7 @@ func TestMonitoringOnMachines(t *testing.T) {
 		watcher.eventually(ask(expr) + " | grep -F '=> " + want + " @'")
 	}
 	for name, expr := range rules {
-		// Whatever else writes to this machine's disk decides about its trend.
+		// Other programs on this machine change the trend of its disk.
 		if out := watcher.must(ask(expr)); out != "" && name != "RingbinDiskFullInFourDays" {
 			t.Errorf("%s holds for a cluster that is well: %s", name, out)
 		}
