@@ -63,8 +63,8 @@ func (t *tx) post(a *Account, e Entry) {
 	}
 	id := key(tableEntries).str(e.ID)
 	unique := [][]byte{id}
-	if e.natural() {
-		unique = append(unique, naturalKey(e.Kind, e.Reference))
+	if e.isDeposit() {
+		unique = append(unique, depositKey(e.Kind, e.Reference))
 	}
 	for _, k := range unique {
 		if table.Has(t, k) {
@@ -85,16 +85,16 @@ func (t *tx) post(a *Account, e Entry) {
 	t.Add(key(tableEntriesOf).str(a.ID).u64(t.index).u64(uint64(t.ordinal)), []byte(e.ID))
 }
 
-// natural reports whether the Reference of an entry came with the request, as for a
-// deposit. tableNatural then ensures that no Reference is used twice. All other entries
-// use their own id as the Reference, which is unique already.
-func (e Entry) natural() bool { return e.Kind == kindDeposit }
+// isDeposit reports whether an entry is a deposit. Its Reference comes with the request, and
+// tableDeposits ensures that none is used twice. All other entries use their own id as the
+// Reference, which is unique already.
+func (e Entry) isDeposit() bool { return e.Kind == kindDeposit }
 
-func naturalKey(kind, reference string) []byte { return key(tableNatural).str(kind).str(reference) }
+func depositKey(kind, reference string) []byte { return key(tableDeposits).str(kind).str(reference) }
 
 func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 	invalidIf(c.AmountCents < 1, "amount_cents", "a positive integer")
-	if id, used := table.Value(t, naturalKey(kindDeposit, c.Reference)); used {
+	if id, used := table.Value(t, depositKey(kindDeposit, c.Reference)); used {
 		return t.depositAgain(c, string(id))
 	}
 	a, ok := t.account(c.Account)
@@ -113,7 +113,7 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 // are the same, it returns the first answer. Otherwise it refuses the deposit.
 func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 	e, ok := table.Get[Entry](t, key(tableEntries).str(id))
-	damagedIf(!ok, "natural id without its entry: "+id)
+	damagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
 	if e.Credit != customer(c.Account) || e.AmountCents != c.AmountCents {
 		refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference"})
 	}
@@ -127,9 +127,9 @@ func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 func (t *tx) countDeposits() {
 	totals := map[string]int64{}
 	r := t
-	table.Scan(r, key(tableNatural).str(kindDeposit), func(_, id []byte) bool {
+	table.Scan(r, key(tableDeposits).str(kindDeposit), func(_, id []byte) bool {
 		e, ok := table.Get[Entry](r, key(tableEntries).str(string(id)))
-		damagedIf(!ok, "natural id without its entry: "+string(id))
+		damagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
 		totals[strings.TrimPrefix(e.Credit, customer(""))] += e.AmountCents
 		return true
 	})

@@ -94,12 +94,12 @@ func (a *audit) entries(r table.Reader) {
 				}
 			}
 		}
-		if !e.natural() {
+		if !e.isDeposit() {
 			return true
 		}
-		id, found := text(r, naturalKey(e.Kind, e.Reference))
+		id, found := text(r, depositKey(e.Kind, e.Reference))
 		if !found || id != e.ID {
-			table.Ensure(fmt.Errorf("entry %s is not the one of its natural id", e.ID))
+			table.Ensure(fmt.Errorf("the index of deposits has another entry for the reference of %s", e.ID))
 		}
 		return true
 	})

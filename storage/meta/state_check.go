@@ -269,10 +269,10 @@ func (c *check) blobs() {
 
 // entries checks the ledger by the rules of Audit, and its index by account.
 func (c *check) entries() {
-	var sides, natural int64
+	var sides, deposits int64
 	each(c, tableEntries, func(_ []byte, e Entry) {
-		if e.natural() {
-			natural++
+		if e.isDeposit() {
+			deposits++
 		}
 		for _, side := range []string{e.Debit, e.Credit} {
 			if id, ok := strings.CutPrefix(side, customer("")); ok {
@@ -282,7 +282,7 @@ func (c *check) entries() {
 		}
 	})
 	c.rowsAre(tableEntriesOf, sides, "the index of ledger entries by account")
-	c.rowsAre(tableNatural, natural, "the index of natural ids")
+	c.rowsAre(tableDeposits, deposits, "the index of deposits")
 	table.Scan(c.r, []byte{tableEntriesOf}, func(_, v []byte) bool {
 		c.must(key(tableEntries).str(string(v)), nil, "ledger entry %s of an account's history", v)
 		return true
