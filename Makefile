@@ -42,7 +42,6 @@ ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -paralle
 # What `make test` leaves to `make check`: long tests, and second looks at what a quicker one covers. Each word is a test,
 # or TEST/SUBTEST.
 LONG := \
-	TestImportChecksFirst TestOtherHostsIDs TestMoveManyFiles TestMoveManyLinks TestMovingPage \
 	TestAllAreKilled TestPartitions TestNoMajority TestNodeWasAway TestUnknownOutcome TestRevokedEverywhere \
 	TestTwoDeadAreRemoved TestJoin TestUploadsAreCutOff TestBinUpdates TestTamperedBackup TestS3KeyIsRevoked \
 	TestAwayWhileCondemned TestUploadsWhileCondemned TestNamesakeReplacesDeadVoter TestFormerOwnersErase \
@@ -60,7 +59,10 @@ LONG := \
 	TestDashboardWithoutLeader TestOperatorDrainsInBrowser TestPasswordPage TestKeysPage TestAdminPages \
 	TestDashboardFitsScreens TestPagesInBrowser TestDroppedFilesKeepTheirNames TestTextSurvivesErrors \
 	TestUploadWhileLeaderDies TestProcessSecrets \
-	TestTenThousandFiles TestScripts/names TestScripts/mistakes \
+	TestTenThousandFiles TestScripts/names TestScripts/mistakes TestPutDuringAnUpgrade \
+	TestImportChecksFirst TestOtherHostsIDs TestFetchFromRingbin TestMoveManyFiles TestMoveManyLinks TestMovingPage \
+	TestProcessBackupOnSchedule TestBackupInBucket TestEncryptedBackup TestBackupsAreKept TestScripts/backup TestScripts/devstop \
+	TestLoginThroughRealProvider TestAlertsFire TestMetricsSumAllAccounts TestHealthReportsWrongLinks \
 	TestUploadsSendNoForms TestPages/docs TestConsumer TestServeEndsAfterADiskErrorInAPeersUpload \
 	TestScripts/bench TestScripts/removed TestScripts/leave TestScripts/exit TestScripts/complete TestScripts/abuse
 
