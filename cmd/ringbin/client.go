@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/api/web/fields"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
+	"ringbin/node/optionfile"
 )
 
 // Limits of requests that commands send without a client.Client.
@@ -28,7 +28,7 @@ const (
 	connectWithin = 5 * time.Second
 )
 
-// secretMax is the size of the largest file with a secret, in bytes.
+// secretMax is the size of the largest secret on standard input, in bytes.
 const secretMax = 64 << 10
 
 // clientOptions are the options of every command that sends requests to a cluster.
@@ -182,16 +182,11 @@ func secretOr(secret, option, file string) (string, error) {
 	if secret != "" || file == "" {
 		return secret, nil
 	}
-	f, err := os.Open(file)
+	text, err := optionfile.Read(file)
 	if err != nil {
 		return "", exitcode.Usagef("%s: %w", option, err)
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	b, err := io.ReadAll(io.LimitReader(f, secretMax))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", option, err)
-	}
-	if secret = strings.TrimSpace(string(fields.UTF8(b))); secret == "" {
+	if secret = strings.TrimSpace(text); secret == "" {
 		return "", exitcode.Usagef("%s: %s is empty", option, file)
 	}
 	return secret, nil

@@ -32,6 +32,7 @@ import (
 	"ringbin/node/accounts"
 	"ringbin/node/datadir"
 	"ringbin/node/disk"
+	"ringbin/node/optionfile"
 )
 
 // Time limits for stopping. A database that met a disk error may never close, so
@@ -242,11 +243,11 @@ func password(file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	b, err := os.ReadFile(file)
+	text, err := optionfile.Read(file)
 	if err != nil {
 		return "", fmt.Errorf("smtp-password-file: %w", err)
 	}
-	return strings.TrimRight(string(b), "\r\n"), nil
+	return strings.TrimRight(text, "\r\n"), nil
 }
 
 // serve runs one node until ctx ends or the node fails.

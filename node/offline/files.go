@@ -4,12 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
+	"ringbin/node/optionfile"
 	"ringbin/storage"
 )
 
@@ -80,22 +77,13 @@ func openFiles(address string, access Access) (files, error) {
 	return openBucket(address, access)
 }
 
-// optionFileMax is the size of the largest file with a key, credentials or certificates, in bytes.
-const optionFileMax = 1 << 20
-
-// readOption returns the text in the file that an option names. The file may have a byte order mark,
-// and may be in UTF-16.
+// readOption returns the text in the file that an option names.
 func readOption(option, path string) (string, error) {
-	f, err := os.Open(path)
+	text, err := optionfile.Read(path)
 	if err != nil {
 		return "", badOption(option, "%v", err)
 	}
-	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
-	text, err := io.ReadAll(transform.NewReader(io.LimitReader(f, optionFileMax), unicode.BOMOverride(transform.Nop)))
-	if err != nil {
-		return "", badOption(option, "%v", err)
-	}
-	return string(text), nil
+	return text, nil
 }
 
 func badOption(option, format string, args ...any) error {

@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"ringbin/node/optionfile"
 )
 
 // Values of [Config].FirstLogin: how a person whose identity is unknown gets an account.
@@ -24,8 +21,8 @@ const (
 
 // Limits of the options, in bytes.
 const (
-	issuerMax     = 255
-	secretFileMax = 8 << 10
+	issuerMax = 255
+	secretMax = 8 << 10
 )
 
 // Config describes the provider and what its claims allow. Without an Issuer there is no provider.
@@ -89,17 +86,12 @@ func isProtected(u *url.URL) bool {
 
 // secret reads the client secret. The file may have a byte order mark, be UTF-16, and end with a line break.
 func (c Config) secret() (string, error) {
-	f, err := os.Open(c.ClientSecretFile)
+	text, err := optionfile.Read(c.ClientSecretFile)
 	if err != nil {
 		return "", fmt.Errorf("the client secret can't be read: %w", err)
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	b, err := io.ReadAll(io.LimitReader(transform.NewReader(f, unicode.BOMOverride(transform.Nop)), secretFileMax+1))
-	if err != nil {
-		return "", fmt.Errorf("the client secret can't be read: %w", err)
-	}
-	secret := strings.TrimSpace(string(b))
-	if secret == "" || len(b) > secretFileMax || strings.ContainsAny(secret, "\r\n\x00") {
+	secret := strings.TrimSpace(text)
+	if secret == "" || len(secret) > secretMax || strings.ContainsAny(secret, "\r\n\x00") {
 		return "", errors.New(c.ClientSecretFile + " must have one line, with the client secret alone")
 	}
 	return secret, nil
