@@ -68,7 +68,7 @@ type Dashboard struct {
 // New returns the handler of the pages.
 func New(s *node.Service, apis APIs) *Dashboard {
 	parsed, err := site.Parse(files, "shared.html", template.FuncMap{
-		"clicks": chart.Clicks, "spark": chart.Spark, "short": withoutScheme, "kind": kindWords,
+		"clicks": chart.Clicks, "spark": chart.Spark, "short": withoutScheme,
 		"month": func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
 		"rows":  func(v *forms.Visit, all []thing) rows { return rows{v, all} },
 	})

@@ -1,86 +1,15 @@
 package dashboard
 
 import (
-	"strconv"
-	"strings"
 	"time"
 
 	"ringbin/api/paste69/expiry"
 	"ringbin/api/site/forms"
-	"ringbin/node/lists"
 	"ringbin/node/notes"
 	"ringbin/node/pastes"
 	"ringbin/node/state"
 	"ringbin/storage"
 )
-
-// perPage is the number of things on a page of a list.
-const perPage = 50
-
-type filesPage struct {
-	Kind       string
-	Sort       string
-	Things     []thing
-	Total      int
-	Page       int
-	Next, Last int    // pages of a list with numbers; 0: there is none
-	Cursor     string // of the next page of uploads; "": there is none
-}
-
-// order reads the order of a list from the address.
-func order(v *forms.Visit) lists.Order {
-	page, err := strconv.Atoi(v.Field("page"))
-	if err != nil {
-		page = 1
-	}
-	o := lists.Order{Page: max(1, page), Limit: perPage, Sort: v.Field("sort"), Search: strings.TrimSpace(v.Field("q"))}
-	o.Reverse = o.Sort == "size" || o.Sort == "views" || o.Sort == "clicks" // the largest first
-	return o
-}
-
-// paged fills in the numbers of the pages before and after this one.
-func (p *filesPage) paged(o lists.Order, total int) {
-	p.Total, p.Page = total, o.Page
-	if o.Page*o.Limit < total {
-		p.Next = o.Page + 1
-	}
-	p.Last = o.Page - 1
-}
-
-func (d *Dashboard) files(v *forms.Visit) error {
-	o := order(v)
-	page := filesPage{Kind: v.Field("kind"), Sort: o.Sort}
-	ctx := v.R.Context()
-	switch page.Kind {
-	case kindNote:
-		found, total, err := d.s.Notes.List(ctx, v.Caller, o)
-		if err != nil {
-			return err
-		}
-		page.Things = things(v, found, ofNote)
-		page.paged(o, total)
-	case kindUpload:
-		found, err := d.s.Content.References(ctx, v.Caller, perPage, v.Field("cursor"))
-		if err != nil {
-			return err
-		}
-		page.Things, page.Cursor = things(v, found.Items, ofUpload), found.Next
-	default:
-		page.Kind = kindPaste
-		found, total, err := d.s.Pastes.List(ctx, v.Caller, o)
-		if err != nil {
-			return err
-		}
-		page.Things = things(v, found, ofPaste)
-		page.paged(o, total)
-	}
-	return v.Show("files", "Files and pastes", page)
-}
-
-// kindWords returns the name of a kind for people.
-func kindWords(kind string) string {
-	return map[string]string{kindPaste: "paste", kindNote: "note", kindUpload: "upload", kindLink: "short link", kindBin: "JSON bin"}[kind]
-}
 
 type filePage struct {
 	thing

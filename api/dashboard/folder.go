@@ -3,7 +3,6 @@ package dashboard
 import (
 	"cmp"
 	"net/url"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,14 +59,10 @@ func (r row) Pick() string { return encodedName(r.Key) }
 
 // Badge returns a short word for the kind of a file.
 func (r row) Badge() string {
-	extension := strings.TrimPrefix(path.Ext(r.Name), ".")
-	switch {
-	case r.IsFolder():
+	if r.IsFolder() {
 		return "DIR"
-	case extension == "" || len(extension) > 4:
-		return "FILE"
 	}
-	return strings.ToUpper(extension)
+	return badgeOf(r.Name, "FILE")
 }
 
 // column is a column by which the page can be sorted.

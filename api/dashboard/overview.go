@@ -138,8 +138,9 @@ func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
 // counted adds up the things of all kinds, and names the kinds that there are.
 func counted(totals map[string]int) (all int64, words string, links int) {
 	var parts []string
+	totals[kindPaste] += totals[kindNote] // people know both as pastes
 	for _, kind := range []struct{ name, one, many string }{
-		{kindPaste, "paste", "pastes"}, {kindNote, "note", "notes"}, {kindUpload, "upload", "uploads"}, {kindLink, "link", "links"}, {kindBin, "bin", "bins"},
+		{kindPaste, "paste", "pastes"}, {kindUpload, "upload", "uploads"}, {kindLink, "link", "links"}, {kindBin, "bin", "bins"},
 	} {
 		if n := totals[kind.name]; n > 0 {
 			all += int64(n)

@@ -2,7 +2,9 @@ package dashboard
 
 import (
 	"cmp"
+	"path"
 	"slices"
+	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
@@ -18,14 +20,41 @@ import (
 // thing is something that a user has, in a list over several kinds.
 type thing struct {
 	Kind    string // as in the path of its page
+	What    string // the kind, for people
 	Name    string
 	Link    string // absolute URL to share; "": nobody else can open it
 	More    string // path of its page on the dashboard
 	Size    int64  // bytes; 0: it has none
+	Views   int64
 	Uses    string // such as "5 views"
 	Private bool
 	Created int64
 	Expires int64 // 0: never
+}
+
+// Badge returns a short word for the type of a thing.
+func (t thing) Badge() string {
+	switch t.Kind {
+	case kindLink:
+		return "LINK"
+	case kindBin:
+		return "JSON"
+	case kindNote:
+		return badgeOf(t.Name, "TXT")
+	}
+	return badgeOf(t.Name, "FILE")
+}
+
+// badgeMax is the number of letters that fit into a badge.
+const badgeMax = 4
+
+// badgeOf returns the extension of a file name in capitals. It returns otherwise if there is no short one.
+func badgeOf(name, otherwise string) string {
+	extension := strings.TrimPrefix(path.Ext(name), ".")
+	if extension == "" || len(extension) > badgeMax {
+		return otherwise
+	}
+	return strings.ToUpper(extension)
 }
 
 // Kinds of things.
@@ -43,33 +72,36 @@ func ofPaste(v *forms.Visit, p pastes.Paste) thing {
 		tail += "." + p.Extension
 	}
 	return thing{
-		Kind: kindPaste, Name: p.Filename, Link: v.URL("/" + tail), More: "/dashboard/files/paste/" + p.ID, Size: p.CID.Size(),
-		Uses: site.Plural(p.Views, "view", "views"), Private: p.Private, Created: p.Created, Expires: p.Expires,
+		Kind: kindPaste, What: "paste", Name: p.Filename, Link: v.URL("/" + tail), More: "/dashboard/files/paste/" + p.ID, Size: p.CID.Size(),
+		Views: p.Views, Uses: site.Plural(p.Views, "view", "views"), Private: p.Private, Created: p.Created, Expires: p.Expires,
 	}
 }
 
 func ofNote(v *forms.Visit, n notes.Note) thing {
-	uses := site.Plural(n.Views, "view", "views")
+	what, uses := "paste", site.Plural(n.Views, "view", "views")
+	if n.Password != "" {
+		what = "secret with a password"
+	}
 	if n.Burn {
-		uses = "burns when read"
+		what, uses = "secret", "burns when read"
 	}
 	return thing{
-		Kind: kindNote, Name: cmp.Or(n.Title, "Note "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),
-		Uses: uses, Private: n.Privacy == notes.PrivacyPrivate, Created: n.Created, Expires: n.Expires,
+		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),
+		Views: n.Views, Uses: uses, Private: n.Privacy == notes.PrivacyPrivate, Created: n.Created, Expires: n.Expires,
 	}
 }
 
 func ofUpload(v *forms.Visit, r content.Reference) thing {
 	cid := r.CID.String()
 	return thing{
-		Kind: kindUpload, Name: cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…", Link: v.URL("/" + cid),
+		Kind: kindUpload, What: "upload", Name: cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…", Link: v.URL("/" + cid),
 		More: "/dashboard/files/upload/" + cid, Size: r.CID.Size(), Created: r.Uploaded, Expires: r.Expires,
 	}
 }
 
 func ofLink(v *forms.Visit, l pastes.Link) thing {
 	return thing{
-		Kind: kindLink, Name: cmp.Or(l.Title, l.Target), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
+		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, l.Target), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
 		Uses: site.Plural(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
 	}
 }
@@ -80,7 +112,7 @@ func ofBin(v *forms.Visit, b bins.Bin) thing {
 		uses = site.Plural(b.Versions, "version", "versions")
 	}
 	return thing{
-		Kind: kindBin, Name: cmp.Or(b.Name, "Bin "+b.ID), Link: v.URL("/v3/b/" + b.ID), More: "/dashboard/bins/" + b.ID,
+		Kind: kindBin, What: "JSON bin", Name: cmp.Or(b.Name, "Bin "+b.ID), Link: v.URL("/v3/b/" + b.ID), More: "/dashboard/bins/" + b.ID,
 		Uses: uses, Private: b.Private, Created: b.Created,
 	}
 }
@@ -127,7 +159,7 @@ func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error
 	return k, nil
 }
 
-// uploadsMax is how many uploads the overview reads: the newest ones.
+// uploadsMax is how many uploads the overview and the list of all kinds read: the newest ones.
 const uploadsMax = 1000
 
 // uploads returns the caller's uploads, the newest first. more reports that there are others beside the

@@ -105,7 +105,7 @@ func (v *visit) ready(n notes.Note) *site.Ready {
 	card := &site.Ready{
 		Encrypted: n.Title == encrypted.Name, // nobody may look inside before the reader
 		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: at.Path(site.DashboardPath + "/files/note/" + n.Hash),
-		Files: at.Path(site.DashboardPath + "/files?kind=note"), Home: at.Path("/"), Burns: n.Burn, Expires: n.Expires,
+		Files: at.Path(site.DashboardPath + "/files"), Home: at.Path("/"), Burns: n.Burn, Expires: n.Expires,
 	}
 	if n.Burn {
 		card.Advice = "Send it to one person. The text is shown once, then erased."

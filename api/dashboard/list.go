@@ -1,0 +1,169 @@
+package dashboard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringbin/api/site/forms"
+	"ringbin/node/accounts"
+	"ringbin/node/lists"
+)
+
+// perPage is the number of things on a page of a list.
+const perPage = 50
+
+// mixedPagesMax is the number of pages that the list of all kinds has. A page of it reads all pages before it.
+// The list of one kind has no such limit.
+const mixedPagesMax = 40
+
+type filesPage struct {
+	Kind       string // "": all kinds
+	Sort       string
+	Things     []thing
+	Total      int
+	Page       int
+	Next, Last int    // pages of a list with numbers; 0: there is none
+	Cursor     string // of the next page of uploads; "": there is none
+	Deeper     bool   // the list of all kinds ends here, and those of the single kinds go on
+	UploadsCut int64  // number of uploads that were searched and sorted, if there are more; else 0
+}
+
+// order reads the order of a list from the address.
+func order(v *forms.Visit) lists.Order {
+	page, err := strconv.Atoi(v.Field("page"))
+	if err != nil {
+		page = 1
+	}
+	o := lists.Order{Page: max(1, page), Limit: perPage, Sort: v.Field("sort"), Search: strings.TrimSpace(v.Field("q"))}
+	o.Reverse = o.Sort == "size" || o.Sort == "views" || o.Sort == "clicks" // the largest first
+	return o
+}
+
+// paged fills in the numbers of the pages before and after this one.
+func (p *filesPage) paged(o lists.Order, total int) {
+	p.Total, p.Page = total, o.Page
+	if o.Page*o.Limit < total {
+		p.Next = o.Page + 1
+	}
+	p.Last = o.Page - 1
+}
+
+// files lists pastes, notes and uploads, together or by kind.
+func (d *Dashboard) files(v *forms.Visit) error {
+	ctx, o := v.R.Context(), order(v)
+	if lists.Pastes[o.Sort] == nil {
+		o.Sort, o.Reverse = "", false
+	}
+	page := filesPage{Kind: v.Field("kind"), Sort: o.Sort}
+	switch {
+	case page.Kind == kindPaste:
+		found, total, err := d.s.Pastes.List(ctx, v.Caller, o)
+		if err != nil {
+			return err
+		}
+		page.Things = things(v, found, ofPaste)
+		page.paged(o, total)
+	case page.Kind == kindNote:
+		found, total, err := d.s.Notes.List(ctx, v.Caller, o)
+		if err != nil {
+			return err
+		}
+		page.Things = things(v, found, ofNote)
+		page.paged(o, total)
+	case page.Kind == kindUpload && o.Sort == "" && o.Search == "":
+		found, err := d.s.Content.References(ctx, v.Caller, perPage, v.Field("cursor"))
+		if err != nil {
+			return err
+		}
+		page.Things, page.Cursor = things(v, found.Items, ofUpload), found.Next
+	default:
+		if err := d.mixed(v, o, &page); err != nil {
+			return err
+		}
+	}
+	return v.Show("files", "Files and pastes", page)
+}
+
+// mixed fills a page that no index has in its order: one of all kinds, or of uploads that are searched or sorted.
+func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error {
+	o.Page = min(o.Page, mixedPagesMax)
+	uploads, more, err := d.uploads(v)
+	if err != nil {
+		return err
+	}
+	if more {
+		page.UploadsCut = int64(len(uploads))
+	}
+	search := strings.ToLower(o.Search)
+	uploads = slices.DeleteFunc(uploads, func(t thing) bool { return !strings.Contains(strings.ToLower(t.Name), search) })
+	slices.SortStableFunc(uploads, before(o.Sort))
+	kinds, total := [][]thing{uploads}, len(uploads)
+	if page.Kind == kindUpload {
+		err = accounts.Require("dashboard.mixed", v.Caller, accounts.Spend)
+	} else {
+		page.Kind = ""
+		kinds, total, err = d.withPastes(v, o, uploads)
+	}
+	if err != nil {
+		return err
+	}
+	all := merge(kinds, before(o.Sort), o.Page*o.Limit)
+	page.Things = all[min(len(all), (o.Page-1)*o.Limit):]
+	if page.paged(o, total); page.Next > mixedPagesMax {
+		page.Next, page.Deeper = 0, true
+	}
+	return nil
+}
+
+// withPastes returns the uploads, and the pastes and notes up to the end of the page. total counts all pages.
+func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []thing) (kinds [][]thing, total int, err error) {
+	o.Page, o.Limit = 1, o.Page*o.Limit
+	p, pasteCount, err := d.s.Pastes.List(v.R.Context(), v.Caller, o)
+	if err != nil {
+		return nil, 0, err
+	}
+	n, noteCount, err := d.s.Notes.List(v.R.Context(), v.Caller, o)
+	if err != nil {
+		return nil, 0, err
+	}
+	return [][]thing{things(v, p, ofPaste), things(v, n, ofNote), uploads}, pasteCount + noteCount + len(uploads), nil
+}
+
+// before returns the comparison for a value of [lists.Order.Sort]. Among equal things the newest is first.
+func before(sort string) func(a, b thing) int {
+	return func(a, b thing) int {
+		by := 0
+		switch sort {
+		case "expires_at":
+			by = cmp.Compare(cmp.Or(a.Expires, math.MaxInt64), cmp.Or(b.Expires, math.MaxInt64))
+		case "size":
+			by = cmp.Compare(b.Size, a.Size)
+		case "views":
+			by = cmp.Compare(b.Views, a.Views)
+		case "filename":
+			by = cmp.Compare(a.Name, b.Name)
+		}
+		return cmp.Or(by, cmp.Compare(b.Created, a.Created))
+	}
+}
+
+// merge returns the first n things of sorted lists. Each list keeps its own order, so that a longer result
+// always begins with a shorter one. Pages then neither repeat nor skip a thing.
+func merge(sorted [][]thing, compare func(a, b thing) int, n int) (all []thing) {
+	for len(all) < n {
+		first := -1
+		for i, list := range sorted {
+			if len(list) > 0 && (first < 0 || compare(list[0], sorted[first][0]) < 0) {
+				first = i
+			}
+		}
+		if first < 0 {
+			break
+		}
+		all, sorted[first] = append(all, sorted[first][0]), sorted[first][1:]
+	}
+	return all
+}
