@@ -87,6 +87,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath, Show: d.overview},
 		{Pattern: site.DashboardPath + "/files", Show: d.files},
 		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.file, Do: map[string]func(*forms.Visit) error{"keep": d.keepFile, "delete": d.deleteFile}},
+		{Pattern: site.DashboardPath + "/upload", Show: d.newUpload, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload},
 		{Pattern: site.DashboardPath + "/links", Show: d.links, Do: map[string]func(*forms.Visit) error{"shorten": d.shorten}},
 		{Pattern: site.DashboardPath + "/links/:id", Show: d.link, Do: map[string]func(*forms.Visit) error{"keep": d.keepLink, "lead": d.leadLink, "delete": d.deleteLink}},
 		{Pattern: site.DashboardPath + "/bins", Show: d.bins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},

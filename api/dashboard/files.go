@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"ringbin/api/paste69/expiry"
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/notes"
 	"ringbin/node/pastes"
@@ -15,6 +16,7 @@ type filePage struct {
 	thing
 
 	Extensions []extension // offers to keep an upload longer
+	Ready      site.Ready  // of an upload
 }
 
 // extension is an offer to keep an upload for some days more.
@@ -55,6 +57,7 @@ func (d *Dashboard) file(v *forms.Visit) error {
 			return err
 		}
 		page := filePage{thing: ofUpload(v, r)}
+		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Everybody with the link can read it"}, Expires: r.Expires}
 		for _, days := range extensionDays {
 			page.Extensions = append(page.Extensions, extension{days, d.s.Content.Quote(cid.Size(), days)})
 		}

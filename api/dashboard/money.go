@@ -20,9 +20,8 @@ type moneyPage struct {
 	Entries []accounts.HistoryEntry
 	Cursor  string // of the next page; "": there is none
 	Months  []accounts.Month
-	Cut     int64 // movements that Months has, if there are too many for it; 0: it has all
-	Prices  []price
-	Free    bool // nothing costs anything here
+	Cut     int64   // movements that Months has, if there are too many for it; 0: it has all
+	Prices  []price // nil: nothing costs anything here
 }
 
 type price struct {
@@ -45,7 +44,7 @@ func (d *Dashboard) money(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Free: d.s.Settings().PriceCentsPerGiB == 0}
+	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Prices: d.prices()}
 	months, more, err := d.s.Accounts.Months(ctx, v.Caller, monthsBefore, movementsMax)
 	if err != nil {
 		return err
@@ -53,14 +52,22 @@ func (d *Dashboard) money(v *forms.Visit) error {
 	if page.Months = months; more {
 		page.Cut = movementsMax
 	}
+	return v.Show("money", "Billing", page)
+}
+
+// prices returns what uploads of some sizes cost. It returns nil if they are free.
+func (d *Dashboard) prices() (all []price) {
+	if d.s.Settings().PriceCentsPerGiB == 0 {
+		return nil
+	}
 	for _, size := range []int64{100 << 20, 1 << 30, 10 << 30, 100 << 30} {
 		p := price{Size: size}
 		for i, days := range extensionDays {
 			p.Cents[i] = d.s.Content.Quote(size, days)
 		}
-		page.Prices = append(page.Prices, p)
+		all = append(all, p)
 	}
-	return v.Show("money", "Money", page)
+	return all
 }
 
 type accountPage struct {

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 
+	"ringbin/api/highlight"
+	"ringbin/api/paste69/encrypted"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/web"
@@ -54,10 +56,50 @@ func (c *call) frontPage() error {
 		return err
 	}
 	may := user.Account != "" && user.May(accounts.Change)
-	return c.d.pages.Show(c.w, c.r, pages.Front{
+	page := pages.Front{
 		Site: c.site(), Retention: c.d.retention(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
 		User: may, Never: p.RetentionNever == "anyone" || p.RetentionNever == "key" && may, Copies: int64(settings.Copies),
-	})
+	}
+	if may && user.May(accounts.Spend) && settings.MaxUploadBytes > p.MaxUploadKey {
+		a, err := c.service().Accounts.ByID(user.Account)
+		if err != nil {
+			return err
+		}
+		page.Paid = &pages.Paid{Max: settings.MaxUploadBytes, CentsPerGiB: settings.PriceCentsPerGiB, Balance: a.BalanceCents}
+	}
+	if id := c.r.URL.Query().Get("from"); id != "" && page.Open() {
+		return c.duplicate(page, user, id)
+	}
+	return c.d.pages.Show(c.w, c.r, page)
+}
+
+// duplicate shows the front page with the text of a paste in its form.
+func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) error {
+	p, err := c.service().Pastes.Paste(c.r.Context(), user, id)
+	if err != nil {
+		return c.named(err, noPaste)
+	}
+	refused := &storage.Error{
+		Op: "paste69.duplicate", Kind: storage.KindInvalid,
+		Text: "Only text of up to " + site.Size(pages.DraftMax) + " that is not encrypted can be duplicated. Download this paste, and upload it again",
+	}
+	if p.CID.Size() > pages.DraftMax {
+		return refused
+	}
+	release, err := c.room(p, pages.DraftMax)
+	if err != nil {
+		return err
+	}
+	defer release()
+	text, err := c.text(p, pages.DraftMax, true)
+	if err != nil {
+		return err
+	}
+	if text == nil || encrypted.Is(text) {
+		return refused
+	}
+	page.Draft = &pages.Draft{Filename: p.Filename, Text: highlight.Text(text), Private: p.Private}
+	return c.d.pages.Show(c.w, c.r, page)
 }
 
 func (c *call) docsPage() error {
@@ -162,6 +204,8 @@ func (c *call) viewPaste(p pastes.Paste) error {
 		Size: p.CID.Size(), Created: p.Created, Expires: p.Expires, Views: p.Views, Private: p.Private, Owned: p.Account != "", Text: text,
 		Rendered: c.r.URL.Query().Get("view") == "rendered", QueryKey: c.r.URL.Query().Get("api_key"),
 	}
+	page.Mine = page.Owned && p.Account == c.caller.Account && c.apiKey() == ""
+	page.Unasked = !isBrowser(c.r)
 	if c.r.Method == http.MethodGet {
 		page.DeleteKey = c.cookieKey(p)
 	}

@@ -76,6 +76,11 @@ func isPreview(r *http.Request) bool {
 			return true
 		}
 	}
+	return isPreviewer(r)
+}
+
+// isPreviewer reports whether a request comes from one of the previewers.
+func isPreviewer(r *http.Request) bool {
 	agent := strings.ToLower(naming.CutText(r.Header.Get("User-Agent"), userAgentMax))
 	return slices.ContainsFunc(previewers, func(part string) bool { return strings.Contains(agent, part) })
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"ringbin/api/paste69/pages"
 	"ringbin/api/web"
 )
 
@@ -35,6 +36,13 @@ func wanted(r *http.Request) form {
 		return formMetadata
 	}
 	return formBytes
+}
+
+// wantsPreview reports whether a chat asks for a paste of which only the page has a preview. Chats accept any
+// type, so their Accept alone would get them the bytes. They show pictures, sound and films from the bytes.
+func wantsPreview(r *http.Request, mediaType string) bool {
+	_, media := pages.MediaKind(mediaType)
+	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")
 }
 
 // wantsLink reports whether the answer to an upload is the link alone: Accept names text, and not

@@ -180,7 +180,7 @@ func (c *call) readPaste() error {
 	if err != nil {
 		return err
 	}
-	if wanted == formView {
+	if wanted == formView || wanted == formBytes && wantsPreview(c.r, p.MediaType) {
 		return c.viewPaste(p)
 	}
 	c.w.Header().Add("Vary", "Accept")

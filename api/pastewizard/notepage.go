@@ -184,6 +184,9 @@ func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
 	f := v.frame("note", title, nil)
 	if !view.Note.Burn && view.Note.Privacy != notes.PrivacyPrivate {
 		f.About = f.URL("/p/" + n.Hash)
+		if view.Note.Password == "" && !encrypted.Is(view.Content) {
+			f.Preview = &site.Preview{Link: f.About, Text: site.Excerpt(view.Content)}
+		}
 	}
 	return v.d.pages.note(v.w, v.r, f, page, view.Content, v.r.URL.Query().Get("view") == "rendered")
 }

@@ -57,12 +57,16 @@ var assets = sync.OnceValue(func() map[string]asset {
 
 var (
 	comments = regexp.MustCompile(`(?s)/\*.*?\*/\s*`)
+	remarks  = regexp.MustCompile(`(?m)^\s*// .*\n`) // whole lines only; no string of a script spans lines
 	indents  = regexp.MustCompile(`\n\s*`)
 )
 
 func newAsset(extension string, content []byte) asset {
-	if extension == ".css" {
+	switch extension {
+	case ".css":
 		content = indents.ReplaceAll(comments.ReplaceAll(content, nil), []byte("\n"))
+	case ".js":
+		content = indents.ReplaceAll(remarks.ReplaceAll(content, nil), []byte("\n"))
 	}
 	var packed bytes.Buffer
 	packer, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)

@@ -44,7 +44,25 @@ type Front struct {
 	User                    bool // somebody is logged in who may make pastes
 	Never                   bool // the visitor may make pastes that never expire
 	Copies                  int64
+	Paid                    *Paid  // nil: the visitor can't pay for uploads
+	Draft                   *Draft // nil: the form is empty
 }
+
+// Paid are the terms for files that are too large for a paste. They become uploads, which cost money.
+type Paid struct {
+	Max         int64 // bytes
+	CentsPerGiB int64 // for 30 days
+	Balance     int64 // cents
+}
+
+// Draft is the paste of which the form has a copy.
+type Draft struct {
+	Filename, Text string
+	Private        bool
+}
+
+// DraftMax is the size in bytes of the largest paste that can be duplicated.
+const DraftMax = 1 << 20
 
 // Open reports whether the visitor may make pastes.
 func (page Front) Open() bool { return page.Anonymous || page.User }
@@ -140,6 +158,10 @@ type Paste struct {
 	// has the card to share it, and caches don't store it.
 	DeleteKey string
 	Owned     bool // it belongs to an account
+	Mine      bool // it belongs to the account of the visitor's login
+	// Unasked marks a page for a chat, whose request has the same Accept as one for the bytes. Caches must
+	// not answer those with it.
+	Unasked bool
 	// QueryKey is the API key of the request's ?api_key=. The links of a private paste
 	// need it too, because nothing else authenticates them.
 	QueryKey string
@@ -270,6 +292,7 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	if paste, ok := page.(Paste); ok {
 		v := p.viewOf(r.Context(), paste)
 		framed.Body, framed.Sends = v, v.Kind == "encrypted" // the script loads the text
+		framed.Preview = v.preview()
 	}
 	return p.frame.Show(w, r, framed)
 }
@@ -280,11 +303,12 @@ func (p *Pages) ShowProblem(w http.ResponseWriter, r *http.Request, at Site, sta
 }
 
 func (page Front) page() site.Page {
-	return site.Page{Name: "front", Open: true, Index: true, Sends: true, Site: page.Site, Body: page}
+	empty := page.Draft == nil // a draft may be private
+	return site.Page{Name: "front", Open: empty, Index: empty, Sends: true, Site: page.Site, Body: page}
 }
 
 func (page Paste) page() site.Page {
-	p := site.Page{Name: "paste", Title: page.Filename, Wide: true, Site: page.Site, Open: !page.Private, Secret: page.DeleteKey != "" || page.QueryKey != ""}
+	p := site.Page{Name: "paste", Title: page.Filename, Wide: true, Site: page.Site, Open: !page.Private && !page.Unasked, Secret: page.DeleteKey != "" || page.QueryKey != ""}
 	if !page.Private {
 		p.About = page.Link()
 	}

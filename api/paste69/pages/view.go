@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"cmp"
 	"context"
 	"html/template"
 	"net/url"
@@ -48,6 +49,27 @@ func (p *Pages) viewOf(ctx context.Context, page Paste) viewPage {
 	}
 	v.Listing = p.code.List(ctx, text, highlight.Hint{Filename: page.Filename, Extension: page.Extension, MediaType: page.MediaType})
 	return v
+}
+
+// preview returns what chats show of the paste. It returns nil for pastes that not everybody can read.
+func (v viewPage) preview() *site.Preview {
+	if v.Private || v.Kind == "encrypted" {
+		return nil
+	}
+	p := &site.Preview{Link: v.Link(), Text: cmp.Or(site.Excerpt(v.Text), v.MediaType+", "+site.Size(v.Size))}
+	if v.Kind == "image" {
+		p.Image = v.Link() + "?raw" // robots.txt forbids the path of Raw
+	}
+	return p
+}
+
+// Duplicate returns the link to the form for new pastes, with a copy of this one in it. It returns "" if there
+// can be none. That form knows visitors by their login, and not by a key in the address.
+func (v viewPage) Duplicate() string {
+	if v.Kind != "text" && v.Kind != "rendered" || v.Size > DraftMax || v.Private && !v.Mine {
+		return ""
+	}
+	return v.Path("/?from=" + v.ID)
 }
 
 // kindOf returns how a paste is shown. It looks only at the stored media type and never at the

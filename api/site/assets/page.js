@@ -123,27 +123,39 @@ if (byID("code")) {
 }
 
 // A form leaves its page only if the node answers, which the site's icon shows: the browser's own page
-// for a node that is down has nothing of what was typed. A second click must not send a form twice.
+// for a node that is down has nothing of what was typed. A double click must not send a form twice.
+// Somebody may have stopped a form that hung, which scripts can't see. So a later click asks, and the next one sends.
+const doubleClick = 1500; // milliseconds
 document.querySelectorAll("form[method=post]:not(#compose)").forEach((form) => {
-  const lost = make("p", "wrong", "The node can't be reached, and nothing was sent. What you typed is still here: try again soon");
-  lost.setAttribute("role", "alert");
+  const notice = make("p", "wrong", ""), say = (text) => { notice.textContent = text; form.before(notice); };
+  let probe; // the icon, while it loads
+  notice.setAttribute("role", "alert");
   form.addEventListener("submit", (event) => {
     if (form.dataset.sent === "now") {
-      form.dataset.sent = "1";
+      form.dataset.sent = Date.now();
       return;
     }
     event.preventDefault();
-    if (form.dataset.sent) return;
-    form.dataset.sent = "1";
-    lost.remove();
-    const icon = new Image();
-    icon.onload = () => {
-      form.dataset.sent = "now";
-      form.requestSubmit(event.submitter);
-    };
-    icon.onerror = () => {
-      delete form.dataset.sent;
-      form.before(lost);
+    if (Date.now() - form.dataset.sent < doubleClick) return;
+    if (form.dataset.sent && !probe && !notice.isConnected) {
+      form.dataset.sent = Date.now();
+      say("This was sent, but no answer has come, so it may have been done. Press the button again to send it once more");
+      return;
+    }
+    form.dataset.sent = Date.now();
+    notice.remove();
+    const icon = probe = new Image();
+    icon.onload = icon.onerror = (loaded) => {
+      if (icon !== probe) return;
+      probe = null;
+      if (loaded.type === "load") {
+        form.dataset.sent = "now";
+        form.requestSubmit(event.submitter);
+        if (form.dataset.sent === "now") delete form.dataset.sent; // a field has become invalid
+      } else {
+        delete form.dataset.sent;
+        say("The node can't be reached, and nothing was sent. What you typed is still here: try again soon");
+      }
     };
     icon.src = document.querySelector("link[rel=icon]").href.split("?")[0] + "?" + Date.now();
   });
@@ -270,7 +282,7 @@ const spans = {h: 1, d: 24, y: 8766};
 function compose(form) {
   const field = form.elements, text = field.content, picker = field.file, list = byID("files"), wrong = byID("wrong"), sum = byID("sum");
   const max = Number(form.dataset.max), low = Number(form.dataset.low), high = Number(form.dataset.high), reference = Number(form.dataset.reference);
-  const together = make("p", "choices", "");
+  const together = make("p", "choices", ""), paid = byID("paid"), send = form.querySelector("[type=submit]"), terms = sum.textContent;
   let queue = [], busy = false;
   picker.multiple = true;
   byID("drop").hidden = false;
@@ -280,26 +292,42 @@ function compose(form) {
 
   byID("encryption").hidden = !window.isSecureContext;
 
-  // tell says what will be sent, until when it stays, and what it costs.
+  // Files that are too large for a paste become uploads, if the visitor can pay. price is the node's formula.
+  const isLarge = (size) => Boolean(paid) && size > max;
+  const price = (size) => size <= 64 ? 0 : Math.ceil(size * byID("days").value * paid.dataset.price / (30 * 2 ** 30));
+  const money = (cents) => "$" + (cents / 100).toFixed(2);
+  const total = (sizes) => sizes.reduce((a, b) => a + b, 0);
+  const until = (hours) => "until " + new Date(Date.now() + hours * 36e5).toLocaleDateString("en-GB", {day: "numeric", month: "long", year: "numeric"});
+
+  // tell says what will be sent, until when it stays, and what it costs. It returns why it can't be sent, or "".
   function tell() {
-    const sizes = queue.filter((item) => !item.done).map((item) => item.file.size);
+    const files = queue.filter((item) => !item.done).map((item) => item.file.size);
+    const large = files.filter(isLarge), sizes = files.filter((size) => !isLarge(size)), cents = total(large.map(price));
     if (text.value) sizes.push(new Blob([text.value]).size);
-    if (sizes.length === 0) return;
-    const largest = Math.max(...sizes) * (field.encrypt.checked ? 4 / 3 : 1); // base64 takes more
+    const largest = Math.max(0, ...sizes) * (field.encrypt.checked ? 4 / 3 : 1); // base64 takes more
     const chosen = field.expires_in.value.match(/^(\d+)([hdy])$/);
     const hours = chosen ? chosen[1] * spans[chosen[2]] : 24 * (low + (high - low) * (1 - Math.min(1, largest / reference)));
     const never = field.expires_in.value === "never" || !chosen && isNote();
-    const end = new Date(Date.now() + hours * 36e5).toLocaleDateString("en-GB", {day: "numeric", month: "long", year: "numeric"});
-    const total = sizes.reduce((a, b) => a + b, 0);
-    sum.textContent = [
-      sizes.length > 1 ? sizes.length + " pastes, " + sizeText(total) : sizeText(total), never ? "never expires" : "until " + end, sum.dataset.copies, "free",
-    ].join(" · ");
-    fault(largest > max ? "Too large: " + sizeText(largest) + ", and " + sizeText(max) + " is the limit" : "");
+    const line = (some, many, end, cost) => some.length === 0 ? [] : [(some.length > 1 ? some.length + many : "") + sizeText(total(some)), end, sum.dataset.copies, cost].join(" · ");
+    sum.textContent = [].concat(
+      line(sizes, " pastes, ", never ? "never expires" : until(hours), "free"),
+      paid ? line(large, " uploads, ", until(24 * byID("days").value), cents ? money(cents) : "free") : []).join("\n") || terms;
+    send.textContent = cents ? "Upload and pay " + money(cents) : large.length ? "Upload" : "Create paste";
+    if (paid) paid.hidden = large.length === 0;
+    const tooLarge = (size, limit) => "Too large: " + sizeText(size) + ", and " + sizeText(Number(limit)) + " is the limit";
+    let why = "";
+    if (largest > max) why = tooLarge(largest, max) + (form.dataset.more ? ". " + form.dataset.more : "");
+    else if (large.length === 0) why = "";
+    else if (Math.max(...large) > paid.dataset.max) why = tooLarge(Math.max(...large), paid.dataset.max);
+    else if (isNote() || field.encrypt.checked || field.private.value === "true") why = "A file above " + sizeText(max) + " can't be private or encrypted, have a password or burn. A bucket keeps large files private";
+    else if (cents > paid.dataset.balance) why = "This costs " + money(cents) + ", and your balance is " + money(paid.dataset.balance);
+    fault(why);
+    return why;
   }
 
   function add(files) {
     for (const file of files) {
-      const item = {file, name: file.name, row: make("li", "", ""), state: make("span", "soft num", sizeText(file.size)), stop: make("button", "button slim", "Remove")};
+      const item = {file, name: file.name, call: Date.now() + "-" + Math.random(), row: make("li", "", ""), state: make("span", "soft num", sizeText(file.size)), stop: make("button", "button slim", "Remove")};
       item.stop.setAttribute("aria-label", "Remove " + file.name);
       item.stop.addEventListener("click", () => {
         if (item.request) {
@@ -340,29 +368,47 @@ function compose(form) {
     }
     body.append("filename", encrypts ? "encrypted.txt" : name);
     body.append(item && !encrypts ? "file" : "content", content);
+    const answer = await transmit(form.action + "?note=" + Number(!isList && isNote()), body, item, "If the first try arrived, there will be two pastes");
+    if (answer.url) answer.url += key;
+    return answer;
+  }
+
+  // upload sends a large file. The node charges no more than the price that the page has shown, and only once.
+  async function upload(name, item, days, cents) {
+    const body = new FormData();
+    body.append("days", days);
+    body.append("cents", cents);
+    body.append("call", item.call + "-" + days);
+    body.append("file", item.file, name);
+    const answer = await transmit(paid.dataset.to, body, item, "You pay only once");
+    if (answer.url) paid.dataset.balance = answer.balance;
+    return answer;
+  }
+
+  // transmit sends a form, with progress if it has a file. again says what a second try does.
+  function transmit(url, body, item, again) {
     return new Promise((resolve) => {
       const request = new XMLHttpRequest();
       const lost = (error) => () => resolve({error});
-      request.open("POST", form.action + "?note=" + Number(!isList && isNote()));
+      request.open("POST", url);
       request.setRequestHeader("Accept", "application/json");
       request.onload = () => {
         let answer = {};
         try { answer = JSON.parse(request.responseText); } catch { /* a proxy may answer with anything */ }
         if (request.status >= 300) answer = {error: answer.error || "Error " + request.status};
-        if (answer.url) answer.url += key;
         resolve(answer);
       };
-      request.onerror = lost("The connection was lost. What you typed is still here: try again. If the first try arrived, there will be two pastes");
+      request.onerror = lost("The connection was lost. What you typed is still here: try again. " + again);
       request.onabort = lost("Cancelled");
       if (item) {
         const bar = make("progress", "", "");
-        bar.setAttribute("aria-label", name);
+        bar.setAttribute("aria-label", item.name);
         bar.max = 1;
         bar.value = 0;
         item.row.append(bar);
         item.request = request;
         item.stop.textContent = "Cancel";
-        item.stop.setAttribute("aria-label", "Cancel " + name);
+        item.stop.setAttribute("aria-label", "Cancel " + item.name);
         const start = Date.now();
         request.upload.onprogress = (event) => {
           bar.value = event.loaded / event.total;
@@ -415,9 +461,9 @@ function compose(form) {
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     delete form.dataset.sent;
-    tell();
+    if (busy || tell()) return;
     const waiting = queue.filter((item) => !item.done);
-    if (busy || !wrong.hidden && wrong.textContent.startsWith("Too")) return;
+    const days = paid && byID("days").value, prices = waiting.map((item) => isLarge(item.file.size) && price(item.file.size)); // as shown at the click
     if (!text.value && waiting.length === 0) {
       fault("There is nothing to send yet");
       return;
@@ -427,8 +473,10 @@ function compose(form) {
     form.classList.add("busy");
     const alone = waiting.length + (text.value ? 1 : 0) === 1;
     let last = {};
-    for (const item of waiting) {
-      last = await post(alone && field.filename.value || item.file.name, item.file, item);
+    for (const [i, item] of waiting.entries()) {
+      if (!queue.includes(item)) continue; // removed while others were sent
+      const name = alone && field.filename.value || item.file.name;
+      last = await (isLarge(item.file.size) ? upload(name, item, days, prices[i]) : post(name, item.file, item));
       finish(item, last);
       if (last.error) fault(item.file.name + ": " + last.error);
     }
@@ -444,10 +492,11 @@ function compose(form) {
         text.value = "";
       }
     }
+    if (wrong.hidden) tell();
     gather();
     busy = false;
     form.classList.remove("busy");
-    if (alone && last.url) location.href = last.url;
+    if (alone && last.url) location.href = last.page || last.url;
   });
 
   form.addEventListener("input", tell);

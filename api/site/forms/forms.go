@@ -386,6 +386,7 @@ var messages = web.Messages{Codes: map[string]string{
 	"key_limit_reached":    "The account has as many keys as it may have: revoke one first",
 	"owned_limit_reached":  "The account has as many pastes or links as it may have",
 	"idempotency_conflict": "This reference was booked already, for another amount or account",
+	"max_cost_exceeded":    "The price has risen, and nothing was charged: load the page again to see it",
 	"content_blocked":      "This content was taken down",
 	"bucket_exists":        "Another account has a bucket of this name: choose another one",
 	"bucket_owned":         "You have this bucket already",

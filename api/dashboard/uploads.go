@@ -1,0 +1,104 @@
+package dashboard
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"ringbin/api/site/forms"
+	"ringbin/api/web"
+	"ringbin/api/web/fields"
+	"ringbin/node/accounts"
+	"ringbin/node/content"
+	"ringbin/node/state"
+	"ringbin/storage"
+)
+
+// uploadPage has the form for a paid upload, and the prices.
+type uploadPage struct {
+	Max    int64 // bytes
+	Days   []int
+	Prices []price // nil: nothing costs anything here
+}
+
+func (d *Dashboard) newUpload(v *forms.Visit) error {
+	if err := accounts.Require("dashboard.newUpload", v.Caller, accounts.Spend); err != nil {
+		return err
+	}
+	return v.Show("upload", "Upload a large file", uploadPage{Max: d.s.Settings().MaxUploadBytes, Days: extensionDays, Prices: d.prices()})
+}
+
+// storeUpload stores the file of a form as a paid upload. The form of the upload page sends it, and so does the script
+// of the front page for files that are too large for a paste.
+func (d *Dashboard) storeUpload(v *forms.Visit) error {
+	u, file, err := readUpload(v.R)
+	if err != nil {
+		return err
+	}
+	mediaType, ok := web.MediaType(file.ContentType)
+	if !ok {
+		mediaType = ""
+	}
+	made, _, err := d.s.Content.Put(v.R.Context(), v.Caller, u, file.Value, mediaType)
+	if err != nil {
+		return err
+	}
+	v.Next = "/dashboard/files/upload/" + made.CID.String()
+	if !forms.WantsJSON(v.R) {
+		return nil
+	}
+	answer := map[string]any{"success": true, "url": v.URL("/" + made.CID.String()), "page": v.Path(v.Next), "balance": made.BalanceCents}
+	v.Next = ""
+	v.W.Header().Set("Cache-Control", "no-store")
+	return web.WriteJSON(v.W, http.StatusOK, answer)
+}
+
+// readUpload reads a form up to its file. The script adds two fields: cents is the price that it has shown, and call
+// identifies the upload, so that a second try after a lost answer is not charged again.
+func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
+	const op = "dashboard.readUpload"
+	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))
+	if err != nil {
+		return u, nil, fields.Fault(err)
+	}
+	u.ContentLength = -1
+	for {
+		f, err := parts.Next()
+		switch {
+		case err == io.EOF: //nolint:errorlint // never wrapped
+			return u, nil, storage.Invalid(op, "invalid_parameter", "file", "a file")
+		case err != nil:
+			return u, nil, fields.Fault(err)
+		case f.Filename != "" && u.Days == 0:
+			return u, nil, storage.Invalid(op, "invalid_parameter", "days", "sent before the file")
+		case f.Filename != "":
+			return u, f, nil
+		}
+		if err := readUploadOption(f, &u); err != nil {
+			return u, nil, err
+		}
+	}
+}
+
+func readUploadOption(f *fields.Field, u *content.Upload) error {
+	const op = "dashboard.readUploadOption"
+	text, err := f.Text()
+	if err != nil {
+		return err
+	}
+	n, wrong := strconv.ParseInt(text, 10, 64)
+	switch f.Name {
+	case "days":
+		if u.Days = int(n); wrong != nil || !slices.Contains(extensionDays, u.Days) {
+			return storage.Invalid(op, "invalid_parameter", "days", "30, 90 or 360")
+		}
+	case "cents":
+		if u.CostMax = &n; wrong != nil || n < 0 {
+			return storage.Invalid(op, "invalid_parameter", "cents", "a whole number from 0")
+		}
+	case "call":
+		u.Idem = &state.Idempotency{Key: text, Request: op}
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+package site
+
+import (
+	"strings"
+
+	"ringbin/api/highlight"
+)
+
+// Preview is what chats show of a page, beside its title. Only pages that everybody with the link can read have one.
+type Preview struct {
+	Link  string // absolute URL
+	Text  string
+	Image string // absolute URL; may be empty
+}
+
+// excerptMax is the number of bytes of a text that a preview has.
+const excerptMax = 200
+
+// Excerpt returns the beginning of a text in one line.
+func Excerpt(text []byte) string {
+	line := strings.Join(strings.Fields(highlight.Text(text[:min(len(text), excerptMax)])), " ")
+	if line != "" && len(text) > excerptMax {
+		line += "…"
+	}
+	return line
+}
