@@ -306,7 +306,7 @@ func TestDashboardFitsScreens(t *testing.T) {
 	r.do("log in as the operator", chromedp.SendKeys("#token", r.n.AdminToken()+"\r"))
 	r.until("the cluster", `location.pathname === "/admin"`)
 	pages := []string{
-		"/", "/docs", strings.TrimPrefix(note, r.base), r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
+		"/", "/docs", strings.TrimPrefix(note, r.base), r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/upload", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
 		"/dashboard/bins", bin, "/dashboard/buckets", "/dashboard/buckets/photos?folder=2026/", "/dashboard/buckets/photos/file?key=2026/a+long+name+of+a+photo+from+the+garden.jpg", "/dashboard/buckets/photos/versions?folder=2026/", "/dashboard/keys", keyPage.FindString(r.get("/dashboard/keys", cookie).body), "/dashboard/money", "/dashboard/account", "/api_keys.php",
 		"/admin", "/admin/nodes/n0", "/admin/accounts", "/admin/accounts/" + r.account, "/admin/settings", "/admin/takedowns", "/admin/activity", "/admin/api_tokens", "/admin/api_logs",
 	}
@@ -325,11 +325,7 @@ func TestDashboardFitsScreens(t *testing.T) {
 			if len(seen.TooWide) > 0 || !seen.Styled {
 				t.Errorf("%s on %s: styled %t, wider than the screen: %q", path, s.Name, seen.Styled, seen.TooWide)
 			}
-			barriers, err := browser.Audit(r.ctx)
-			if err != nil {
-				t.Fatalf("%s on %s: %v", path, s.Name, err)
-			}
-			for _, barrier := range barriers {
+			for _, barrier := range seen.Barriers {
 				t.Errorf("%s on %s: %s", path, s.Name, barrier)
 			}
 			if dir := os.Getenv("RINGBIN_SCREENS"); filepath.IsAbs(dir) {

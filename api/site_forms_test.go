@@ -57,7 +57,7 @@ func TestRefusedFormKeepsChoices(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
 	a := d.post("/dashboard/keys", "do=create&api=s3&days=365&name=", d.login("hashbin"))
-	for _, want := range []string{`<option value="s3" selected>`, `<option value="365" selected>`} {
+	for _, want := range []string{`value="s3" checked>`, `<option value="365" selected>`} {
 		if !strings.Contains(a.body, want) || strings.Contains(d.get("/dashboard/keys", d.login("hashbin")).body, want) {
 			t.Errorf("%d, without %s alone: %s", a.status, want, a.body)
 		}

@@ -173,7 +173,9 @@ func TestLoginsHaveTheRightsOfTheirKeys(t *testing.T) {
 		{"list pastes", func(c string) answer { return d.get("/dashboard/files", c) }, but(everybody(allowed), "writer")},
 		{"make a paste", func(c string) answer { return d.compose(c, "content", "x") }, but(everybody(allowed), "reader")},
 		{"make a note", func(c string) answer { return d.compose(c, "content", "x", "password", "pw") }, but(everybody(allowed), "reader")},
-		{"change a paste", func(c string) answer { return d.post("/dashboard/files/paste/"+private.ID, "do=keep&expires_in=7d", c) }, but(everybody(allowed), "reader")},
+		{"change a paste", func(c string) answer {
+			return d.post("/dashboard/files/paste/"+private.ID, "do=keep&expires_in=7d&sooner=7d", c)
+		}, but(everybody(allowed), "reader")},
 		{"shorten a link", func(c string) answer { return d.post("/dashboard/links", "do=shorten&target=https://example.com/", c) }, but(everybody(allowed), "reader")},
 		{"list uploads", func(c string) answer { return d.get("/dashboard/files?kind=upload", c) }, only("hashbin")},
 		{"keep an upload longer", func(c string) answer { return d.post("/dashboard/files/upload/"+cid, "do=keep&days=30", c) }, only("hashbin")},
@@ -204,7 +206,7 @@ func TestFormsOfOtherSitesAreRefused(t *testing.T) {
 	forms := 0
 	for _, path := range []string{
 		"/submit", "/login", "/logout", "/api_keys.php", "/dashboard/links", "/dashboard/links/abcdef", "/dashboard/files/paste/abcdefgh", "/dashboard/bins", "/dashboard/bins/abc", "/dashboard/buckets", "/dashboard/buckets/abc", "/dashboard/buckets/abc/versions",
-		"/dashboard/keys", "/dashboard/keys/key_x", "/dashboard/account", "/admin", "/admin/login", "/admin/logout", "/admin/accounts", "/admin/accounts/" + d.account,
+		"/dashboard/upload", "/dashboard/keys", "/dashboard/keys/key_x", "/dashboard/account", "/admin", "/admin/login", "/admin/logout", "/admin/accounts", "/admin/accounts/" + d.account,
 		"/admin/settings", "/admin/takedowns", "/admin/nodes/n0", "/admin/api_tokens",
 	} {
 		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Site", "", "Origin", "https://evil.example"}, {"Sec-Fetch-Site", "", "Origin", "null"}} {
@@ -454,7 +456,7 @@ func TestKeysAreShownOnce(t *testing.T) {
 		made := d.post(tt.page, tt.form, cookie)
 		secret, _, _ := strings.Cut(made.header.Get("Set-Cookie"), ";")
 		_, text, _ := strings.Cut(secret, "=")
-		if made.status != http.StatusSeeOther || strings.TrimSuffix(made.header.Get("Location"), "#saved") != tt.page || len(text) < 32 {
+		if made.status != http.StatusSeeOther || !strings.HasPrefix(made.header.Get("Location"), tt.page) || len(text) < 32 {
 			t.Fatalf("%s: %d %v", tt.page, made.status, made.header)
 		}
 		shown := d.get(tt.page, cookie+"; "+secret)
@@ -588,8 +590,8 @@ func TestBucketPages(t *testing.T) {
 		if a := d.post("/dashboard/buckets/photos", "do="+do, cookie); a.status != http.StatusSeeOther {
 			t.Errorf("%s: %d %s", do, a.status, a.body)
 		}
-		if a := d.get("/dashboard/buckets/photos", cookie); strings.Contains(a.body, `<a href="`+public+`">`) != want {
-			t.Errorf("%s: the page has no such link: %s", do, a.body)
+		if a := d.get("/dashboard/buckets/photos", cookie); strings.Contains(a.body, "<code>"+public+"</code>") != want {
+			t.Errorf("%s: the address is on the page, or is missing: %s", do, a.body)
 		}
 	}
 	if a := d.get(file, ""); a.status != http.StatusSeeOther {

@@ -59,9 +59,10 @@ func (d *Dashboard) bins(v *forms.Visit) error {
 }
 
 func (d *Dashboard) createBin(v *forms.Visit) error {
-	made, err := d.s.SaveBin(v.R, v.Caller, bins.Bin{Name: v.Field("name"), Private: v.Field("private") != ""}, []byte(v.Field("record")))
+	record := []byte(v.Field("record"))
+	made, err := d.s.SaveBin(v.R, v.Caller, bins.Bin{Name: v.Field("name"), Private: v.Field("private") != ""}, record)
 	v.Next = "/dashboard/bins/" + made.ID
-	return err
+	return placed(record, err)
 }
 
 // binPage is the editor of a bin.
@@ -147,7 +148,7 @@ func (d *Dashboard) clearVersions(v *forms.Visit) error {
 }
 
 func (d *Dashboard) deleteBin(v *forms.Visit) error {
-	v.Next = "/dashboard/bins"
+	v.Next = "/dashboard/bins" + deleted
 	_, err := d.s.Bins.DeleteBin(v.R.Context(), v.Caller, v.Params.ByName("id"), nil)
 	return err
 }

@@ -69,8 +69,9 @@ type Dashboard struct {
 func New(s *node.Service, apis APIs) *Dashboard {
 	parsed, err := site.Parse(files, "shared.html", template.FuncMap{
 		"clicks": chart.Clicks, "spark": chart.Spark, "short": withoutScheme,
-		"month": func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
-		"rows":  func(v *forms.Visit, all []thing) rows { return rows{v, all} },
+		"quoted": func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }, // for a shell
+		"month":  func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
+		"rows":   func(v *forms.Visit, all []thing) rows { return rows{v, all} },
 	})
 	if err != nil {
 		panic(err) // the templates are part of the program

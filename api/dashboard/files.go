@@ -90,19 +90,54 @@ func (d *Dashboard) keepFile(v *forms.Visit) error {
 		_, _, err = d.s.Content.Extend(ctx, v.Caller, cid, int(min(days, 1<<20)), nil)
 		return err
 	}
-	if v.Field("expires_in") == "" {
-		return nil // as it is now
-	}
-	e, err := expiry.In(v.Field("expires_in"), time.UnixMilli(v.Now).UTC())
-	if err != nil {
-		return err
-	}
 	if v.Params.ByName("kind") == kindPaste {
-		_, err = d.s.Pastes.SetPasteExpiry(ctx, v.Caller, id, "", e)
+		e, err := chosenExpiry(v, func() (int64, error) {
+			p, err := d.s.Pastes.Paste(ctx, v.Caller, id)
+			return p.Expires, err
+		})
+		if err == nil && e != nil {
+			_, err = d.s.Pastes.SetPasteExpiry(ctx, v.Caller, id, "", *e)
+		}
 		return err
 	}
-	_, err = d.s.Notes.EditNote(ctx, v.Caller, id, notes.NoteEdit{Expiry: noteExpiry(e)})
+	e, err := chosenExpiry(v, func() (int64, error) {
+		n, err := d.ownNote(v, id)
+		return n.Expires, err
+	})
+	if err == nil && e != nil {
+		_, err = d.s.Notes.EditNote(ctx, v.Caller, id, notes.NoteEdit{Expiry: noteExpiry(*e)})
+	}
 	return err
+}
+
+// chosenExpiry reads the form "Keep it for". It returns nil if the form changes nothing. present returns the
+// present end in Unix milliseconds; 0: never. An earlier end needs a second form, whose field sooner repeats the choice.
+func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry, error) {
+	chosen := v.Field("expires_in")
+	if chosen == "" {
+		return nil, nil
+	}
+	e, err := expiry.In(chosen, time.UnixMilli(v.Now).UTC())
+	if err != nil || e.Never || v.Field("sooner") == chosen {
+		return &e, err
+	}
+	end, err := e.End(state.Second(v.Now))
+	if err != nil {
+		return nil, err
+	}
+	expires, err := present()
+	if err != nil || expires != 0 && end >= expires {
+		return &e, err
+	}
+	was := "never"
+	if expires != 0 {
+		was = "on " + site.Date(expires)
+	}
+	v.Asks = true
+	return nil, &storage.Error{
+		Op: "dashboard.chosenExpiry", Kind: storage.KindConflict,
+		Text: "It would be erased sooner: on " + site.Date(end) + ", instead of " + was + ". Nothing has changed yet",
+	}
 }
 
 // noteExpiry converts the lifetime of a paste to that of a note.
@@ -111,9 +146,12 @@ func noteExpiry(e pastes.Expiry) notes.NoteExpiry {
 	return notes.NoteExpiry{Never: e.Never, Span: time.Duration(e.Months)*month + time.Duration(e.Seconds)*time.Second}
 }
 
+// deleted ends the address of a list after something was deleted from it. The page then has a notice.
+const deleted = "#deleted"
+
 func (d *Dashboard) deleteFile(v *forms.Visit) (err error) {
 	ctx, id, kind := v.R.Context(), v.Params.ByName("id"), v.Params.ByName("kind")
-	v.Next = "/dashboard/files?kind=" + kind
+	v.Next = "/dashboard/files" + deleted
 	switch kind {
 	case kindPaste:
 		return d.s.Pastes.DeletePaste(ctx, v.Caller, id, "")

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,32 +34,54 @@ func (d *Dashboard) credentials(v *forms.Visit) (all []accounts.Credential, err 
 
 func isLogin(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }
 
-// KeyWords returns what a key is for, and in the end the API that takes it.
-func KeyWords(c accounts.Credential) string {
-	words := map[accounts.KeyKind][2]string{
-		accounts.KindHashBinKey: {"full access", "HashBin"}, accounts.KindPaste69Key: {"pastes and links", "Paste69"},
-		accounts.KindMasterKey: {"all JSON", "JSONBin"}, accounts.KindAccessKey: {"JSON", "JSONBin"},
-		accounts.KindToken: {"secret pastes", "PasteWizard"}, accounts.KindS3Key: {"buckets", "S3"}, accounts.KindLogin: {"login", ""},
-		accounts.KindIdentity: {"login with full access", "OpenID Connect"},
-	}[c.Kind]
-	name := words[0]
+// keyWords returns what a key is for, and in the end the API that takes it.
+func keyWords(c accounts.Credential) string {
+	name, api := site.KeyKindWords(c.Kind)
 	if len(c.Scopes) > 0 {
 		name += ": " + strings.Join(c.Scopes, ", ")
 	}
 	if len(c.Buckets) > 0 {
 		name += " · only " + strings.Join(c.Buckets, ", ")
 	}
-	if words[1] != "" {
-		name += " · " + words[1]
+	if api != "" {
+		name += " · " + api
 	}
 	return name
+}
+
+// keyChoice is a kind of key that the form offers.
+type keyChoice struct{ API, Name, Uses string }
+
+// keyChoices are the kinds in the form. The first is chosen unless the address names another.
+var keyChoices = []keyChoice{
+	{accounts.APIPaste69, "Pastes and links", "for screenshot tools such as ShareX, and for curl"},
+	{accounts.APIS3, "Buckets", "for backup programs such as restic and rclone, and all other S3 clients"},
+	{"access", "JSON", "for programs that read and change your JSON bins"},
+	{accounts.APIJSONBin, "All JSON", "the one master key, which also creates and deletes bins"},
+	{accounts.APIPasteWizard, "Secret pastes", "for programs that send texts with a password, or to be read once"},
+	{accounts.APIHashBin, "Full access", "for the ringbin command: it can spend your balance and make keys"},
 }
 
 type keysPage struct {
 	Fresh   string // a key that was just created; no other page ever shows it
 	Keys    []keyRow
 	Manages bool // the login may manage the keys
-	Master  bool // the account has a master key, and can have one
+	Choices []keyChoice
+	API     string // of the fresh key, and of the choice that is ticked
+}
+
+// Chosen returns the choice that is ticked.
+func (p keysPage) Chosen() string {
+	if slices.ContainsFunc(p.Choices, func(c keyChoice) bool { return c.API == p.API }) {
+		return p.API
+	}
+	return p.Choices[0].API
+}
+
+// S3Key returns the two parts of a fresh key for buckets: its id and its secret.
+func (p keysPage) S3Key() []string {
+	id, secret, _ := strings.Cut(p.Fresh, " ")
+	return []string{id, secret}
 }
 
 type keyRow struct {
@@ -70,11 +93,19 @@ type keyRow struct {
 // Master reports whether the key is the account's master key.
 func (k keyRow) Master() bool { return k.Kind == accounts.KindMasterKey }
 
+// Badge returns a short word for the kind of the key.
+func (k keyRow) Badge() string {
+	return map[accounts.KeyKind]string{
+		accounts.KindHashBinKey: "ALL", accounts.KindPaste69Key: "TXT", accounts.KindMasterKey: "JSON",
+		accounts.KindAccessKey: "JSON", accounts.KindToken: "SEC", accounts.KindS3Key: "S3",
+	}[k.Kind]
+}
+
 // For returns what the key is for.
-func (k keyRow) For() string { return KeyWords(k.Credential) }
+func (k keyRow) For() string { return keyWords(k.Credential) }
 
 func (d *Dashboard) keys(v *forms.Visit) error {
-	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account)}
+	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account), API: v.Field("api"), Choices: keyChoices}
 	if page.Manages {
 		all, err := d.credentials(v)
 		if err != nil {
@@ -82,7 +113,9 @@ func (d *Dashboard) keys(v *forms.Visit) error {
 		}
 		for _, c := range slices.DeleteFunc(all, isLogin) {
 			page.Keys = append(page.Keys, keyRow{c, c.ID == v.Caller.Key})
-			page.Master = page.Master || c.Kind == accounts.KindMasterKey
+		}
+		if slices.ContainsFunc(page.Keys, keyRow.Master) { // an account can have only one
+			page.Choices = slices.DeleteFunc(slices.Clone(keyChoices), func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
 		}
 	}
 	if page.Fresh = site.TakeSecret(v.W, v.R); page.Fresh != "" {
@@ -125,9 +158,15 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 		}
 	}
 	if err == nil {
-		site.KeepSecret(v.W, v.R.URL.Path, secret)
+		showKey(v, v.Field("api"), secret)
 	}
 	return err
+}
+
+// showKey lets the next page show a new key once, with an example of its use.
+func showKey(v *forms.Visit, api, secret string) {
+	v.Next = "/dashboard/keys?" + url.Values{"api": {api}}.Encode()
+	site.KeepSecret(v.W, v.Next, secret)
 }
 
 // createMasterKey makes the account's first master key.
@@ -180,8 +219,7 @@ func (d *Dashboard) replaceKey(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	v.Next = "/dashboard/keys"
-	site.KeepSecret(v.W, v.Next, secret)
+	showKey(v, accounts.APIJSONBin, secret)
 	return nil
 }
 

@@ -2,9 +2,7 @@ package dashboard
 
 import (
 	"strings"
-	"time"
 
-	"ringbin/api/paste69/expiry"
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
@@ -99,17 +97,18 @@ func (d *Dashboard) leadLink(v *forms.Visit) error {
 }
 
 func (d *Dashboard) keepLink(v *forms.Visit) error {
-	if v.Field("expires_in") == "" {
-		return nil // as it is now
-	}
-	e, err := expiry.In(v.Field("expires_in"), time.UnixMilli(v.Now).UTC())
-	if err == nil {
-		_, err = d.s.Pastes.SetLinkExpiry(v.R.Context(), v.Caller, v.Params.ByName("id"), "", e)
+	ctx, id := v.R.Context(), v.Params.ByName("id")
+	e, err := chosenExpiry(v, func() (int64, error) {
+		l, err := d.s.Pastes.OwnLink(ctx, v.Caller, id)
+		return l.Expires, err
+	})
+	if err == nil && e != nil {
+		_, err = d.s.Pastes.SetLinkExpiry(ctx, v.Caller, id, "", *e)
 	}
 	return err
 }
 
 func (d *Dashboard) deleteLink(v *forms.Visit) error {
-	v.Next = "/dashboard/links"
+	v.Next = "/dashboard/links" + deleted
 	return d.s.Pastes.DeleteLink(v.R.Context(), v.Caller, v.Params.ByName("id"), "")
 }

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"slices"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/accounts"
 	"ringbin/node/state"
@@ -74,6 +75,7 @@ type accountPage struct {
 	accounts.Account
 
 	Logins  []accounts.Credential
+	Own     string // id of the visitor's login
 	Manages bool
 }
 
@@ -82,7 +84,7 @@ func (d *Dashboard) account(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := accountPage{Account: a, Manages: v.Caller.ManagesKeys(a.ID)}
+	page := accountPage{Account: a, Own: accounts.LoginID(site.LoginCookie(v.R)), Manages: v.Caller.ManagesKeys(a.ID)}
 	if page.Manages {
 		all, err := d.credentials(v)
 		if err != nil {

@@ -82,6 +82,12 @@ func (p *Pages) account(v *forms.Visit) error {
 	return v.Show("account", a.Name, page)
 }
 
+// keyUse returns what a kind of key is for.
+func keyUse(kind accounts.KeyKind) string {
+	use, _ := site.KeyKindWords(kind)
+	return use
+}
+
 // deposit credits the account. The reference makes a form that is sent twice count once.
 func (p *Pages) deposit(v *forms.Visit) error {
 	cents, err := v.Cents("amount")

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,7 +9,6 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node"
-	"ringbin/node/accounts"
 	"ringbin/node/health"
 	"ringbin/node/state"
 	"ringbin/storage"
@@ -266,6 +266,11 @@ func (p *Pages) drain(v *forms.Visit) error {
 	if err == nil {
 		_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), v.Field("force") != "")
 	}
+	if e, ok := errors.AsType[*storage.Error](err); ok {
+		if cost, found := strings.CutSuffix(e.Text, ": force is needed (--force)"); found {
+			return &storage.Error{Op: "operator.drain", Kind: e.Kind, Text: sentence(cost) + " To drain it all the same, tick the box below", Err: err}
+		}
+	}
 	v.Next = site.OperatorPath
 	return err
 }
@@ -290,13 +295,4 @@ func (p *Pages) remove(v *forms.Visit) error {
 	}
 	v.Next = site.OperatorPath
 	return p.s.RemoveNode(v.R.Context(), v.Caller, storage.NodeID(m.ID))
-}
-
-// apiWords returns what a key of an API is for.
-func apiWords(kind accounts.KeyKind) string {
-	return map[accounts.KeyKind]string{
-		accounts.KindHashBinKey: "HashBin", accounts.KindPaste69Key: "Paste69", accounts.KindMasterKey: "JSONBin master key",
-		accounts.KindAccessKey: "JSONBin access key", accounts.KindToken: "PasteWizard", accounts.KindLogin: "login", accounts.KindS3Key: "S3",
-		accounts.KindIdentity: "OpenID Connect",
-	}[kind]
 }

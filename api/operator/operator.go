@@ -33,7 +33,7 @@ const loginPath = site.OperatorPath + "/login"
 
 // New returns the handler of the pages.
 func New(s *node.Service) *Pages {
-	parsed, err := site.Parse(files, "shared.html", template.FuncMap{"api": apiWords})
+	parsed, err := site.Parse(files, "shared.html", template.FuncMap{"api": keyUse})
 	if err != nil {
 		panic(err) // the templates are part of the program
 	}

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"math"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/state"
 	"ringbin/storage"
@@ -27,6 +29,21 @@ type setting struct {
 
 // Usual returns the default, as people write it.
 func (s setting) Usual() string { return inUnits(s.Name, plainText(json.RawMessage(s.Default))) }
+
+// IsFlag reports whether the setting is either on or off.
+func (s setting) IsFlag() bool { return s.kind == 't' || s.kind == 'f' }
+
+// About returns a size that is no whole number of any unit, rounded. It returns "" for other values.
+func (s setting) About() string {
+	n, err := strconv.ParseInt(s.Value, 10, 64)
+	if err != nil || !isSize(s.Name) || n < 1<<10 {
+		return ""
+	}
+	return site.Size(n)
+}
+
+// IsSize reports whether the setting is a number of bytes.
+func (s setting) IsSize() bool { return isSize(s.Name) }
 
 // sizeUnits are the units of sizes in bytes, the largest first.
 var sizeUnits = []struct {
@@ -69,9 +86,20 @@ func parseNumber(text string) (int64, error) {
 
 // group are the settings of one API.
 type group struct {
-	Name     string
+	Name     string // before the dot in the names of its settings
 	Settings []setting
+	Open     bool // it is unfolded
 }
+
+// Title returns what the settings of the group are for.
+func (g group) Title() string {
+	return cmp.Or(map[string]string{
+		"cluster": "Cluster", "hashbin": "Uploads", "paste69": "Pastes and links", "jsonbin": "JSON", "pastewizard": "Secret pastes", "s3": "Buckets",
+	}[g.Name], g.Name)
+}
+
+// Count returns the number of settings.
+func (g group) Count() int64 { return int64(len(g.Settings)) }
 
 // allSettings returns every setting in the order of the reference. typed returns what a form has for a
 // name, or the value.
@@ -129,7 +157,11 @@ func plainText(value json.RawMessage) string {
 // asJSON returns what somebody typed as the JSON that the setting needs.
 func (s setting) asJSON(numbers bool) (any, error) {
 	text := strings.TrimSpace(s.Typed)
-	wrong := storage.Invalid("operator.asJSON", "invalid_parameter", s.Name, s.Range)
+	want := s.Range
+	if s.IsSize() {
+		want = "a size such as 500 MiB or 10 GB"
+	}
+	wrong := &storage.Error{Op: "operator.asJSON", Kind: storage.KindInvalid, Code: "invalid_parameter", Field: s.Name, Text: s.Name + " must be " + want}
 	switch s.kind {
 	case '"':
 		return text, nil
@@ -215,8 +247,11 @@ func (p *Pages) settings(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := settingsPage{}
+	page, search := settingsPage{}, strings.ToLower(strings.TrimSpace(v.Field("q")))
 	for _, s := range all {
+		if !strings.Contains(strings.ToLower(s.Name+" "+s.Text), search) {
+			continue
+		}
 		name, rest, found := strings.Cut(s.Name, ".")
 		if !found || rest == "" {
 			name = "cluster"
@@ -224,8 +259,9 @@ func (p *Pages) settings(v *forms.Visit) error {
 		i := slices.IndexFunc(page.Groups, func(g group) bool { return g.Name == name })
 		if i < 0 {
 			i = len(page.Groups)
-			page.Groups = append(page.Groups, group{Name: name})
+			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || search != ""})
 		}
+		page.Groups[i].Open = page.Groups[i].Open || s.Typed != s.Value // of a refused form
 		page.Groups[i].Settings = append(page.Groups[i].Settings, s)
 	}
 	return v.Show("settings", "Settings", page)

@@ -223,6 +223,9 @@ func TestPagesInBrowser(t *testing.T) {
 			if len(seen.TooWide) > 0 {
 				t.Errorf("%s on %s is wider than the screen: %q", sample.name, s.Name, seen.TooWide)
 			}
+			for _, barrier := range seen.Barriers {
+				t.Errorf("%s on %s: %s", sample.name, s.Name, barrier)
+			}
 			if !seen.Styled {
 				t.Errorf("%s on %s is not styled", sample.name, s.Name)
 			}

@@ -9,10 +9,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Audit checks the open page for barriers with axe-core, and returns what it finds. The environment
-// variable RINGBIN_AXE names the file axe.min.js. Without it Audit checks nothing: the licence of
+// barriers checks the open page with axe-core, and returns what it finds. The environment
+// variable RINGBIN_AXE names the file axe.min.js. Without it barriers checks nothing: the licence of
 // axe-core, MPL 2.0, keeps the file out of this repository.
-func Audit(ctx context.Context) ([]string, error) {
+func barriers(ctx context.Context) ([]string, error) {
 	name := os.Getenv("RINGBIN_AXE")
 	if name == "" {
 		return nil, nil

@@ -27,13 +27,14 @@ type Screen struct {
 	scheme        string
 }
 
-// Screens are the screens in which pages are tested. The first and the last find
+// Screens are the screens in which pages are tested. The first and the fourth find
 // the most faults: the light desktop and the narrow dark phone.
 var Screens = []Screen{
 	{"desktop-light", 1280, 800, false, "light"},
 	{"desktop-dark", 1280, 800, false, "dark"},
-	{"phone-light", 375, 740, true, "light"},
-	{"phone-dark", 320, 640, true, "dark"},
+	{"phone-light", 390, 844, true, "light"},
+	{"narrow-dark", 320, 640, true, "dark"},
+	{"phone-dark", 390, 844, true, "dark"},
 }
 
 // Complaints collects the errors and warnings that the browser reports for a
@@ -96,6 +97,8 @@ func Emulate(s Screen) chromedp.Action[chromedp.Void] {
 type Layout struct {
 	TooWide []string // up to five elements that reach beyond the screen
 	Styled  bool     // the style sheet was applied
+	// Barriers are the findings of axe-core, if RINGBIN_AXE names it.
+	Barriers []string
 }
 
 // Open opens a page in a screen, inspects its layout and takes a picture of it.
@@ -107,6 +110,9 @@ func Open(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
 	}
 	seen, err := chromedp.Run(ctx, chromedp.Evaluate[Layout](inspect))
 	if err != nil {
+		return Layout{}, nil, err
+	}
+	if seen.Barriers, err = barriers(ctx); err != nil {
 		return Layout{}, nil, err
 	}
 	shot := chromedp.CaptureScreenshot
@@ -140,5 +146,5 @@ const inspect = `(() => {
     Array.from(document.querySelectorAll("body *"))
       .filter((e) => e.getBoundingClientRect().right > width + 1)
       .slice(0, 5).map((e) => e.tagName + "." + (e.getAttribute("class") || ""));
-  return {Wide: wide, Styled: getComputedStyle(document.querySelector(".top")).display === "flex"};
+  return {TooWide: wide, Styled: getComputedStyle(document.querySelector(".top")).display === "flex"};
 })()`

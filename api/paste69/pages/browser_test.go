@@ -86,6 +86,9 @@ func TestPagesInBrowser(t *testing.T) {
 			if len(seen.TooWide) > 0 {
 				t.Errorf("%s on %s is wider than the screen: %q", sample.path, s.Name, seen.TooWide)
 			}
+			for _, barrier := range seen.Barriers {
+				t.Errorf("%s on %s: %s", sample.path, s.Name, barrier)
+			}
 			if !seen.Styled {
 				t.Errorf("%s on %s is not styled", sample.path, s.Name)
 			}

@@ -260,6 +260,7 @@ type Visit struct {
 	Numbers map[string]int64
 	Next    string // path to open after a form; at first the page itself; "": the form was answered
 	Wrong   string // why the form was refused; "": it was not, or there was none
+	Asks    bool   // Wrong is a question, and the page offers to send the form with the answer
 	Script  string // of the page, as in [site.Page]
 
 	status int

@@ -1,0 +1,13 @@
+package site
+
+import "ringbin/node/accounts"
+
+// KeyKindWords returns what a kind of key is for, in plain words, and the name of the API that takes it.
+func KeyKindWords(kind accounts.KeyKind) (use, api string) {
+	words := map[accounts.KeyKind][2]string{
+		accounts.KindHashBinKey: {"full access", "HashBin"}, accounts.KindPaste69Key: {"pastes and links", "Paste69"},
+		accounts.KindMasterKey: {"all JSON", "JSONBin"}, accounts.KindAccessKey: {"JSON", "JSONBin"},
+		accounts.KindToken: {"secret pastes", "PasteWizard"}, accounts.KindS3Key: {"buckets", "S3"}, accounts.KindLogin: {"login", ""},
+	}[kind]
+	return words[0], words[1]
+}
