@@ -137,7 +137,7 @@ func TestOwnLoginIsMarked(t *testing.T) {
 	}
 }
 
-// Settings can be found by a word. Those that are on or off have a box, which works in both directions.
+// Settings can be found by a word. A flag has a box, which turns it on and off.
 func TestSettingsForm(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
@@ -32,7 +33,11 @@ type reader struct {
 
 func newReader(t *testing.T, edits ...func(*node.Config)) *reader {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(browser.Start(t), 2*browser.Timeout)
+	limit := 2 * browser.Timeout
+	if browser.AllScreens() {
+		limit *= time.Duration(len(browser.Screens))
+	}
+	ctx, cancel := context.WithTimeout(browser.Start(t), limit)
 	t.Cleanup(cancel)
 	complaints, err := browser.CollectComplaints(ctx)
 	if err != nil {
@@ -291,6 +296,8 @@ func TestDashboardFitsScreens(t *testing.T) {
 	note := r.compose(cookie, "filename", "deploy token", "content", "secret", "burn", "1").header.Get("Location")
 	request(t, http.MethodPost, r.base+"/report", "link="+strings.TrimPrefix(note, r.base)+"&reason=It+is+spam", "Content-Type", "application/x-www-form-urlencoded")
 
+	own := r.paste(cookie, "filename", "own.txt", "content", "a paste of this login")
+
 	r.post("/dashboard/buckets", "do=create&name=photos", cookie)
 	for _, do := range []string{"keep", "locks"} {
 		r.post("/dashboard/buckets/photos", "do="+do, cookie)
@@ -306,7 +313,7 @@ func TestDashboardFitsScreens(t *testing.T) {
 	r.do("log in as the operator", chromedp.SendKeys("#token", r.n.AdminToken()+"\r"))
 	r.until("the cluster", `location.pathname === "/admin"`)
 	pages := []string{
-		"/", "/docs", strings.TrimPrefix(note, r.base), r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/upload", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
+		"/", "/?from=" + strings.TrimSuffix(own[1:], ".txt"), own, "/docs", strings.TrimPrefix(note, r.base), r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/upload", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
 		"/dashboard/bins", bin, "/dashboard/buckets", "/dashboard/buckets/photos?folder=2026/", "/dashboard/buckets/photos/file?key=2026/a+long+name+of+a+photo+from+the+garden.jpg", "/dashboard/buckets/photos/versions?folder=2026/", "/dashboard/keys", keyPage.FindString(r.get("/dashboard/keys", cookie).body), "/dashboard/money", "/dashboard/account", "/api_keys.php",
 		"/admin", "/admin/nodes/n0", "/admin/accounts", "/admin/accounts/" + r.account, "/admin/settings", "/admin/takedowns", "/admin/activity", "/admin/api_tokens", "/admin/api_logs",
 	}

@@ -101,7 +101,7 @@ func ofUpload(v *forms.Visit, r content.Reference) thing {
 
 func ofLink(v *forms.Visit, l pastes.Link) thing {
 	return thing{
-		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, l.Target), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
+		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, withoutScheme(l.Target)), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
 		Uses: site.Plural(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
 	}
 }

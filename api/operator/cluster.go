@@ -88,7 +88,7 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 		page.Blobs, page.Bytes = max(page.Blobs, m.Blobs), max(page.Bytes, m.Bytes)
 	}
 	page.Need, page.Away = voters/2+1, awayOf(s.Nodes)
-	page.Verdict = verdict{What: "All is well.", Meaning: "Every node answers, and every content has all its copies."}
+	page.Verdict = verdict{What: "All is well.", Meaning: "Every node answers, and every file has all its copies."}
 	down := page.Up < len(s.Nodes)
 	if down {
 		page.Verdict = downOf(page, there, now)

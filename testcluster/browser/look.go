@@ -144,7 +144,7 @@ const inspect = `(() => {
   const width = document.documentElement.clientWidth;
   const wide = document.documentElement.scrollWidth <= width ? [] :
     Array.from(document.querySelectorAll("body *"))
-      .filter((e) => e.getBoundingClientRect().right > width + 1)
+      .filter((e) => e.getBoundingClientRect().right > width + 1 && !e.closest(".sub div")) // the tabs scroll
       .slice(0, 5).map((e) => e.tagName + "." + (e.getAttribute("class") || ""));
   return {TooWide: wide, Styled: getComputedStyle(document.querySelector(".top")).display === "flex"};
 })()`

@@ -72,6 +72,7 @@ func prosePolicy() *bluemonday.Policy {
 	p.AllowAttrs("class").Matching(tokenClasses()).OnElements("span")
 	p.AllowAttrs("title").Matching(regexp.MustCompile(`^U\+20[26][0-9A-E]$`)).OnElements("span") // of characters that change the direction
 	p.AllowAttrs("class").Matching(regexp.MustCompile(`^code$`)).OnElements("pre")
+	p.AllowAttrs("tabindex").Matching(regexp.MustCompile(`^0$`)).OnElements("pre")      // the keyboard can scroll it
 	p.AllowAttrs("type").Matching(regexp.MustCompile(`^checkbox$`)).OnElements("input") // task lists
 	p.AllowAttrs("aria-label").Matching(regexp.MustCompile(`^(done|to do)$`)).OnElements("input")
 	p.AllowAttrs("checked", "disabled").Matching(regexp.MustCompile(`^$`)).OnElements("input")
@@ -285,7 +286,7 @@ func (b *blocks) fenced(w util.BufWriter, source []byte, n ast.Node, entering bo
 	}
 	block, coloured := highlight.Block(b.ctx, language, code, b.left)
 	b.left -= coloured
-	_, err := fmt.Fprintf(w, `<pre class="code"><code>%s</code></pre>`, block)
+	_, err := fmt.Fprintf(w, `<pre class="code" tabindex="0"><code>%s</code></pre>`, block)
 	return ast.WalkContinue, err
 }
 

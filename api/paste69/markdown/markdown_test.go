@@ -32,9 +32,9 @@ func TestMarkdown(t *testing.T) {
 		"<form action=/p><input name=a><button>x</button></form>": `x`,
 		"<input type=checkbox checked autofocus>":                 `<input type="checkbox" checked="">`,
 		"<script>x</script><style>y</style>":                      ``,
-		"```go\nfunc\n```":                                        "<pre class=\"code\"><code><span class=\"kd\">func</span>\n</code></pre>",
-		"```nosuch\n<b>\n```":                                     "<pre class=\"code\"><code>&lt;b&gt;\n</code></pre>",
-		"    <b>":                                                 "<pre class=\"code\"><code>&lt;b&gt;\n</code></pre>",
+		"```go\nfunc\n```":                                        "<pre class=\"code\" tabindex=\"0\"><code><span class=\"kd\">func</span>\n</code></pre>",
+		"```nosuch\n<b>\n```":                                     "<pre class=\"code\" tabindex=\"0\"><code>&lt;b&gt;\n</code></pre>",
+		"    <b>":                                                 "<pre class=\"code\" tabindex=\"0\"><code>&lt;b&gt;\n</code></pre>",
 		"|a|b|\n|:-|-:|\n|1|2|": "<table>\n<thead>\n<tr>\n<th align=\"left\">a</th>\n<th align=\"right\">b</th>\n</tr>\n</thead>\n<tbody>\n<tr>\n" +
 			"<td align=\"left\">1</td>\n<td align=\"right\">2</td>\n</tr>\n</tbody>\n</table>",
 		"~~a~~ <kbd>b</kbd>": `<p><del>a</del> <kbd>b</kbd></p>`,
