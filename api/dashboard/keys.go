@@ -95,10 +95,10 @@ func (k keyRow) Master() bool { return k.Kind == accounts.KindMasterKey }
 
 // Badge returns a short word for the kind of the key.
 func (k keyRow) Badge() string {
-	return map[accounts.KeyKind]string{
+	return cmp.Or(map[accounts.KeyKind]string{
 		accounts.KindHashBinKey: "ALL", accounts.KindPaste69Key: "TXT", accounts.KindMasterKey: "JSON",
 		accounts.KindAccessKey: "JSON", accounts.KindToken: "SEC", accounts.KindS3Key: "S3",
-	}[k.Kind]
+	}[k.Kind], "KEY")
 }
 
 // For returns what the key is for.

@@ -33,7 +33,7 @@ func (s setting) Usual() string { return inUnits(s.Name, plainText(json.RawMessa
 // IsFlag reports whether the setting is either on or off.
 func (s setting) IsFlag() bool { return s.kind == 't' || s.kind == 'f' }
 
-// About returns a size that is no whole number of any unit, rounded. It returns "" for other values.
+// About returns a rounded size if the value is a size that the field shows in bytes. Otherwise it returns "".
 func (s setting) About() string {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if err != nil || !isSize(s.Name) || n < 1<<10 {
@@ -41,9 +41,6 @@ func (s setting) About() string {
 	}
 	return site.Size(n)
 }
-
-// IsSize reports whether the setting is a number of bytes.
-func (s setting) IsSize() bool { return isSize(s.Name) }
 
 // sizeUnits are the units of sizes in bytes, the largest first.
 var sizeUnits = []struct {
@@ -158,7 +155,7 @@ func plainText(value json.RawMessage) string {
 func (s setting) asJSON(numbers bool) (any, error) {
 	text := strings.TrimSpace(s.Typed)
 	want := s.Range
-	if s.IsSize() {
+	if isSize(s.Name) {
 		want = "a size such as 500 MiB or 10 GB"
 	}
 	wrong := &storage.Error{Op: "operator.asJSON", Kind: storage.KindInvalid, Code: "invalid_parameter", Field: s.Name, Text: s.Name + " must be " + want}

@@ -81,9 +81,9 @@ type Page struct {
 	Sends  bool   // the page's script sends requests
 	Script string // asset that the page runs after the script of all pages; may be empty
 	About  string // absolute URL of the page's content, for reports of abuse; may be empty
+	Body   any    // data of the page's template
 	// Preview is what chats show of the page; nil: nothing.
 	Preview *Preview
-	Body    any // data of the page's template
 	// Text writes the part of the page that stands in place of Mark. It may be nil.
 	Text func(io.Writer) error
 }
