@@ -231,7 +231,27 @@ func reopen(dir string, h *header) (*directory, error) {
 	if h.Pass = was.Pass; !was.Finished.IsZero() {
 		h.Pass++
 	}
+	if err := d.reserveAll(); err != nil {
+		d.close()
+		return nil, err
+	}
 	return d, nil
+}
+
+// reserveAll takes the paths of all that is in the directory. The index lacks those of empty folders, and of
+// files that the source no longer has. Such a file may be the last copy, so no new item may replace it.
+func (d *directory) reserveAll() error {
+	return fs.WalkDir(d.root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case name == ".":
+			return err
+		case e.IsDir():
+			d.names.reserveFolder(name)
+		default:
+			d.names.reserve(name)
+		}
+		return nil // no item is saved in a folder that can't be read, such as lost+found
+	})
 }
 
 // begin marks the directory as unfinished, and opens the index for more lines.

@@ -35,7 +35,12 @@ func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 // reserve marks a path and its folders as taken.
 func (n *names) reserve(file string) {
 	n.taken[fold(file)] = file
-	for at := path.Dir(file); at != "." && at != "/"; at = path.Dir(at) {
+	n.reserveFolder(path.Dir(file))
+}
+
+// reserveFolder marks a folder and those above it as taken.
+func (n *names) reserveFolder(folder string) {
+	for at := folder; at != "." && at != "/"; at = path.Dir(at) {
 		n.taken[fold(at)] = at + "/"
 	}
 }
