@@ -1,10 +1,15 @@
 package move
 
 import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"ringbin/api/hashbin/client"
 	"ringbin/node/moving"
 	"ringbin/storage"
 )
@@ -55,4 +60,47 @@ func TestLaterExportKeepsFiles(t *testing.T) {
 			t.Errorf("%s has %q, want %q: %v", name, got, want, err)
 		}
 	}
+}
+
+// newHost is the account into which a test imports.
+type newHost struct {
+	has      []map[string]any // its uploads, each with a name
+	quota    string
+	nameless bool // the cluster keeps no names
+
+	months []string // of the uploads that came
+}
+
+func (h *newHost) answer(w http.ResponseWriter, r *http.Request, _ int) {
+	switch query := r.URL.Query(); {
+	case r.Method == http.MethodPost:
+		if h.months = append(h.months, query.Get("retention_months")); h.nameless {
+			query.Del("filename")
+		}
+		fmt.Fprintf(w, `{"filename":%q}`, query.Get("filename"))
+	case r.URL.Path == "/api/quota":
+		fmt.Fprintf(w, `{"price_cents_per_gib_month":3,"quotas":[%s]}`, cmp.Or(h.quota, `{"bytes":9999,"items":99}`))
+	case r.URL.Path == "/api/balance":
+		fmt.Fprint(w, `{"balance_cents":100}`)
+	default:
+		_ = json.NewEncoder(w).Encode(map[string]any{"items": h.has})
+	}
+}
+
+func (h *newHost) imports(t *testing.T, files map[string]string) (Report, error) {
+	t.Helper()
+	dir := t.TempDir()
+	exportOf(t, dir, files)
+	c, err := client.New([]string{"http://new.example"}, "key", 10*time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &service{answer: h.answer}
+	return Import(t.Context(), ImportOptions{Options: Options{Dir: dir, Client: c.Through(func(http.RoundTripper) http.RoundTripper { return s })}})
+}
+
+func TestImportReportsALostName(t *testing.T) {
+	t.Parallel()
+	report, err := (&newHost{nameless: true}).imports(t, map[string]string{"a": "named", "": "not named"})
+	wantCounts(t, report, err, Count{Kind: kindFile, Copied: 1, LeftOut: 1})
 }

@@ -332,12 +332,16 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 		header["Content-Type"] = e.ContentType
 	}
 	answer, err := callJSON[struct {
-		Cents int64 `json:"cost_cents"`
+		Cents    int64 `json:"cost_cents"`
+		Filename string
 	}](ctx, c, client.Request{
 		Method: http.MethodPost, Path: "/api/content?" + query.Encode(), Write: true, Header: header, Body: im.dir.body(nil, e, 0, e.CID.Size()),
 	})
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	im.report.CostCents += answer.Cents
+	if err == nil && answer.Filename != e.Name {
+		return leaveOutf("it is stored without its name, because a node still runs an older version: repeat the import after the upgrade")
+	}
 	return err
 }
