@@ -99,6 +99,23 @@ func (h *newHost) imports(t *testing.T, files map[string]string) (Report, error)
 	return Import(t.Context(), ImportOptions{Options: Options{Dir: dir, Client: c.Through(func(http.RoundTripper) http.RoundTripper { return s })}})
 }
 
+// paidFor is too long for a CID to contain it.
+var paidFor = strings.Repeat("paid for ", 10)
+
+// TestImportPaysOnce: content that the account keeps long enough under another name buys no more time.
+func TestImportPaysOnce(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, months string
+		longer       time.Duration
+	}{{"", "[]", time.Hour}, {"second", "[1]", time.Hour}, {"", "[4]", -48 * time.Hour}, {"second", "[4]", -48 * time.Hour}} {
+		h := &newHost{has: []map[string]any{{"cid": storage.SumCID([]byte(paidFor)), "filename": "first", "expires": expiry.Add(c.longer)}}}
+		if _, err := h.imports(t, map[string]string{c.name: paidFor}); err != nil || fmt.Sprint(h.months) != c.months {
+			t.Errorf("%+v: uploads for %v months: %v", c, h.months, err)
+		}
+	}
+}
+
 func TestImportReportsALostName(t *testing.T) {
 	t.Parallel()
 	report, err := (&newHost{nameless: true}).imports(t, map[string]string{"a": "named", "": "not named"})

@@ -48,13 +48,14 @@ type importer struct {
 	token  string
 	limits Limits
 	began  time.Time
+	held   map[storage.CID]entry // the uploads that the account had when the import began
 }
 
 // Import writes a directory into the account of a key. It adds what the account lacks, and replaces nothing.
 // Files are paid for from the account's balance; the ledger in the directory moves no money. Import stores
 // nothing if the quota or the balance is too small. The report is valid after an error, too.
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
-	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now()}
+	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}}
 	err := im.importAll(ctx, o.DryRun)
 	return im.outcome(), err
 }
@@ -111,6 +112,9 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 	had := map[identity][]entry{}
 	for _, e := range present {
 		had[itemOf(e)] = append(had[itemOf(e)], e)
+		if e.Kind == kindFile {
+			im.held[e.CID] = e
+		}
 	}
 	for _, e := range entries {
 		last := len(tasks) - 1
@@ -121,6 +125,8 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 			im.leaveOut([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
 		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
 			tasks[last].entries = append(tasks[last].entries, e)
+		case e.Kind == kindFile && e.Name == "" && im.lasts(e): // also if it has a name here
+			tasks = append(tasks, task{[]entry{e}, []entry{im.held[e.CID]}})
 		default:
 			tasks = append(tasks, task{[]entry{e}, had[itemOf(e)]})
 		}
@@ -169,9 +175,19 @@ func ofKind(tasks []task, kind moving.Kind) []task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
 }
 
+// lasts reports whether the account keeps the content of a file as long as the old host. Less than a day
+// does not count, because an upload adds only whole days.
+func (im *importer) lasts(e entry) bool {
+	held, found := im.held[e.CID]
+	return found && e.Expires.Sub(held.Expires) < 24*time.Hour
+}
+
 // months returns the retention with which a file is kept at least as long as on the old host.
 func (im *importer) months(e entry) int {
 	const month = monthDays * 24 * time.Hour
+	if im.lasts(e) { // it only gets another name, and more months would be charged again
+		return 1
+	}
 	return int(min(max(1, (e.Expires.Sub(im.began)-1)/month+1), monthsMax))
 }
 
