@@ -121,3 +121,13 @@ func TestImportReportsALostName(t *testing.T) {
 	report, err := (&newHost{nameless: true}).imports(t, map[string]string{"a": "named", "": "not named"})
 	wantCounts(t, report, err, Count{Kind: kindFile, Copied: 1, LeftOut: 1})
 }
+
+// TestImportCountsNamesAsFree: only the first name of a file that is paid for is outside the free quota.
+func TestImportCountsNamesAsFree(t *testing.T) {
+	t.Parallel()
+	h := &newHost{quota: `{"setting":"free_quota_bytes","free_only":true,"bytes":1024,"items":1}`}
+	_, err := h.imports(t, map[string]string{"a": paidFor, "b": paidFor, "c": paidFor})
+	if err == nil || !strings.Contains(err.Error(), "room for 1 items, and the move has 2") || h.months != nil {
+		t.Errorf("after %d uploads: %v", len(h.months), err)
+	}
+}

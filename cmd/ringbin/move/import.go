@@ -204,23 +204,28 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 	var free, paid Load
 	var cents int64
 	uploaded := map[storage.CID]bool{} // a file with several names is stored and paid for once
-	for _, t := range ofKind(tasks, kindFile) {
-		if len(t.had) > 0 {
-			uploaded[t.had[0].CID] = true
-		}
-	}
 	for _, t := range tasks {
 		for _, e := range t.entries[min(len(t.had), len(t.entries)):] {
 			load, cost := &free, im.cost(e)
 			if cost > 0 {
 				load = &paid
 			}
-			load.Items += e.quotaItems()
-			if e.CID.Size() <= storage.InlineMax || e.Kind == kindFile && uploaded[e.CID] {
+			free.Items += e.quotaItems() // names are free, also those of a file that is paid for
+			if e.Kind == kindFile && uploaded[e.CID] {
 				continue
 			}
 			uploaded[e.CID] = true // files come first, so other kinds change nothing here
-			load.Bytes, cents = load.Bytes+e.CID.Size(), cents+cost
+			if held, found := im.held[e.CID]; found && e.Kind == kindFile {
+				days := meta.AddedDays(im.began.UnixMilli(), held.Expires.UnixMilli(), im.months(e)*monthDays)
+				cents += meta.PriceCents(e.CID.Size(), days, im.limits.Price)
+				continue
+			}
+			if cost > 0 { // the upload itself, which has room for its first name
+				free.Items, paid.Items = free.Items-1, paid.Items+1
+			}
+			if e.CID.Size() > storage.InlineMax {
+				load.Bytes, cents = load.Bytes+e.CID.Size(), cents+cost
+			}
 		}
 	}
 	if dryRun {
