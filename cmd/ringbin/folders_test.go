@@ -18,6 +18,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"ringbin/api/paste69/encrypted"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node"
 	"ringbin/storage"
@@ -253,6 +254,16 @@ func TestPutIsRefused(t *testing.T) {
 		if code != exitcode.Refused || !strings.Contains(problems, c.want) || requests.Load() != c.requests {
 			t.Errorf("%s: exit code %d after %d requests: %s", c.body, code, requests.Load(), problems)
 		}
+	}
+}
+
+// TestKeyOfAPasteIsNoName gives the link of an encrypted paste without its scheme.
+func TestKeyOfAPasteIsNoName(t *testing.T) {
+	t.Parallel()
+	_, key := encrypted.Seal("", nil)
+	url := serverOf(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the node gets %s", r.URL) })
+	if code, _, problems := failing("get", "paste.example/abc#"+key, "--key=k", url); code != exitcode.Usage || strings.Contains(problems, key) {
+		t.Errorf("exit code %d: %s", code, problems)
 	}
 }
 

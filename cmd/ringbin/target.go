@@ -60,6 +60,10 @@ func (o *clientOptions) target(arg string) (target, error) {
 	if err == nil {
 		return target{download: downloadOf(cid), client: c}, nil
 	}
+	// As a name, the key of an encrypted paste would go to the node in a URL.
+	if link, key, _ := strings.Cut(arg, "#"); encrypted.IsKey(key) && !strings.HasPrefix(arg, "./") {
+		return target{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
+	}
 	if c.Key == "" {
 		return target{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
 	}
