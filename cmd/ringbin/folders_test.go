@@ -267,6 +267,26 @@ func TestKeyOfAPasteIsNoName(t *testing.T) {
 	}
 }
 
+// TestPutGivesANameOnce uploads files and folders from different places that end in the same name.
+func TestPutGivesANameOnce(t *testing.T) {
+	t.Parallel()
+	first, second := fileSet{"a": "first"}.write(t), fileSet{"a": "second"}.write(t)
+	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		name := r.URL.Query().Get("filename")
+		if name != "" && string(body) != "first" {
+			t.Errorf("%s takes the name %s", body, name)
+		}
+		_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String(), Filename: name})
+	})
+	for below, want := range map[string][2]int{"/a": {exitcode.OK, 3}, "": {exitcode.Usage, 2}} {
+		code, out, problems := failing("put", first+below, second+below, first+below, "--key=k", url)
+		if [2]int{code, strings.Count(out, "\n")} != want || !strings.Contains(problems, second) {
+			t.Errorf("%q: exit code %d: %s%s", below, code, out, problems)
+		}
+	}
+}
+
 func TestNameOf(t *testing.T) {
 	t.Parallel()
 	for arg, want := range map[string]string{

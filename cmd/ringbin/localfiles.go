@@ -44,12 +44,13 @@ type localFiles struct {
 	cmd     *cobra.Command
 	files   []localFile
 	bytes   int64
-	folders bool // an argument is a folder
+	folders bool              // an argument is a folder
+	paths   map[string]string // of the files, by their names
 }
 
 // findFiles finds the files of the arguments, in their order. name replaces the name of an argument.
 func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
-	l := &localFiles{cmd: cmd}
+	l := &localFiles{cmd: cmd, paths: map[string]string{}}
 	name = strings.TrimSuffix(name, "/")
 	for _, arg := range args {
 		if arg == stdinName {
@@ -90,7 +91,26 @@ func (l *localFiles) add(f localFile) {
 	if f.inFolder && f.err == nil && !meta.ValidFilename(f.name) {
 		f.err = errors.Join(errBadName, errors.New("rename it"))
 	}
+	// Of two files with one name, whichever arrives last would have it.
+	switch first, taken := l.paths[f.name]; {
+	case f.name == "" || f.err != nil || strings.HasSuffix(f.name, "/"):
+	case !taken:
+		l.paths[f.name] = f.path
+	case sameFile(first, f.path):
+	case f.inFolder:
+		f.err = exitcode.Usagef("%s has the same name: upload this folder by itself with --name", printable(first))
+	default:
+		warn(l.cmd, "%s is stored without its name, which %s has: --name gives it another", printable(f.path), printable(first))
+		f.name = ""
+	}
 	l.files, l.bytes = append(l.files, f), l.bytes+f.size
+}
+
+// sameFile reports whether two paths lead to one file.
+func sameFile(a, b string) bool {
+	first, errFirst := os.Stat(a)
+	second, errSecond := os.Stat(b)
+	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
 // addFolder adds all below a folder. It follows no symbolic link: everybody who has a CID can read
