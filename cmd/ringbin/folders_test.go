@@ -287,6 +287,18 @@ func TestPutGivesANameOnce(t *testing.T) {
 	}
 }
 
+func TestRemoveAPasteOnTwoHosts(t *testing.T) {
+	t.Parallel()
+	var removed atomic.Int32
+	link := func() string {
+		return strings.TrimPrefix(serverOf(t, func(http.ResponseWriter, *http.Request) { removed.Add(1) }), "--url=") + "/delete/abc/key"
+	}
+	old := link()
+	if ringbin(t, "", "rm", old, link(), old); removed.Load() != 2 {
+		t.Errorf("%d requests, want one for each host", removed.Load())
+	}
+}
+
 func TestNameOf(t *testing.T) {
 	t.Parallel()
 	for arg, want := range map[string]string{

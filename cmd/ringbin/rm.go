@@ -80,10 +80,19 @@ or the link that deletes it.`,
 // removals returns all that the arguments name, each thing once. So a mistyped argument is found
 // before anything is removed.
 func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJob, err error) {
-	seen := map[removal]bool{}
+	type thing struct {
+		removal
+
+		host string // a paste that has moved has its id on two hosts
+	}
+	seen := map[thing]bool{}
 	add := func(j removalJob) {
-		if !seen[j.removal] {
-			jobs, seen[j.removal] = append(jobs, j), true
+		it := thing{removal: j.removal}
+		if j.host != nil {
+			it.host = j.host.URL()
+		}
+		if !seen[it] {
+			jobs, seen[it] = append(jobs, j), true
 		}
 	}
 	for _, arg := range args {
