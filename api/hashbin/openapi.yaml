@@ -1659,7 +1659,7 @@ components:
     retention_days: {name: retention_days, in: query, description: Instead of retention_months, schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
     costMaxQuery: {name: max_cost_cents, in: query, description: The most cents that the upload may cost; above it the answer is 409 max_cost_exceeded, schema: {type: integer, format: int64, minimum: 0}}
     filename: {name: filename, in: query, description: "A relative path of at most 1024 bytes, which only the account sees (extension)", schema: {type: string}}
-    filenameRemoved: {name: filename, in: query, description: Removes this filename only. The reference goes with its last filename, schema: {type: string}}
+    filenameRemoved: {name: filename, in: query, description: Removes this filename only. The reference goes with its last filename unless it was also uploaded without one, schema: {type: string}}
     filenamePrefix: {name: prefix, in: query, description: Only filenames that begin with it, schema: {type: string}}
     retentionMonthsQuery: {name: retention_months, in: query, description: Makes the request one of the second form, schema: {type: integer, minimum: 1, maximum: 1216}}
     contentHash: {name: X-Content-Hash, in: header, description: "The CID of the body; required in the documented form", schema: {type: string}}

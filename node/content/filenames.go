@@ -44,7 +44,7 @@ func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, l
 }
 
 // DeleteFile removes one filename of the caller's own live reference. With its last filename it
-// removes the reference, as [Service.Delete] does.
+// removes the reference, unless the caller has also uploaded the content without a filename.
 func (s *Service) DeleteFile(ctx context.Context, c accounts.Caller, cid storage.CID, name string, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
 	if err := CheckFilename(name); err != nil {
 		return meta.DeleteResult{}, false, err

@@ -41,7 +41,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	next, days := refRecord{Uploaded: t.uploadTime(a), Expires: now + int64(c.Days)*dayMillis}, c.Days
 	if live {
 		days = AddedDays(now, old.Expires, c.Days)
-		next = refRecord{Uploaded: old.Uploaded, Expires: old.Expires + int64(days)*dayMillis, Filenames: old.Filenames}
+		next = old.extended(days)
 	}
 	cost := t.price(a, c.CID, days)
 	affordable(a, cost)
@@ -58,6 +58,9 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if c.Filename != "" {
 		named = t.admitFilename(a, c, next.Filenames, held)
 		next.Filenames = named.Set
+	}
+	if live && (old.Filenames == 0) != (c.Filename == "") { // one of the two uploads has a filename
+		next.Unnamed = true
 	}
 	shown := false
 	if b.References > 0 {
@@ -104,7 +107,7 @@ func (t *tx) extend(h Header, c Extend) ExtendResult {
 	missingIf(!held || old.Expires <= t.now.Date)
 	b, _ := blobIn(t, c.CID)
 	missingIf(b.Blocked)
-	next := refRecord{Uploaded: old.Uploaded, Expires: old.Expires + int64(c.Days)*dayMillis, Filenames: old.Filenames}
+	next := old.extended(c.Days)
 	invalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
 	a, ok := t.account(c.Account)
 	missingIf(!ok)
@@ -119,7 +122,7 @@ func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	ownAccount(h, c.Account)
 	old, held := t.upload(c.CID, c.Account)
 	missingIf(!held || old.Expires <= t.now.Date)
-	if c.Filename == "" || !t.takeFilename(c.Account, c.Filename, old.Filenames) {
+	if c.Filename == "" || !t.takeFilename(c.Account, c.Filename, old.Filenames) && !old.Unnamed {
 		t.dropRef(uploadRef(c.CID, c.Account), old)
 	}
 	shown := t.shown(c.CID)

@@ -124,3 +124,28 @@ func TestFilenamesRefused(t *testing.T) {
 	w.must(w.named("ann", "c", cid))
 	w.sound(t)
 }
+
+// A folder may contain the bytes that a program has uploaded by itself. Removing the folder must not take them away.
+func TestUploadWithoutFilenameOutlastsFilenames(t *testing.T) {
+	t.Parallel()
+	cid := sized(1000, 1)
+	for _, c := range []struct {
+		names []string
+		stays bool
+	}{
+		{[]string{"", "a"}, true},
+		{[]string{"a", ""}, true},
+		{[]string{"a", "", "a"}, true},
+		{[]string{"a", "a"}, false},
+	} {
+		w := newNaming(t)
+		for _, name := range c.names {
+			w.must(w.named("ann", name, cid))
+		}
+		w.must(Extend{Account: "ann", CID: cid, Days: 30, EntryID: "longer"})
+		w.must(DeleteReference{Account: "ann", CID: cid, Filename: "a"})
+		_, live, err := w.f.Reference("ann", cid, w.f.Now())
+		equal(t, fmt.Sprintf("after uploads as %q", c.names), []any{live, w.files("ann", ""), err}, []any{c.stays, "", nil})
+		w.sound(t)
+	}
+}

@@ -52,6 +52,14 @@ type refRecord struct {
 
 	// Filenames is the number of the set with an upload's filenames. 0: it never had any.
 	Filenames uint64 `cbor:"6,keyasint,omitempty"`
+	// Unnamed is set if an upload with filenames was also made without one. A program may know it
+	// by its CID alone, so it outlasts its last filename.
+	Unnamed bool `cbor:"7,keyasint,omitempty"`
+}
+
+// extended returns the reference of an upload that is kept for more days.
+func (r refRecord) extended(days int) refRecord {
+	return refRecord{Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed}
 }
 
 // erasableAtOnce is a value of blobRecord.Unreferenced for content that may be erased at once.

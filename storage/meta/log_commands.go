@@ -176,7 +176,8 @@ type ExtendResult struct {
 type DeleteReference struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`
-	// Filename, if set, is the one filename to remove. The upload goes only with its last filename.
+	// Filename, if set, is the one filename to remove. The upload goes with its last filename,
+	// unless the account has also uploaded the content without one.
 	Filename string `cbor:"3,keyasint,omitempty"`
 }
 
