@@ -30,6 +30,9 @@ func getFolder(o *clientOptions, t target, dir string, parallel int) error {
 		return err
 	}
 	defer func() { _ = root.Close() }() // it only holds the folder open
+	if a, b := differInCase(t.files); a != "" && ignoresCase(root) {
+		return exitcode.With(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case: get them one by one, or into another volume", a, b, dir))
+	}
 	p, size := o.progress(), totalSize(t.files)
 	d := folderDownload{o: o, root: root, prefix: t.prefix, counted: p.task(countFiles(len(t.files)), size)}
 	skipped := 0
@@ -46,6 +49,32 @@ func getFolder(o *clientOptions, t target, dir string, parallel int) error {
 		notice(o.cmd, "%s, %s, in %s; %d were there already", countFiles(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
 	}
 	return err
+}
+
+// differInCase returns two names of different content that differ only in case, or "".
+func differInCase(files []metadata) (a, b string) {
+	seen := map[string]metadata{}
+	for _, m := range files {
+		lower := strings.ToLower(m.Filename)
+		if other, ok := seen[lower]; ok && other.CID != m.CID {
+			return other.Filename, m.Filename
+		}
+		seen[lower] = m
+	}
+	return "", ""
+}
+
+// caseProbe is a file that ignoresCase makes for a moment.
+const caseProbe = ".ringbin-case"
+
+// ignoresCase reports whether a folder finds its files under another case, as on macOS and Windows.
+func ignoresCase(root *os.Root) bool {
+	if root.WriteFile(caseProbe, nil, 0o600) != nil {
+		return false // the downloads will fail with the cause
+	}
+	defer func() { _ = root.Remove(caseProbe) }() // an empty file does no harm
+	_, err := root.Lstat(strings.ToUpper(caseProbe))
+	return err == nil
 }
 
 // folderDownload writes files into a folder.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -67,8 +68,15 @@ func (o *clientOptions) target(arg string) (target, error) {
 	if c.Key == "" {
 		return target{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
 	}
-	return named(o.cmd.Context(), c, arg)
+	t, missing := named(o.cmd.Context(), c, arg)
+	if exitcode.Of(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
+		return t, exitcode.Usagef("%q is no CID: %w", arg, err)
+	}
+	return t, missing
 }
+
+// likeCID matches what was probably meant as a CID. Those of content below 1 GiB begin with AAA.
+var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
 
 // linked returns what a link names. Its client asks the host of the link.
 func (o *clientOptions) linked(link string) (target, error) {
