@@ -62,7 +62,9 @@ LONG := \
 	TestTenThousandFiles TestScripts/names TestScripts/mistakes TestPutDuringAnUpgrade \
 	TestImportChecksFirst TestOtherHostsIDs TestFetchFromRingbin TestMoveManyFiles TestMoveManyLinks TestMovingPage \
 	TestProcessBackupOnSchedule TestBackupInBucket TestEncryptedBackup TestBackupsAreKept TestScripts/backup TestScripts/devstop \
-	TestLoginThroughRealProvider TestAlertsFire TestMetricsSumAllAccounts TestHealthReportsWrongLinks \
+	TestProcessPlainWords TestProcessOperatorsMorning TestProcessShortLinkRows TestLargeFilesInBrowser TestStoppedFormInBrowser \
+	TestPagesOfAllKinds TestExamplesOfNewKeys TestShorteningAsksFirst TestSettingsForm \
+	TestIncompleteBackupDoesNotCount TestLoginThroughRealProvider TestAlertsFire TestMetricsSumAllAccounts TestHealthReportsWrongLinks \
 	TestUploadsSendNoForms TestPages/docs TestConsumer TestServeEndsAfterADiskErrorInAPeersUpload \
 	TestScripts/bench TestScripts/removed TestScripts/leave TestScripts/exit TestScripts/complete TestScripts/abuse
 

@@ -88,6 +88,9 @@ func TestPaidUploadByForm(t *testing.T) {
 		if page := d.get(a.header.Get("Location"), ann); !strings.Contains(page.body, ">"+link+"</code>") || request(t, http.MethodGet, link, "").body != tt.file {
 			t.Errorf("%s: the link is missing, or leads elsewhere: %s", tt.name, page.body)
 		}
+		if list := d.get("/dashboard/files", ann); !strings.Contains(list.body, ">film.bin<") {
+			t.Errorf("%s: the list lacks the file's name: %s", tt.name, list.body)
+		}
 	}
 }
 

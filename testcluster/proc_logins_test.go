@@ -180,7 +180,7 @@ func TestLoginThroughRealProvider(t *testing.T) {
 	open("/dashboard/keys")
 	u.presses("#provider")
 	u.sees("a new account with its role", base+"/dashboard/keys", "Ada Byron", "ada@example.com at Acme", "All tokens")
-	u.do("make a key", chromedp.SendKeys("#name", "laptop"), chromedp.SetValue("#api", "hashbin"), chromedp.Click(`button[value="create"]`))
+	u.do("make a key", chromedp.SendKeys("#name", "laptop"), chromedp.Click(`[name=api][value=hashbin]`), chromedp.Click(`button[value="create"]`))
 	u.sees("the key", "Your new key")
 	own, err := chromedp.Run(u.ctx, chromedp.Evaluate[string](`document.getElementById("token").textContent`))
 	if err != nil {

@@ -93,8 +93,9 @@ func ofNote(v *forms.Visit, n notes.Note) thing {
 
 func ofUpload(v *forms.Visit, r content.Reference) thing {
 	cid := r.CID.String()
+	unnamed := cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…"
 	return thing{
-		Kind: kindUpload, What: "upload", Name: cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…", Link: v.URL("/" + cid),
+		Kind: kindUpload, What: "upload", Name: cmp.Or(r.Filename, unnamed), Link: v.URL("/" + cid),
 		More: "/dashboard/files/upload/" + cid, Size: r.CID.Size(), Created: r.Uploaded, Expires: r.Expires,
 	}
 }

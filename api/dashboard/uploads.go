@@ -40,6 +40,9 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	if !ok {
 		mediaType = ""
 	}
+	if content.CheckFilename(file.Filename) == nil { // an odd name must not fail the upload
+		u.Filename = file.Filename
+	}
 	made, _, err := d.s.Content.Put(v.R.Context(), v.Caller, u, file.Value, mediaType)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ func KeyKindWords(kind accounts.KeyKind) (use, api string) {
 		accounts.KindHashBinKey: {"full access", "HashBin"}, accounts.KindPaste69Key: {"pastes and links", "Paste69"},
 		accounts.KindMasterKey: {"all JSON", "JSONBin"}, accounts.KindAccessKey: {"JSON", "JSONBin"},
 		accounts.KindToken: {"secret pastes", "PasteWizard"}, accounts.KindS3Key: {"buckets", "S3"}, accounts.KindLogin: {"login", ""},
+		accounts.KindIdentity: {"login with full access", "OpenID Connect"},
 	}[kind]
 	return words[0], words[1]
 }
