@@ -250,7 +250,7 @@ func TestBackupsAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := backup(t, dir, &source{c: c}).Manifest
-		m.Created = m.Created.Add(-age)
+		m.Created, m.Time = m.Created.Add(-age), m.Time.Add(-age)
 		text, err := json.Marshal(m)
 		if err == nil {
 			err = c.Client(0, key).Delete(storage.SumCID(b))

@@ -91,6 +91,8 @@ type backup struct {
 	o      BackupOptions
 	report BackupReport
 
+	settled time.Time // the cluster's settled date in the new snapshot
+
 	mu     sync.Mutex // protects report and looked while blobs are fetched
 	looked int64
 }
@@ -195,6 +197,7 @@ func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error
 	*m = describe(fsm)
 	m.Cluster, m.Created = clusterID, time.Now().UTC().Truncate(time.Second)
 	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum.Sum(nil))
+	b.settled = time.UnixMilli(fsm.Times().Settled)
 	return fsm, nil
 }
 

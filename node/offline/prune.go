@@ -99,7 +99,8 @@ func (b *backup) keptBackups(ctx context.Context, names []string) (kept map[uint
 		if err != nil {
 			return nil, false, err
 		}
-		age := b.report.Created.Sub(m.Created)
+		// One wrong clock must not remove anything, so the cluster's settled date has to agree.
+		age := min(b.report.Created.Sub(m.Created), b.settled.Sub(m.Time))
 		if oldest = max(oldest, age); age <= b.o.Keep {
 			kept[index] = m
 		}
