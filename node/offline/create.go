@@ -102,14 +102,14 @@ func (b *backup) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fsm, err := b.takeSnapshot(ctx, was)
+	fsm, err := b.takeSnapshot(ctx, was.Cluster)
 	if err != nil {
 		return err
 	}
 	if err = errors.Join(b.takeContent(ctx, fsm), fsm.Close()); err != nil {
 		return err
 	}
-	if err := b.publish(ctx); err != nil {
+	if err := b.publish(ctx, was.Index); err != nil {
 		return err
 	}
 	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
@@ -129,18 +129,18 @@ func Cause(err error) string {
 }
 
 // prepare checks that the key fits the backup, and writes the cover of a new encrypted one. It returns the
-// id of the cluster whose backup is there, or "".
-func (b *backup) prepare(ctx context.Context) (clusterID string, err error) {
+// manifest of the newest backup that is there, or an empty one.
+func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 	covered, err := b.checkKey(ctx)
 	if err != nil {
-		return "", err
+		return Manifest{}, err
 	}
 	was, err := b.manifest(ctx, 0)
 	if err == nil && (covered || b.key == nil) || err != nil && !isDamage(err) {
-		return was.Cluster, err
+		return was, err
 	}
 	if covered {
-		return "", nil
+		return Manifest{}, nil
 	}
 	// There is no manifest that shows whether the backup is encrypted. An earlier run may have left blobs.
 	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
@@ -150,10 +150,10 @@ func (b *backup) prepare(ctx context.Context) (clusterID string, err error) {
 		return nil
 	})
 	if err != nil || b.key == nil {
-		return "", err
+		return Manifest{}, err
 	}
 	inClear := archive{files: b.files}
-	return was.Cluster, inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
+	return was, inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
 }
 
 // classify reports whether a file below blobs is that of a blob, and whether it is encrypted.
@@ -364,8 +364,8 @@ func (r *blobReader) Read(p []byte) (int, error) {
 }
 
 // publish makes this backup the newest one. All files that it needs are durable
-// before its manifest is.
-func (b *backup) publish(ctx context.Context) error {
+// before its manifest is. was is the index of the newest backup when this run began.
+func (b *backup) publish(ctx context.Context, was uint64) error {
 	m := b.report.Manifest
 	f, err := os.Open(b.snapshotCopy())
 	if err != nil {
@@ -383,6 +383,14 @@ func (b *backup) publish(ctx context.Context) error {
 	}
 	if err := b.writeJSON(ctx, manifestName(m.Index), m); err != nil {
 		return err
+	}
+	// A later backup that another process has finished meanwhile stays the newest. One that was there
+	// before does not: a recovery may lower the index.
+	switch is, err := b.manifest(ctx, 0); {
+	case err != nil && !isDamage(err):
+		return err
+	case err == nil && is.Index != was && is.Index > m.Index:
+		return nil
 	}
 	return b.writeJSON(ctx, manifestFile, m)
 }

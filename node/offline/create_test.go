@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -89,4 +90,41 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 			t.Errorf("after %s, %d files were pruned, not %d", step.running, r.Pruned, step.pruned)
 		}
 	}
+}
+
+// unlocked is a directory to which several processes may add at once, as they may to a bucket.
+type unlocked struct{ *directory }
+
+func (unlocked) hold(ctx context.Context, _ use, work func(context.Context) error) error {
+	return work(ctx)
+}
+
+// TestOvertakenBackup lets a later backup finish while an earlier one runs, which then prunes.
+func TestOvertakenBackup(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
+	wantNewest := func(index uint64) {
+		t.Helper()
+		if v, err := VerifyBackup(t.Context(), VerifyOptions{Dir: dir}); err != nil || v.Index != index || len(v.Problems) > 0 {
+			t.Errorf("the newest backup must be %d: %+v: %v", index, v, err)
+		}
+	}
+	slow := sourceAt(t, 11, 0)
+	slow.asked = func() {
+		created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 12, 0)})
+		if err := os.Mkdir(filepath.Join(dir, archiveTmp), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b := &backup{archive: &archive{files: unlocked{newDirectory(dir)}}, o: BackupOptions{Source: slow, Prune: true}}
+	b.logger = slog.New(slog.DiscardHandler)
+	if err := b.hold(t.Context(), adding, t.TempDir(), b.run); err != nil || b.report.Pruned != 2 {
+		t.Errorf("%+v: %v", b.report, err)
+	}
+	wantNewest(12)
+
+	// After a recovery, the index of a cluster may be lower than that of its last backup.
+	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 9, 0)})
+	wantNewest(9)
 }
