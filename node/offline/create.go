@@ -142,6 +142,12 @@ func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 	if covered {
 		return Manifest{}, nil
 	}
+	if b.key != nil && storage.KindOf(err) == storage.KindCorrupt { // without a cover, only this manifest shows the key
+		return Manifest{}, &storage.Error{
+			Op: "node.prepare", Kind: storage.KindUnauthenticated,
+			Text: "backup-key-file: this key does not open the backup in " + b.address + ": give its key, or use another place",
+		}
+	}
 	// There is no manifest that shows whether the backup is encrypted. An earlier run may have left blobs.
 	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
 		if isBlob, encrypted := classify(name); isBlob && encrypted != (b.key != nil) {

@@ -128,3 +128,19 @@ func TestOvertakenBackup(t *testing.T) {
 	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 9, 0)})
 	wantNewest(9)
 }
+
+// TestLostCover checks that only its own key continues an encrypted backup whose manifest.json is gone.
+func TestLostCover(t *testing.T) {
+	t.Parallel()
+	own := BackupOptions{Dir: t.TempDir(), Source: sourceAt(t, 10, 0), Prune: true, Access: Access{KeyFile: fileWith(t, newKey(t))}}
+	created(t, own)
+	if err := os.Remove(filepath.Join(own.Dir, manifestFile)); err != nil {
+		t.Fatal(err)
+	}
+	other := own
+	other.Access.KeyFile = fileWith(t, newKey(t))
+	if _, err := CreateBackup(t.Context(), other); storage.KindOf(err) != storage.KindUnauthenticated {
+		t.Fatalf("another key: %v", err)
+	}
+	created(t, own)
+}
