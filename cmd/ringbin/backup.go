@@ -173,9 +173,11 @@ run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 		if err != nil {
 			return err
 		}
-		// The backup is good without this, too. Nodes of an older version refuse it.
-		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil {
-			b.Logger.Error("the cluster does not know of this backup", "err", err)
+		if len(r.Missing) == 0 {
+			// The backup is good without this, too. Nodes of an older version refuse it.
+			if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil {
+				b.Logger.Error("the cluster does not know of this backup", "err", err)
+			}
 		}
 		if err := show(cmd, r, func(w io.Writer) {
 			printManifest(w, r.Manifest)
