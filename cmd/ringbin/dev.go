@@ -369,20 +369,25 @@ func (d *devCluster) saveJSON(name string, v any) error {
 	return os.Rename(path+".tmp", path)
 }
 
-// choosePorts finds ports for the nodes. The first choice are the ports of the manual, and the second
-// those of the last run. Ports that the user has chosen for an earlier run come first.
-func (d *devCluster) choosePorts(ctx context.Context) error {
-	if d.o.httpPort != 0 { // the user wants these ports: a node reports one that is taken
-		return nil
-	}
-	choices := []int{devHTTPPort, d.state.HTTPPort}
-	if d.state.HTTPPort < devHTTPPort || d.state.HTTPPort > devPortsEnd {
+// portChoices returns the first ports of the blocks to try, after a run that had the one of last. The first choice are
+// the ports of the manual, and the second those of the last run. Ports that the user has chosen for it come first.
+func portChoices(last int) []int {
+	choices := []int{devHTTPPort, last}
+	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // no search ends there
 		slices.Reverse(choices)
 	}
 	for port := devHTTPPort + devPortsStep; port <= devPortsEnd; port += devPortsStep {
 		choices = append(choices, port)
 	}
-	for _, d.o.httpPort = range choices {
+	return choices
+}
+
+// choosePorts finds ports for the nodes.
+func (d *devCluster) choosePorts(ctx context.Context) error {
+	if d.o.httpPort != 0 { // the user wants these ports: a node reports one that is taken
+		return nil
+	}
+	for _, d.o.httpPort = range portChoices(d.state.HTTPPort) {
 		if d.o.httpPort != 0 && d.portsFree(ctx) {
 			return nil
 		}
