@@ -14,7 +14,7 @@ import (
 	"ringbin/storage"
 )
 
-// collectionsMax is how many collections a list of bins looks into. Of each it has the newest bins.
+// collectionsMax is how many collections the list of bins covers. It shows the newest bins of each.
 const collectionsMax = 50
 
 type shelf struct {
@@ -72,8 +72,8 @@ type binPage struct {
 	ID, Label string // Label is its name; empty: it has none
 	Revision  uint64
 	Stored    string // the latest record
-	// Typed is what the visitor wanted to save, and Lost reports that somebody else has changed the bin
-	// since the visitor opened the page. The page then shows both.
+	// Typed is the record that the visitor tried to save. Lost reports that somebody else has
+	// changed the bin since the visitor opened the page. The page then shows both Typed and Stored.
 	Typed string
 	Lost  bool
 }
@@ -90,7 +90,7 @@ func (d *Dashboard) bin(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	release, err := d.s.Content.ReserveRecordMemory(ctx, 4*version.Size()) // indented, and escaped
+	release, err := d.s.Content.ReserveRecordMemory(ctx, 4*version.Size()) // room for indentation and HTML escaping
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (d *Dashboard) saveBin(v *forms.Visit) error {
 	return placed(record, err)
 }
 
-// placed adds to an error where the JSON that somebody typed has its fault.
+// placed replaces err by an error with the line and column of the JSON syntax error in record, if both exist.
 func placed(record []byte, err error) error {
 	fault, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(record, new(json.RawMessage)))
 	if err == nil || !bad {
@@ -132,7 +132,7 @@ func placed(record []byte, err error) error {
 	return &storage.Error{Op: "dashboard.placed", Kind: storage.KindInvalid, Text: fmt.Sprintf("This is not JSON yet. Line %d, column %d: %v", line+1, column+1, fault)}
 }
 
-// changeBin changes name and privacy.
+// changeBin changes the name and the privacy of a bin.
 func (d *Dashboard) changeBin(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	b, err := d.s.Bins.SetBinPrivacy(ctx, v.Caller, id, v.Field("private") != "", nil)

@@ -30,14 +30,14 @@ type filePreview struct {
 
 	Name      string // without its folders
 	Kind      string // text, image, audio, video, pdf or none
-	Bytes     string // path of the bytes, which the browser saves
-	Shown     string // path of the bytes for the page itself
+	Bytes     string // path that downloads the file
+	Shown     string // path from which the page embeds the file
 	Truncated bool   // the page has only the start of a text
 	Versions  string // path of the old versions; "": there are none
 
 	Public string // URL under which everybody can read the file; "": they can't
-	Signed string // a new link
-	Life   string // how long it works
+	Signed string // a presigned URL that was just created
+	Life   string // how long Signed is valid
 }
 
 func (d *Dashboard) bucketFile(v *forms.Visit) error { return d.showFile(v, "", "") }
@@ -80,7 +80,7 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 	return v.Show("bucketfile", name, page)
 }
 
-// previewOf returns how browsers show a file, or none.
+// previewOf returns the kind of preview that a browser can embed for a file, such as "image" or "pdf", or else "none".
 func previewOf(o objects.Object) string {
 	mediaType, _ := web.MediaType(o.Header.ContentType)
 	kind, media := pages.MediaKind(mediaType)
@@ -106,18 +106,18 @@ func isText(start []byte) bool {
 	return false
 }
 
-// lives are how long a link to a file can work.
+// lives are the lifetimes that a user can choose for a presigned link to a file, by their label in the form.
 var lives = map[string]time.Duration{"an hour": time.Hour, "a day": 24 * time.Hour, "a week": 7 * 24 * time.Hour}
 
-// Lives returns the names of lives, the shortest first.
+// Lives returns the labels of the lifetimes that a link can have, the shortest first.
 func (filePreview) Lives() []string {
 	return slices.SortedFunc(maps.Keys(lives), func(a, b string) int { return cmp.Compare(lives[a], lives[b]) })
 }
 
-// PreviewMax is the limit of a text on the page.
+// PreviewMax returns how many bytes of a text file the page shows.
 func (filePreview) PreviewMax() int64 { return previewMax }
 
-// linkFile shows a link that opens the file for everybody, and ends.
+// linkFile creates and shows a presigned link, with which anybody can read the file until the link expires.
 func (d *Dashboard) linkFile(v *forms.Visit) error {
 	life, found := lives[v.Field("life")]
 	if !found {
@@ -134,8 +134,8 @@ func (d *Dashboard) linkFile(v *forms.Visit) error {
 	return d.showFile(v, link, v.Field("life"))
 }
 
-// object sends the bytes of an object, or of one of its versions. The browser saves them, or shows those that its page
-// embeds. Nothing in them can run scripts, because they have the origin of this site.
+// object sends the bytes of an object, or of one of its versions. They are a download, unless the file's page
+// embeds them as a preview. Scripts in them are blocked, because they would run with the origin of this site.
 func (d *Dashboard) object(v *forms.Visit) error {
 	o, content, err := d.s.Objects.Open(v.R.Context(), v.Caller, objects.Name{Bucket: v.Params.ByName("name"), Key: v.Field("key"), Version: v.Field("version")})
 	if err != nil {

@@ -43,10 +43,10 @@ type bucket struct{ objects.Bucket }
 // Keeps reports whether the bucket keeps the old versions of files.
 func (b bucket) Keeps() bool { return b.Versioning == objects.VersionsEnabled }
 
-// place is a folder of a bucket: the names that begin with Folder, up to the next slash.
+// place is a folder of a bucket. It covers the object keys that begin with the prefix Folder, up to the next slash.
 type place struct {
 	Folder  string
-	Here    string   // its name without those that contain it, or that of the bucket
+	Here    string   // the last part of Folder; at the top level, the name of the bucket
 	Above   []folder // the bucket and the folders that contain it
 	Folders []folder
 }
@@ -58,7 +58,7 @@ func folderPath(page, prefix string) string {
 	return page + "?" + url.Values{"folder": {prefix}}.Encode()
 }
 
-// placeIn returns a folder with links to those around it. page is the path of the page that shows them.
+// placeIn returns a folder with links to its parents and subfolders. The links lead to the path in the argument page.
 func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) place {
 	at := func(prefix, name string) folder { return folder{name, v.Path(folderPath(page, prefix))} }
 	p := place{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(lastName(prefix), "/"), bucket)}

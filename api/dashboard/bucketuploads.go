@@ -10,8 +10,8 @@ import (
 	"ringbin/storage"
 )
 
-// upload stores files in a bucket. The page's script sends each file in a request of its own, which names the
-// object, and large ones in parts. Without the script, all files come in one form.
+// upload stores files in a bucket. The page's script sends each file in its own request, with the object key
+// in the query. It sends large files in parts. Without the script, all files come in one form.
 func (d *Dashboard) upload(v *forms.Visit) error {
 	if err := accounts.Require("dashboard.upload", v.Caller, accounts.UseBuckets); err != nil {
 		return err
@@ -62,7 +62,7 @@ func (d *Dashboard) uploadForm(v *forms.Visit) error {
 	return first
 }
 
-// about returns an error whose text begins with the name of the thing that it is about.
+// about returns err with the prefix "name: " in its message for users.
 func about(name string, err error) error {
 	_, message := forms.Refusal(err)
 	return &storage.Error{Op: "dashboard.about", Kind: storage.KindOf(err), Text: name + ": " + message, Err: err}

@@ -20,7 +20,7 @@ import (
 	"ringbin/storage"
 )
 
-// composePath is where the form for new pastes is sent. GET is a page of Paste69.
+// composePath is where the form for new pastes is sent. A GET of this path is served by package paste69.
 const composePath = "/submit"
 
 // IsCompose reports whether a request is the form for new pastes.
@@ -48,8 +48,8 @@ func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// Only a user can make notes. The page's script says in the address whether it is one. For other
-	// forms the body is read twice, as the options may come after the text.
+	// Only a user who is logged in can make notes. The page's script sends note=0 in the query for a plain
+	// paste. Without that hint the body is read twice, because the options may come after the text.
 	if user.Account == "" || r.URL.Query().Get("note") == "0" {
 		return d.s.CreatePaste(w, r, user)
 	}
@@ -97,8 +97,8 @@ func (d *Dashboard) createNote(w http.ResponseWriter, r *http.Request, user acco
 	return web.WriteJSON(w, http.StatusOK, map[string]any{"success": true, "url": link})
 }
 
-// readNote reads the form. isNote reports whether a paste with its options has to be a note. Without
-// content it skips the text.
+// readNote reads the form. isNote reports whether the options need a note: a password, or burn
+// after reading. If the argument content is false, readNote skips the text.
 func (d *Dashboard) readNote(body io.Reader, contentType string, content bool) (n notes.NewNote, isNote bool, err error) {
 	parts, err := fields.Multipart(body, contentType)
 	if err != nil {

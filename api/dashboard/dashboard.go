@@ -1,6 +1,5 @@
-// Package dashboard is the web pages on which users manage what is theirs: pastes, notes, uploads,
-// short links, bins, keys, money and logins. It only shows and forwards: what a login allows is
-// decided in package node.
+// Package dashboard is the web pages on which users manage what is theirs: pastes, notes, uploads, short links, bins,
+// keys, money and logins. It only renders pages and passes forms on. Package node decides what a login allows.
 package dashboard
 
 import (
@@ -30,23 +29,24 @@ type services struct {
 	APIs
 }
 
-// APIs are forms that HTTP APIs carry out, because the rules for their fields are there. Each acts for
-// the user who is logged in.
+// APIs holds functions of the HTTP API packages that handle forms of the dashboard, because these
+// packages validate the fields. Each acts for the user who is logged in.
 type APIs struct {
 	// CreatePaste makes a paste from the form for new pastes, and answers the request.
 	CreatePaste func(w http.ResponseWriter, r *http.Request, c accounts.Caller) error
 	Shorten     func(r *http.Request, c accounts.Caller, target, title, ending, expiresIn string) (pastes.Link, error)
-	// Redirect lets a short link lead to another target.
+	// Redirect changes the target of a short link.
 	Redirect func(r *http.Request, c accounts.Caller, id, target, title string) error
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. b.Revision is the
 	// revision to which the change applies.
 	SaveBin func(r *http.Request, c accounts.Caller, b bins.Bin, record []byte) (bins.Bin, error)
-	// ShareFolder lets everybody read the files of a bucket whose names begin with folder, or ends that.
+	// ShareFolder lets everybody read the files of a bucket whose names begin with folder. If
+	// shared is false, it withdraws that access.
 	ShareFolder func(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error
 	// Upload carries out an operation of the S3 API that uploads an object. It answers the request unless it
 	// returns an error.
 	Upload func(w http.ResponseWriter, r *http.Request, c accounts.Caller, bucket, key string) error
-	// StoreFile stores a file of a form in a bucket. With replace unset, there must be no object of this name.
+	// StoreFile stores a file of a form in a bucket. If replace is false, it fails if the object exists.
 	StoreFile func(r *http.Request, c accounts.Caller, bucket, key string, file *fields.Field, replace bool) error
 	// SignedURL returns a URL under which everybody can read an object for some time. key is the id of the access key
 	// that signs it, and base the URL of the site.
@@ -77,8 +77,9 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		panic(err) // the templates are part of the program
 	}
 	d := &Dashboard{s: services{s, apis}, logins: site.Logins{Accounts: s.Accounts}, code: highlight.New(highlight.TimeMax)}
-	ticks := func() int64 { return filesPerPage*5<<10 + 64<<10 }                     // a form writes a byte of a name with up to 5 bytes
-	record := func() int64 { return 3*s.Settings().JSONBin.RecordMaxBytes + 64<<10 } // a form writes a quote with 3 bytes
+	// In a form, encoding turns one byte of a file name into up to 5 bytes, and a quote in a record into 3.
+	ticks := func() int64 { return filesPerPage*5<<10 + 64<<10 }
+	record := func() int64 { return 3*s.Settings().JSONBin.RecordMaxBytes + 64<<10 }
 	d.Handler = forms.New(forms.Options{
 		Name: "dashboard", Pages: parsed, Address: d.address, Now: s.Now, Enter: d.enter,
 		Reserve: func(r *http.Request, size int64) (func(), error) {
@@ -122,7 +123,8 @@ func (d *Dashboard) address(r *http.Request) site.Address {
 	return site.AddressOf(r, d.s.Config(), d.s.Config().PasteBaseURL, d.s.Settings().PasteWizard.BaseURL)
 }
 
-// enter finds out who is logged in. Others are sent to the login, and come back after it.
+// enter finds out who is logged in. For an anonymous visitor it returns the URL of the login page,
+// which leads back to this page.
 func (d *Dashboard) enter(v *forms.Visit) (login string, err error) {
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
 	if v.Caller, err = d.logins.User(v.R.Context(), v.R); err != nil {

@@ -25,7 +25,8 @@ type extension struct {
 	Cents int64
 }
 
-// extensionDays are the offers. Uploads are paid by months of 30 days.
+// extensionDays are the periods in days that the pages offer for keeping an upload. Uploads are
+// paid by months of 30 days.
 var extensionDays = []int{30, 90, 360}
 
 func (d *Dashboard) file(v *forms.Visit) error {
@@ -110,8 +111,9 @@ func (d *Dashboard) keepFile(v *forms.Visit) error {
 	return err
 }
 
-// chosenExpiry reads the form "Keep it for". It returns nil if the form changes nothing. present returns the
-// present end in Unix milliseconds; 0: never. An earlier end needs a second form, whose field sooner repeats the choice.
+// chosenExpiry reads the form "Keep it for". It returns nil if the form changes nothing. The callback present
+// returns the item's current expiry in Unix milliseconds, or 0 for never. An earlier expiry must be
+// confirmed: the visitor sends the form again, with the same choice in the field "sooner".
 func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry, error) {
 	chosen := v.Field("expires_in")
 	if chosen == "" {
@@ -146,7 +148,7 @@ func noteExpiry(e pastes.Expiry) notes.NoteExpiry {
 	return notes.NoteExpiry{Never: e.Never, Span: time.Duration(e.Months)*month + time.Duration(e.Seconds)*time.Second}
 }
 
-// deleted ends the address of a list after something was deleted from it. The page then has a notice.
+// deleted is the URL fragment that makes a list page show a notice that something was deleted.
 const deleted = "#deleted"
 
 func (d *Dashboard) deleteFile(v *forms.Visit) (err error) {

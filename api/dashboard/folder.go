@@ -25,22 +25,22 @@ type folderPage struct {
 	Search  string
 	Next    string // path of the next page; "": there is none
 	Total   int64  // entries that fit the search, if there is one
-	Cut     bool   // the search has not read all names
+	Cut     bool   // the search stopped before it had read all names
 
-	Quota, Free int64 // bytes of the account; 0: it has no quota
+	Quota, Free int64 // the account's quota and what is left of it, in bytes; 0: it has no quota
 
-	Open          string   // URL under which everybody can read the folder if it is public; "": no bucket can be
+	Open          string   // the folder's URL if it is public; "": this node has no domain for buckets
 	Blocked       bool     // the bucket has a public access block
 	IsShared      bool     // the policy lets everybody read the folder
-	Shared        string   // the prefix that the policy names for that
+	Shared        string   // the prefix in the policy that grants this access
 	Listed        bool     // everybody can list the folder
-	SharedFolders []folder // those of the bucket
+	SharedFolders []folder // all shared folders of the bucket
 }
 
 // Everybody reports whether everybody can read the folder.
 func (p *folderPage) Everybody() bool { return p.Open != "" && !p.Blocked && (p.Public || p.IsShared) }
 
-// Searched is how many names a search reads.
+// Searched returns the largest number of object names that a search reads.
 func (*folderPage) Searched() int64 { return objects.SearchedMax }
 
 // row is a file, or a folder below the one that the page shows.
@@ -54,7 +54,7 @@ type row struct {
 	Ticked bool
 }
 
-// Pick returns the name as the form sends it.
+// Pick returns the object key, encoded as the value of the row's checkbox.
 func (r row) Pick() string { return encodedName(r.Key) }
 
 // Badge returns a short word for the kind of a file.
@@ -68,7 +68,7 @@ func (r row) Badge() string {
 // column is a column by which the page can be sorted.
 type column struct{ Name, Path, Sorted string } // Sorted is ascending, descending or none
 
-// columns returns the head of the list. A second click on a column turns its order round.
+// columns returns the column headers of the list. A second click on a header reverses the order.
 func columns(v *forms.Visit, o lists.Order) []column {
 	all := []column{{Name: "Name"}, {Name: "Size"}, {Name: "Changed"}}
 	for i, sort := range []string{"", "size", "modified"} {
@@ -138,8 +138,8 @@ func (d *Dashboard) bucket(v *forms.Visit) error {
 	return v.Show("bucket", b.Name, &page)
 }
 
-// entries returns the files and folders of a page. By name they come straight from the index, so a folder of any
-// size costs the same. Any other order reads all names of the folder.
+// entries returns the files and folders of a page. When sorted by name, they come straight from the
+// index, so the size of the folder does not matter. Any other order reads all names of the folder.
 func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order, page *folderPage) (all []objects.Entry, err error) {
 	if o.Sort != "" || o.Reverse || o.Search != "" {
 		all, total, cut, err := d.s.Objects.Search(v.R.Context(), v.Caller, bucket, prefix, o)
@@ -157,7 +157,7 @@ func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order
 		all = append(all, objects.Entry{Object: objects.Object{Bucket: bucket, Key: below}})
 	}
 	for _, o := range found.Objects {
-		if o.Key != prefix { // this one only makes the folder exist
+		if o.Key != prefix { // skip the placeholder object of the folder itself
 			all = append(all, objects.Entry{Object: o})
 		}
 	}
@@ -167,7 +167,8 @@ func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order
 	return all, nil
 }
 
-// nextPage returns the path of the next page. Names are kept as they are, blanks at their ends included.
+// nextPage returns the path of the next page. It keeps the names in the query unchanged, including
+// spaces at their ends.
 func nextPage(v *forms.Visit, name, value string) string {
 	query := v.R.URL.Query()
 	query.Set(name, value)

@@ -34,7 +34,7 @@ func (d *Dashboard) credentials(v *forms.Visit) (all []accounts.Credential, err 
 
 func isLogin(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }
 
-// keyWords returns what a key is for, and in the end the API that takes it.
+// keyWords describes a key for people: its purpose, its scopes and buckets, and last the API that accepts it.
 func keyWords(c accounts.Credential) string {
 	name, api := site.KeyKindWords(c.Kind)
 	if len(c.Scopes) > 0 {
@@ -52,7 +52,7 @@ func keyWords(c accounts.Credential) string {
 // keyChoice is a kind of key that the form offers.
 type keyChoice struct{ API, Name, Uses string }
 
-// keyChoices are the kinds in the form. The first is chosen unless the address names another.
+// keyChoices are the kinds of keys that the form offers. The first is preselected unless the URL names another.
 var keyChoices = []keyChoice{
 	{accounts.APIPaste69, "Pastes and links", "for screenshot tools such as ShareX, and for curl"},
 	{accounts.APIS3, "Buckets", "for backup programs such as restic and rclone, and all other S3 clients"},
@@ -67,7 +67,7 @@ type keysPage struct {
 	Keys    []keyRow
 	Manages bool // the login may manage the keys
 	Choices []keyChoice
-	API     string // of the fresh key, and of the choice that is ticked
+	API     string // the API of the key in Fresh, and the choice that is preselected
 }
 
 // Chosen returns the choice that is ticked.
@@ -229,7 +229,7 @@ type revokedPage struct {
 	Left []keyRow
 }
 
-// revokeKey revokes a key. If others that it had created still work, it shows them.
+// revokeKey revokes a key. If keys that were created with it still work, it lists them on a page.
 func (d *Dashboard) revokeKey(v *forms.Visit) error {
 	v.Next = "/dashboard/keys"
 	r, err := d.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("created") != "")

@@ -45,10 +45,10 @@ type linkRow struct {
 	Days chart.Range
 }
 
-// Short returns the short link as people write it.
+// Short returns the URL of the short link without its scheme.
 func (l linkRow) Short() string { return withoutScheme(l.URL) }
 
-// To returns the target as people write it.
+// To returns the target URL without its scheme.
 func (l linkRow) To() string { return withoutScheme(l.Target) }
 
 func withoutScheme(url string) string {
@@ -91,7 +91,7 @@ func (d *Dashboard) link(v *forms.Visit) error {
 	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card})
 }
 
-// leadLink lets the short link lead to another target.
+// leadLink changes the target of a short link.
 func (d *Dashboard) leadLink(v *forms.Visit) error {
 	return d.s.Redirect(v.R, v.Caller, v.Params.ByName("id"), v.Field("target"), v.Field("title"))
 }

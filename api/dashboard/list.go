@@ -15,8 +15,8 @@ import (
 // perPage is the number of things on a page of a list.
 const perPage = 50
 
-// mixedPagesMax is the number of pages that the list of all kinds has. A page of it reads all pages before it.
-// The list of one kind has no such limit.
+// mixedPagesMax limits the pages of the list that mixes pastes, notes and uploads, because building
+// one page reads all pages before it. The list of one kind has no such limit.
 const mixedPagesMax = 40
 
 type filesPage struct {
@@ -25,13 +25,13 @@ type filesPage struct {
 	Things     []thing
 	Total      int
 	Page       int
-	Next, Last int    // pages of a list with numbers; 0: there is none
+	Next, Last int    // numbers of the next and the previous page; 0: there is none
 	Cursor     string // of the next page of uploads; "": there is none
-	Deeper     bool   // the list of all kinds ends here, and those of the single kinds go on
+	Deeper     bool   // the mixed list ends here, but the lists of single kinds have more items
 	UploadsCut int64  // number of uploads that were searched and sorted, if there are more; else 0
 }
 
-// order reads the order of a list from the address.
+// order reads a list's page number, sort order and search text from the URL.
 func order(v *forms.Visit) lists.Order {
 	page, err := strconv.Atoi(v.Field("page"))
 	if err != nil {
@@ -87,7 +87,8 @@ func (d *Dashboard) files(v *forms.Visit) error {
 	return v.Show("files", "Files and pastes", page)
 }
 
-// mixed fills a page that no index has in its order: one of all kinds, or of uploads that are searched or sorted.
+// mixed fills a page that must be sorted in memory, because no index has its order. That is the
+// list of all kinds, or a list of uploads that is searched or sorted.
 func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
 	uploads, more, err := d.uploads(v)
@@ -118,7 +119,8 @@ func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error 
 	return nil
 }
 
-// withPastes returns the uploads, and the pastes and notes up to the end of the page. total counts all pages.
+// withPastes returns three lists: the pastes and the notes, each up to the end of the requested
+// page, and the uploads. total counts the items on all pages.
 func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []thing) (kinds [][]thing, total int, err error) {
 	o.Page, o.Limit = 1, o.Page*o.Limit
 	p, pasteCount, err := d.s.Pastes.List(v.R.Context(), v.Caller, o)

@@ -9,7 +9,7 @@ import (
 	"ringbin/node/state"
 )
 
-// The page of money adds up the movements of a year, but no more of them than movementsMax.
+// The billing page adds up one year of ledger entries (movements), but at most movementsMax of them.
 const (
 	monthsBefore = 11 // and the current month
 	movementsMax = 10_000
@@ -21,7 +21,7 @@ type moneyPage struct {
 	Entries []accounts.HistoryEntry
 	Cursor  string // of the next page; "": there is none
 	Months  []accounts.Month
-	Cut     int64   // movements that Months has, if there are too many for it; 0: it has all
+	Cut     int64   // number of ledger entries summed in Months if some were left out; else 0
 	Prices  []price // nil: nothing costs anything here
 }
 
@@ -30,7 +30,7 @@ type price struct {
 	Cents [3]int64 // for each of extensionDays
 }
 
-// Words returns what a movement was for.
+// Words returns the label for a kind of ledger entry.
 func (moneyPage) Words(kind string) string {
 	return map[string]string{"deposit": "Deposit", "upload_payment": "Upload", "cid_extension": "Kept longer"}[kind]
 }

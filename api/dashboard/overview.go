@@ -15,7 +15,7 @@ import (
 const (
 	latestMax = 6
 	endingMax = 5
-	// endingCounted is how many pastes, notes and links each the overview looks at to count those that end soon.
+	// endingCounted is how many items of each kind (pastes, notes, links) are read to count those that expire soon.
 	endingCounted = 100
 	dayMillis     = 24 * 60 * 60 * 1000
 	weekMillis    = 7 * dayMillis
@@ -29,13 +29,13 @@ type overviewPage struct {
 	Money       bool // the login may see the balance
 	Balance     int64
 	Spent       int64 // this month
-	SpentMore   bool  // Spent has only a part of the month's movements
+	SpentMore   bool  // Spent covers only some of the month's ledger entries
 	Stored      int64
 	Old         int64 // bytes of Stored that are old versions of files in buckets
 	Quota       int64 // 0: none
 	Count       int64
 	CountMore   bool   // there are more uploads than Count has
-	Kept        string // the things by kind, in words
+	Kept        string // the number of items of each kind, such as "3 pastes, 1 link"
 	Latest      []thing
 	Ending      []thing
 	EndingTotal int
@@ -125,8 +125,8 @@ func (d *Dashboard) oldBytes(v *forms.Visit) (n int64, err error) {
 	return n, err
 }
 
-// spent returns what the account has spent this month, in cents. more reports that it has spent more
-// than that, because the month has more than movementsMax movements.
+// spent returns what the account has spent this month, in cents. more reports that it has spent
+// more than that, because the month has more than movementsMax ledger entries.
 func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
 	months, more, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0, movementsMax)
 	if len(months) > 0 {
@@ -135,7 +135,7 @@ func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
 	return cents, more, err
 }
 
-// counted adds up the things of all kinds, and names the kinds that there are.
+// counted returns the number of all items, a summary such as "3 pastes, 1 link", and the number of links.
 func counted(totals map[string]int) (all int64, words string, links int) {
 	var parts []string
 	totals[kindPaste] += totals[kindNote] // people know both as pastes

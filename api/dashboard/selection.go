@@ -29,7 +29,7 @@ func (d *Dashboard) createFolder(v *forms.Visit) error {
 	return explained(err)
 }
 
-// Forms have the names of files percent-encoded, because browsers change line breaks.
+// encodedName percent-encodes a file name for a form, because browsers change line breaks in form values.
 func encodedName(name string) string { return url.PathEscape(name) }
 
 func decodedName(encoded string) string {
@@ -57,7 +57,7 @@ func (d *Dashboard) selected(v *forms.Visit, limit int) (all []objects.Object, m
 	return d.s.Objects.Selected(v.R.Context(), v.Caller, v.Params.ByName("name"), names, limit)
 }
 
-// deleteSelected deletes what is ticked. A bucket that keeps versions only hides it.
+// deleteSelected deletes the ticked files and folders. In a bucket with versioning, it only adds delete markers.
 func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	for deleted := 0; deleted < deletedMax; {
 		const atOnce = 1000
@@ -85,7 +85,8 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.Count(deletedMax))}
 }
 
-// moveSelected moves what is ticked to another folder, whose name ends with a slash, or renames one thing.
+// moveSelected moves the ticked files and folders into the folder in the field "to". If that name
+// is not empty and does not end with a slash, it renames the single ticked item instead.
 func (d *Dashboard) moveSelected(v *forms.Visit) error {
 	invalid := func(text string) error {
 		return &storage.Error{Op: "dashboard.moveSelected", Kind: storage.KindInvalid, Text: text}

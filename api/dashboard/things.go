@@ -17,7 +17,7 @@ import (
 	"ringbin/node/state"
 )
 
-// thing is something that a user has, in a list over several kinds.
+// thing is an item of a user (paste, note, upload, short link or bin), in the common form that lists show.
 type thing struct {
 	Kind    string // as in the path of its page
 	What    string // the kind, for people
@@ -48,7 +48,8 @@ func (t thing) Badge() string {
 // badgeMax is the number of letters that fit into a badge.
 const badgeMax = 4
 
-// badgeOf returns the extension of a file name in capitals. It returns otherwise if there is no short one.
+// badgeOf returns the extension of a file name in capitals. If the extension is missing or too
+// long, it returns the argument `otherwise`.
 func badgeOf(name, otherwise string) string {
 	extension := strings.TrimPrefix(path.Ext(name), ".")
 	if extension == "" || len(extension) > badgeMax {
@@ -118,7 +119,7 @@ func ofBin(v *forms.Visit, b bins.Bin) thing {
 	}
 }
 
-// things converts a page of a list.
+// things converts each item of a list to a thing, with the function `of`.
 func things[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) thing) []thing {
 	all := make([]thing, len(items))
 	for i, item := range items {
@@ -127,7 +128,7 @@ func things[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) thing) []
 	return all
 }
 
-// kept are the things of an account: the first ones of each kind in an order, and how many there are.
+// kept holds an account's first items of each kind in some sort order, and the total number of each kind.
 type kept struct {
 	things []thing
 	totals map[string]int
@@ -163,8 +164,7 @@ func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error
 // uploadsMax is how many uploads the overview and the list of all kinds read: the newest ones.
 const uploadsMax = 1000
 
-// uploads returns the caller's uploads, the newest first. more reports that there are others beside the
-// uploadsMax in the list.
+// uploads returns the caller's uploads, the newest first. more reports that the list was cut off at uploadsMax.
 func (d *Dashboard) uploads(v *forms.Visit) (all []thing, more bool, err error) {
 	if !v.Caller.May(accounts.Spend) {
 		return nil, false, nil
@@ -188,7 +188,7 @@ func newest(all []thing, n int) []thing {
 	return sorted[:min(n, len(sorted))]
 }
 
-// ending returns the things that expire until a time, the first ones first.
+// ending returns the things that expire at or before the time `until`, the earliest first.
 func ending(all []thing, until int64) []thing {
 	soon := slices.DeleteFunc(slices.Clone(all), func(t thing) bool { return t.Expires == 0 || t.Expires > until })
 	slices.SortFunc(soon, func(a, b thing) int { return cmp.Compare(a.Expires, b.Expires) })

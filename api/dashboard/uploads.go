@@ -57,8 +57,8 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	return web.WriteJSON(v.W, http.StatusOK, answer)
 }
 
-// readUpload reads a form up to its file. The script adds two fields: cents is the price that it has shown, and call
-// identifies the upload, so that a second try after a lost answer is not charged again.
+// readUpload reads a form up to its file. The page's script adds two fields. "cents" is the price that it has
+// shown. "call" is an idempotency key, so that a retry after a lost answer is not charged again.
 func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
 	const op = "dashboard.readUpload"
 	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))

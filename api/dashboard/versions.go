@@ -16,29 +16,29 @@ type versionsPage struct {
 	bucket
 	place
 
-	File string // the file whose versions they are; "": those of all files in the folder
+	File string // the file whose versions are listed; "": all files in the folder
 	Rows []version
 	More string // path of the next page; "": there is none
 }
 
-// version is a row of the list. A marker says that its file was deleted.
+// version is a row in the list of versions: a version of a file, or an S3 delete marker.
 type version struct {
 	objects.Object
 
 	Name           string // without the folder
 	Path           string // of its bytes
 	Latest, Marker bool
-	Hides          bool // it is a marker, and deleting it brings the file back
+	Hides          bool // it is a delete marker, and removing it brings the file back
 	Locked         bool
 }
 
 // Pick returns the name of the file as forms send it.
 func (v version) Pick() string { return encodedName(v.Key) }
 
-// Final reports whether nobody can end the lock early.
+// Final reports whether the lock is in compliance mode, in which nobody can end it early.
 func (v version) Final() bool { return v.Traits.Lock.Mode == objects.LockCompliance }
 
-// Day returns the date of the lock as fields for dates have it, or "".
+// Day returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a lock.
 func (v version) Day() string {
 	if v.Traits.Lock.Mode == objects.LockNone {
 		return ""
@@ -66,7 +66,7 @@ func (d *Dashboard) versions(v *forms.Visit) error {
 	folder := list.Prefix[:strings.LastIndexByte(list.Prefix, '/')+1]
 	page.place = placeIn(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
 	for i, o := range found.Versions {
-		if page.File != "" && o.Key != page.File { // a longer name
+		if page.File != "" && o.Key != page.File { // another file, whose name only begins with page.File
 			found.More = false
 			break
 		}
@@ -95,7 +95,8 @@ func versionOf(v *forms.Visit) (objects.Name, error) {
 	return n, nil
 }
 
-// restoreVersion makes an old version the newest one. It refuses that if the newest one until now would get lost.
+// restoreVersion makes an old version the newest one. It refuses unless versioning is enabled,
+// because the current version would be lost.
 func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	ctx := v.R.Context()
 	n, err := versionOf(v)
@@ -121,7 +122,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	return err
 }
 
-// undelete deletes the markers that hide a file. There are several if it was deleted more than once.
+// undelete removes the delete markers that hide a file. There are several if it was deleted more than once.
 func (d *Dashboard) undelete(v *forms.Visit) error {
 	bucket, key := v.Params.ByName("name"), decodedName(v.Field("key"))
 	found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, objects.VersionList{Bucket: bucket, Prefix: key, Limit: markersMax})
@@ -142,7 +143,7 @@ func (d *Dashboard) undelete(v *forms.Visit) error {
 	return err
 }
 
-// markersMax is how many markers of a file undelete deletes at once.
+// markersMax is how many delete markers of a file one call of undelete removes.
 const markersMax = 1000
 
 // eraseVersion deletes a version for good.
@@ -180,7 +181,8 @@ func (d *Dashboard) dropVersions(v *forms.Visit) error {
 	return d.s.Objects.SetVersioning(v.R.Context(), v.Caller, v.Params.ByName("name"), false)
 }
 
-// allowLocks lets versions in a bucket be locked. It keeps the lock of new versions that a client has set in the meantime.
+// allowLocks turns on object lock for a bucket. If it is on already, allowLocks does nothing, which
+// keeps a default retention that a client has set since the page was shown.
 func (d *Dashboard) allowLocks(v *forms.Visit) error {
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil || b.Lock.On {

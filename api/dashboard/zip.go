@@ -56,7 +56,7 @@ func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	if err == nil {
 		err = out.Close()
 	}
-	if err != nil { // the client must not take a part for the whole
+	if err != nil { // cut the connection, so that the client can't mistake a partial ZIP file for a complete one
 		web.RecordOf(v.R).Err = err
 		panic(http.ErrAbortHandler)
 	}
@@ -84,14 +84,14 @@ func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, o objects.Object, 
 	return err
 }
 
-// zipNames has the names of the files and folders in a ZIP file. All systems can store them, on none of them do two of
-// them mean the same, and none leads out of the folder into which somebody unpacks the file.
+// zipNames chooses the names of the files and folders in a ZIP file. The names are valid and distinct on all
+// operating systems. None of them escapes the folder into which the file is unpacked.
 type zipNames struct {
 	given map[string]string // by the key of the object or folder
-	taken map[string]bool   // in small letters, without a slash at the end
+	taken map[string]bool   // names in use: in lower case, without a slash at the end
 }
 
-// of returns the name for the key of an object, or for a folder.
+// of returns the name in the ZIP file for the key of an object or a folder.
 func (z zipNames) of(key string) string {
 	if key == "" {
 		return ""
