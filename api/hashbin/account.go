@@ -42,8 +42,8 @@ func (d *dialect) session(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	}{true, user{a.ID, a.Email, a.Name}, a.ID, authMethod})
 }
 
-// listed returns a page of a list as show renders its items, and the cursor of the next page. It reads
-// limit and cursor from the query, and passes them to read.
+// listed returns one page of a list, and the cursor of the next page. It calls the function `read`
+// with the limit and the cursor from the query, and converts each item with the function `show`.
 func listed[T, J any](r *http.Request, read func(limit int, cursor string) (state.Page[T], error), show func(T) J) (items []J, next *string, err error) {
 	limit, at, err := web.Paging(r.URL.Query(), pageDefault, pageMax)
 	if err != nil {
@@ -101,8 +101,8 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	// The deployed service has keys with fewer rights. A client that asks for one must not get a key
-	// with all rights.
+	// HashBin's deployed service offers keys with restricted rights, and ringbin does not. A client
+	// that asks for one must not get a key with all rights.
 	for _, limit := range []string{"scopes", "caveats"} {
 		if in.Has(limit) {
 			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not available: a key has all rights of its account; ask again without it")
@@ -123,8 +123,8 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	}{made, made.ID, made.Key, made.Created, made.Expires})
 }
 
-// makeKey creates a key for an account. It reads the new key's name and lifetime from in, the
-// request's body. The caller sets the new key's other properties in k.
+// makeKey creates a key for an account. It reads the new key's name and lifetime from the request's
+// body, `in`. The caller sets the new key's other properties in k.
 func (d *dialect) makeKey(r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (newKeyJSON, error) {
 	name, days, until := in.String("name"), in.Int("expiresInDays"), in.String("expires_at")
 	if err := in.Err(); err != nil {
@@ -157,7 +157,7 @@ func (d *dialect) makeKey(r *http.Request, c accounts.Caller, account string, in
 // daysUntil returns the lifetime in days of a key that must expire at a time or shortly before. Clients
 // of the deployed service send the time, at most five years ahead.
 func daysUntil(text string) (int64, error) {
-	const leapDays = 2 // that five years can have
+	const leapDays = 2 // the most leap days in five years
 	at, err := fields.Time(text)
 	days := int64(time.Until(at) / (24 * time.Hour))
 	if err != nil || days < 1 || days > accounts.KeyDaysMax+leapDays {

@@ -40,8 +40,8 @@ func renderAccount(a accounts.Account) accountJSON {
 	return shown
 }
 
-// replayed sets the header Idempotency-Replayed if was is true. The header shows the client that
-// this answer belongs to an earlier request with the same Idempotency-Key.
+// replayed sets the header Idempotency-Replayed if the argument `was` is true. The header shows the
+// client that this answer belongs to an earlier request with the same Idempotency-Key.
 func replayed(w http.ResponseWriter, was bool) {
 	if was {
 		w.Header().Set("Idempotency-Replayed", "true")
@@ -61,7 +61,7 @@ func idempotency(r *http.Request, body string) (*state.Idempotency, error) {
 	return &state.Idempotency{Key: key, Request: r.Method + " " + r.URL.EscapedPath() + "?" + r.URL.RawQuery + "\n" + body}, nil
 }
 
-// or returns *v, or another value if the body has no such member.
+// or returns *v, or the fallback `another` if v is nil, which means that the body has no such member.
 func or[T any](v *T, another T) T {
 	if v == nil {
 		return another
@@ -222,7 +222,7 @@ func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprou
 func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	type entry struct {
 		CID     *string `json:"cid"`
-		Target  *string `json:"target"` // of short links; null: content
+		Target  *string `json:"target"` // the blocked target of short links; null if content was blocked
 		Blocked bool    `json:"blocked"`
 		Reason  string  `json:"reason"`
 		At      string  `json:"at"`

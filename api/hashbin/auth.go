@@ -85,8 +85,8 @@ func (d *dialect) withToken(authenticate func(ctx context.Context, token string)
 	}
 }
 
-// asPublic calls h for requests with or without an API key. A request with a valid key counts
-// against the rate limit of the key, and any other against that of its address.
+// asPublic calls h for requests with or without an API key. A request with a valid key counts against the
+// rate limit of the key, and any other request against the limit of its client's address.
 func (d *dialect) asPublic(h web.Handler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if secret := credentials(r); secret != "" {
@@ -142,7 +142,7 @@ func credentials(r *http.Request) string {
 
 func bearer(r *http.Request) string { return scheme(r, "bearer") }
 
-// scheme returns the credentials in Authorization if they have the scheme want.
+// scheme returns the credentials in Authorization if their scheme is the argument `want`.
 func scheme(r *http.Request, want string) string {
 	name, value, ok := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !ok || !strings.EqualFold(name, want) {

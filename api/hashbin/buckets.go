@@ -9,7 +9,8 @@ import (
 	"ringbin/node/objects"
 )
 
-// bucketJSON is a bucket of the S3 API, with its sizes. Clients of S3 would have to list all objects for them.
+// bucketJSON is a bucket of the S3 API, with its sizes. Through S3, a client would have to list all
+// objects to get these sizes.
 type bucketJSON struct {
 	Name       string `json:"name"`
 	Created    string `json:"created"`

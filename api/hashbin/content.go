@@ -108,8 +108,8 @@ func (d *dialect) references(r *http.Request, c accounts.Caller) func(limit int,
 	}
 }
 
-// uploads answers the same list as list does, in the format of HashBin's deployed service. That
-// service also answers the numbers of uploads and downloads, which ringbin does not count.
+// uploads lists the caller's uploads in the format of HashBin's deployed service. That service also
+// reports the numbers of uploads and downloads, which ringbin does not count.
 func (d *dialect) uploads(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	if sort := r.URL.Query().Get("sort"); sort != "" && sort != "uploaded_at_desc" {
 		return storage.Invalid("hashbin.uploads", "invalid_parameter", "sort", "uploaded_at_desc, the only order")

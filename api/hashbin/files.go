@@ -16,9 +16,8 @@ import (
 
 const oneEscapedValue = "one value, with %25 for a percent sign"
 
-// queryText returns a parameter of the query that may be sent once. A parameter that is not
-// escaped properly is an error. URL.Query would skip it, and a request for one file would then
-// affect all equal files.
+// queryText returns a parameter of the query that may be sent once. A parameter that is not escaped properly is an
+// error. URL.Query would skip it, and a request for one file would then affect all files with the same content.
 func queryText(r *http.Request, name string) (text string, sent bool, err error) {
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		key, value, _ := strings.Cut(pair, "=")

@@ -32,7 +32,7 @@ func readForm(r *http.Request, keep *retentionChoice) (*formBody, error) {
 	return &formBody{parts: parts, keep: keep}, nil
 }
 
-// missingContent returns an error with code missing_content. want describes the expected part.
+// missingContent returns an error with code missing_content. The argument `want` describes the expected part.
 func missingContent(want string) error {
 	return storage.Invalid("hashbin.form", "missing_content", "content", want)
 }

@@ -156,8 +156,7 @@ func (d *dialect) options(w http.ResponseWriter, r *http.Request, allow []string
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// isPublicRead reports whether a URL is one that anybody may read: of content, of its metadata, or
-// of whether it exists.
+// isPublicRead reports whether a URL is public. Anybody may read content and its metadata, and check whether it exists.
 func isPublicRead(u *url.URL) bool {
 	rest, ok := strings.CutPrefix(u.Path, "/api/content/")
 	if !ok {

@@ -45,7 +45,7 @@ type quotaJSON struct {
 	UsedItems int64   `json:"used_items"`
 }
 
-// quota answers with what a client needs to find out whether a move fits into the account.
+// quota answers with the account's quotas and the price. A client uses them to check whether an import will fit.
 func (d *dialect) quota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	rooms, err := d.s.Moving.Rooms(r.Context(), c)
 	if err != nil {
@@ -90,7 +90,7 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 }
 
 // importItem creates an item under its old id. The body is the item's description in one line of JSON,
-// followed by its content. The description can have the hash of a password, which a URL must not have.
+// followed by its content. The description is not in the URL, because it may contain a password hash.
 func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	ctx, body := r.Context(), bufio.NewReaderSize(r.Body, itemLineMax)
 	in := moving.Incoming{Account: p.ByName("id")}
@@ -119,7 +119,7 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	return answer(w, http.StatusOK, map[string]bool{"created": created})
 }
 
-// checkTexts cleans or refuses the texts of an item, as the API of its kind does.
+// checkTexts validates an item's language, name and target, and cleans a link's title, as the item's own API does.
 func checkTexts(i *moving.Item) error {
 	switch {
 	case !languageName.MatchString(i.Language):
@@ -136,7 +136,7 @@ func checkTexts(i *moving.Item) error {
 }
 
 // receiveItem reads the content of an item, and checks it against the item's CID and the rules of its kind.
-// Pastes and XL bins go to disk. release frees the content and is never nil.
+// Pastes and extra-large (XL) bins are buffered on disk. release frees the content and is never nil.
 func (d *dialect) receiveItem(ctx context.Context, in *moving.Incoming, body io.Reader, sizeMax int64) (release func(), err error) {
 	release = func() {}
 	size, sent := in.CID.Size(), storage.NewHasher()

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage"
 )
 
-// plainSpaces replaces the spaces that only pages for browsers need.
+// plainSpaces replaces non-breaking spaces, which only web pages need, by ordinary ones.
 var plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ")
 
 func (d *dialect) clusterEvents(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {

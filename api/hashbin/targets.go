@@ -13,7 +13,7 @@ import (
 type targetJSON struct {
 	Name    string `json:"name"`
 	URL     string `json:"url"`
-	Token   bool   `json:"token"`   // it has one
+	Token   bool   `json:"token"`   // whether the target has a token
 	Waiting int64  `json:"waiting"` // events that it has not accepted yet
 	Lost    int64  `json:"lost"`    // events that it never got
 }

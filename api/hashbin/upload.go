@@ -192,9 +192,9 @@ func identityOnly(h http.Header, f *headerFaults) {
 	}
 }
 
-// uploadIdempotency reads the Idempotency-Key. It returns nil if the upload has none. Two uploads
-// with the same key count as the same upload if method, path, query, CID, days and form are equal.
-// form names the kind of upload request: the documented one or the second one.
+// uploadIdempotency reads the Idempotency-Key. It returns nil if the upload has none. Two uploads with the
+// same key count as the same upload if method, path, query, CID, days and the argument `form` are equal.
+// `form` names the kind of request: the documented one, or the one for HashBin's deployed service.
 func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Idempotency {
 	idem, err := idempotency(r, form)
 	if err != nil {

@@ -32,7 +32,7 @@ const (
 	retryPauseMost  = 5 * time.Second
 	connectWithin   = 5 * time.Second
 	answerWithin    = 20 * time.Second // from the end of a request to its answer
-	silentMost      = 2 * time.Second  // of retries, before Client.Waiting is called
+	silentMost      = 2 * time.Second  // how long the client retries before it calls Client.Waiting
 )
 
 // Client sends requests to the nodes. It must not be used by several goroutines at the same time.
@@ -41,7 +41,7 @@ type Client struct {
 	Timeout time.Duration // for all attempts of a call, until the answer begins
 	// Waiting, if not nil, is called when the client goes on trying: at once if no node could be
 	// reached, and after two seconds if nodes answer with errors. It gets the last error and the
-	// time that is left. Each call of the API calls it one time at most.
+	// time that is left. It is called at most once for each API call.
 	Waiting func(last error, left time.Duration)
 	// Tried, if not nil, is called after each attempt with its URL. outcome is the status, or the
 	// error if no node has answered.
@@ -54,7 +54,7 @@ type Client struct {
 }
 
 // New returns a client of the nodes at urls. timeout limits all attempts of a call together. It
-// begins anew with each part of a body that is sent.
+// restarts whenever a part of the request body was sent.
 func New(urls []string, key string, timeout time.Duration) (*Client, error) {
 	// Connecting and waiting for an answer have timeouts of their own, which are shorter than the
 	// timeout of the whole call. So a node that hangs leaves time to try the next one.
@@ -123,7 +123,7 @@ func (e *Error) Code() string { return e.code }
 // Detail returns a member of the answer's details, or nil. Numbers are of type float64.
 func (e *Error) Detail(name string) any { return e.details[name] }
 
-// Foreign reports whether the answer is a page, as proxies send them, or has no body.
+// Foreign reports whether the answer seems to come from a proxy instead of a node: it is an HTML page, or empty.
 func (e *Error) Foreign() bool { return e.foreign }
 
 // Unwrap returns the cause of an error of the client itself.
@@ -215,11 +215,11 @@ type pauses struct {
 	next   time.Duration // the least pause after all nodes have failed
 	asked  time.Duration // the shortest pause that a node asked for in this round
 	silent bool          // no node has answered yet
-	told   bool          // the user knows why the command waits
+	told   bool          // Client.Waiting was called already, or is nil
 }
 
-// after returns the pause after a failed attempt. A node asked for a pause of its own, or 0. After
-// reports that another attempt is useless if all nodes ask for more time than there is.
+// after returns the pause after a failed attempt. The argument `asks` is the node's Retry-After, or 0. The result
+// useless is true if all nodes ask for a pause longer than the timeout, or if a retry would fail in the same way.
 func (p *pauses) after(ctx context.Context, try int, err error, asks time.Duration) (wait time.Duration, useless bool) {
 	_, refused := errors.AsType[*Error](err)
 	p.silent = p.silent && !refused
@@ -276,7 +276,7 @@ func Unclear(err error) bool {
 	return err != nil && !untouched(err) && (!answered || e.Status >= http.StatusInternalServerError)
 }
 
-// ErrTimeout means that no node answered as it should within the client's timeout.
+// ErrTimeout means that no attempt succeeded within the client's timeout.
 var ErrTimeout = errors.New("gave up after the timeout")
 
 // waitLimit calls a function after a time without progress.
@@ -296,7 +296,7 @@ func newWaitLimit(most time.Duration, giveUp func()) *waitLimit {
 	return p
 }
 
-// renew begins the time anew, unless it is over.
+// renew restarts the timer, unless it has fired or was stopped.
 func (p *waitLimit) renew() {
 	if p.timer.Stop() {
 		p.timer.Reset(p.most)
@@ -310,7 +310,7 @@ func (p *waitLimit) end() {
 
 // once sends a request one time. It renews limit whenever a part of the body was sent.
 func (c *Client) once(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
-	var body io.Reader // an interface that holds nil would be a body
+	var body io.Reader // not *sentBody: a nil pointer in an interface would count as a body
 	var sent *sentBody
 	if r.Body != nil {
 		rc, n, err := r.Body()
@@ -332,7 +332,7 @@ func (c *Client) once(ctx context.Context, r Request, idem string, limit *waitLi
 		req.Header.Set(k, v)
 	}
 	if c.Key != "" {
-		if !httpguts.ValidHeaderFieldValue(c.Key) { // the transport's own error would look like one of the connection
+		if !httpguts.ValidHeaderFieldValue(c.Key) { // the transport's own error would look like a network error
 			return nil, &Error{message: "the key has line breaks or control characters"}
 		}
 		req.Header.Set("Authorization", "Bearer "+c.Key)
@@ -453,14 +453,13 @@ func (c *Client) Replayed() bool { return c.replayed }
 // Skip makes the next call start with the next URL.
 func (c *Client) Skip() { c.next++ }
 
-// Call sends in as JSON, unless it is nil, and decodes the answer into v, unless
-// that is nil.
+// Call sends the argument `in` as JSON and decodes the answer into v. Either may be nil.
 func (c *Client) Call(ctx context.Context, method, path string, in, v any) error {
 	return c.call(ctx, Request{Method: method, Path: path, Write: method != http.MethodGet}, in, v)
 }
 
-// CallOnce is Call for requests that do more if they are sent twice. [Unclear] tells whether such a
-// request may have been carried out although it failed.
+// CallOnce is Call for requests that are not idempotent. [Unclear] tells whether such a request may
+// have been carried out although it failed.
 func (c *Client) CallOnce(ctx context.Context, method, path string, in, v any) error {
 	return c.call(ctx, Request{Method: method, Path: path, Once: true}, in, v)
 }
