@@ -100,7 +100,7 @@ func colourable(text string) string {
 	return text[:end]
 }
 
-// Block renders a code block of another document, without line numbers. It colours at most limit
+// Block renders a code block of another document, without line numbers. It colours at most `limit`
 // tokens. Callers must be inside the work function of Within. coloured is the number of coloured
 // tokens, which is 0 if there is no lexer for the language.
 func Block(ctx context.Context, language, code string, limit int) (block template.HTML, coloured int) {
@@ -138,9 +138,9 @@ func plainTokens(text string) []chroma.Token {
 	return []chroma.Token{{Type: chroma.Text, Value: text}}
 }
 
-// lex splits text with a lexer. The joined values are always the whole text. When tokens run out, the
-// rest is one plain token. Lexers come from many authors. If one panics, changes the text or is not
-// done in time, the result is one plain token.
+// lex splits text with a lexer. The joined values are always the whole text. After `limit` tokens,
+// the rest is one plain token. Lexers come from many authors. If one panics, changes the text or is
+// not done in time, the result is one plain token.
 func lex(ctx context.Context, lexer chroma.Lexer, text string, limit int) (tokens []chroma.Token) {
 	defer func() {
 		if recover() != nil {

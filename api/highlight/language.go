@@ -83,9 +83,8 @@ func known(languages []string) chroma.Lexer {
 	return nil
 }
 
-// byExtension returns the lexer for an extension. If several languages share the extension, the
-// content decides. It ignores the extensions of plain text, since text that was pasted without a
-// name has one.
+// byExtension returns the lexer for an extension. If several languages share the extension, the content decides. It
+// ignores the extensions of plain text, since text that is pasted without a name gets such an extension by default.
 func byExtension(extension string, head []byte) chroma.Lexer {
 	if slices.Contains([]string{"", "txt", "text", "log"}, extension) {
 		return nil
@@ -110,8 +109,8 @@ func byType(mediaType string) chroma.Lexer {
 	return lexers.MatchMimeType(mediaType)
 }
 
-// byContent returns the lexer for content without a known name or type. It first looks for
-// explicit marks, such as a shebang.
+// byContent returns the lexer for content without a known name or type. It first looks for a
+// shebang or an editor's modeline.
 func byContent(head []byte) chroma.Lexer {
 	for _, strategy := range []func([]byte) []string{languagesByShebang, languagesByModeline} {
 		if lexer := known(strategy(head)); lexer != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/go-enry/go-enry/v2/data"
 )
 
-// The functions in this file use the tables of go-enry without its package enry, whose classifier costs
-// 7 MB of the program and 17 MiB of memory.
+// The functions in this file use only the data tables of go-enry. Its main package has a
+// classifier, which would add 7 MB to the binary and use 17 MiB of memory.
 
 // languagesByFilename returns the languages of a file with a name such as Makefile.
 func languagesByFilename(name string) []string {
@@ -19,8 +19,8 @@ func languagesByFilename(name string) []string {
 	return data.LanguagesByFilename[filepath.Base(name)]
 }
 
-// languagesByExtension returns the languages that have an extension. Of an extension with several
-// dots, the longest part that is known counts.
+// languagesByExtension returns the languages that have an extension. If the extension has dots in
+// it, its longest known suffix counts.
 func languagesByExtension(extension string) []string {
 	for rest := strings.ToLower(extension); ; {
 		if languages, ok := data.LanguagesByExtension["."+rest]; ok {
@@ -33,8 +33,7 @@ func languagesByExtension(extension string) []string {
 	}
 }
 
-// languagesByPatterns returns the languages whose patterns a text matches, among those that share
-// an extension.
+// languagesByPatterns uses the start of a text to choose among the languages that share an extension.
 func languagesByPatterns(extension string, head []byte) []string {
 	patterns, ok := data.ContentHeuristics[strings.ToLower(filepath.Ext("."+extension))]
 	if !ok {
@@ -43,7 +42,7 @@ func languagesByPatterns(extension string, head []byte) []string {
 	return patterns.Match(head)
 }
 
-// Marks that name the language of a text: the interpreter in its first line, or a line for Emacs or Vim.
+// Patterns for lines that name the language of a text: a shebang, or a modeline for Emacs or Vim.
 var (
 	shebang   = regexp.MustCompile(`^#!\s*(?:\S*/)?(?:env(?:\s+(?:-\S*|\S+=\S*))*\s+(?:\S*/)?)?([a-z]+)`)
 	emacsMode = regexp.MustCompile(`(?i)-\*-\s*(?:[^\n]*\bmode:\s*)?([^\s:;]+)\s*(?:;[^\n]*)?-\*-`)
@@ -58,7 +57,7 @@ func languagesByShebang(head []byte) []string {
 	return nil
 }
 
-// languagesByModeline returns the language that a line for Emacs or Vim names.
+// languagesByModeline returns the language that an Emacs or Vim modeline names.
 func languagesByModeline(head []byte) []string {
 	for _, modeline := range []*regexp.Regexp{emacsMode, vimType} {
 		if mark := modeline.FindSubmatch(head); mark != nil {

@@ -65,13 +65,13 @@ func rows(tokens []chroma.Token, numbered bool) template.HTML {
 	return template.HTML(showDirections(b.String())) //nolint:gosec // every token went through writeToken, which escapes
 }
 
-// directionsMax is how many characters get markup from showDirections. A crafted text has no others, and
-// would make a huge page.
+// directionsMax is how many characters get markup from showDirections. Without a limit, a text made
+// only of such characters would produce a huge page.
 const directionsMax = 10_000
 
-// showDirections marks the invisible characters that change the direction of the text after them. They can
-// make code look different from what a compiler reads. The style sheet shows their number, and ends their
-// effect at the end of the mark. Those beyond directionsMax become U+FFFD.
+// showDirections wraps Unicode's invisible bidirectional control characters in a span. They can
+// make code look different from what a compiler reads. The style sheet shows their code point, and
+// confines their effect to the span. Those beyond directionsMax become U+FFFD.
 func showDirections(rows string) string {
 	const first = '\xe2' // the first byte of all of them
 	var b strings.Builder
