@@ -36,8 +36,8 @@ func (c *call) requireRight(right string) error {
 	return c.needRight(right)
 }
 
-// requireBinRight sets c.caller from a key of the account that owns a bin. It accepts the master
-// key, or an access key that has the given right. If right is "", it accepts only the master key.
+// requireBinRight sets c.caller from a key of the account that owns a bin. It accepts the master key, or an
+// access key that has the given right. If the argument `right` is "", it accepts only the master key.
 func (c *call) requireBinRight(b bins.Bin, right string) error {
 	access := ""
 	if right != "" {
@@ -58,8 +58,8 @@ func (c *call) requireBinRight(b bins.Bin, right string) error {
 	return c.needRight(right)
 }
 
-// identifyOptional sets c.caller for a public bin, which needs no key. If the request has no key
-// that requireBinRight would accept, the caller is anonymous.
+// identifyOptional sets c.caller for a public bin, which needs no key. The caller is anonymous unless the
+// request has the owner's master key, or an access key of the owner with the given right.
 func (c *call) identifyOptional(b bins.Bin, right string) error {
 	master, access := c.header("X-Master-Key"), c.header("X-Access-Key")
 	if right == "" {

@@ -207,7 +207,8 @@ func (c *call) mayRead(b bins.Bin) error {
 	return c.identifyOptional(b, accounts.RightRead)
 }
 
-// mayReadAsOwner is mayRead for routes that accept no access keys.
+// mayReadAsOwner checks that the caller may read a bin, on routes where only the master key counts.
+// Public bins need no key.
 func (c *call) mayReadAsOwner(b bins.Bin) error {
 	if b.Private {
 		return c.requireBinRight(b, "")
@@ -219,8 +220,8 @@ func (c *call) mayReadAsOwner(b bins.Bin) error {
 const pathTimeMax = time.Second
 
 // render answers with a record. If path is not nil, it answers with the list of matches instead. It
-// adds the bin's metadata unless the client declined it. If the answer has metadata, it has the
-// list twice, as record and as records, because some clients read one name and some the other.
+// adds the bin's metadata unless the client declined it. With metadata, the list appears twice, as
+// "record" and as "records", because some clients read one name and some the other.
 func (c *call) render(b bins.Bin, record []byte, path *jsonpath.Path) error {
 	answer := asParts(record)
 	if path != nil {

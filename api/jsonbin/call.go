@@ -32,7 +32,7 @@ type call struct {
 	keys     keyMessages // the route's messages about keys
 	settings state.JSONBinSettings
 	caller   accounts.Caller // zero: anonymous
-	bin      bins.Bin        // the bin or XL bin that the request is about, for its owner's log; zero: none was found
+	bin      bins.Bin        // the request's bin (of any size), for its owner's log; zero: none was found
 }
 
 // idLength is the length of all ids in hex digits.
@@ -40,8 +40,7 @@ const idLength = 24
 
 func isID(s string) bool { return len(s) == idLength && strings.Trim(s, "0123456789abcdef") == "" }
 
-// id returns the id in the path. If the id is malformed, it returns an error with the message
-// wrong.
+// id returns the id in the path. If the id is malformed, it returns an error whose message is the argument `wrong`.
 func (c *call) id(wrong string) (string, error) {
 	id := c.params.ByName("id")
 	if !isID(id) {
@@ -50,8 +49,8 @@ func (c *call) id(wrong string) (string, error) {
 	return id, nil
 }
 
-// owned reads the thing whose id is in the path, if the request has the master key of its account. If
-// the id is malformed, the error has the message wrong.
+// owned requires a master key, and calls `read` to fetch the account's item whose id is in the
+// path. If the id is malformed, the error's message is the argument `wrong`.
 func owned[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
 	var none T
 	if err := c.requireMaster(); err != nil {
@@ -82,7 +81,8 @@ func isBlankName(name string) bool { return strings.TrimSpace(name) == "" }
 // isLonger reports whether a name has more than limit characters.
 func isLonger(name string, limit int64) bool { return int64(utf8.RuneCountInString(name)) > limit }
 
-// checkName checks the name of a thing. If the name is blank, the error has the message blank.
+// checkName refuses a name that is blank or too long. The argument `blank` is the message for a
+// blank name. The argument `thing` says what is being named, in the message for a long name.
 func (c *call) checkName(name, blank, thing string) error {
 	switch {
 	case isBlankName(name):
@@ -120,9 +120,9 @@ func (c *call) needJSON() error {
 	return nil
 }
 
-// record reads the body as a record of at most limit bytes. If the body is larger, the error's
-// message calls it name. If the record is blank, the error has the text in
-// blank as its message. release frees the memory of the body and is never nil.
+// record reads the body as a record of at most limit bytes. The argument `name` is the word for the
+// body in the error for a larger one. The argument `blank` is the error message for a blank record.
+// release frees the memory of the body and is never nil.
 func (c *call) record(name string, limit int64, blank string, allowBlank bool) (record []byte, release func(), err error) {
 	body, release, err := c.body(name, limit)
 	if err != nil {
@@ -132,9 +132,8 @@ func (c *call) record(name string, limit int64, blank string, allowBlank bool) (
 	return record, release, err
 }
 
-// asRecord returns a body without insignificant white space. If the body is blank, it returns an
-// error with the message blank. An empty object or list counts as blank unless allowBlank is
-// true.
+// asRecord returns a body without insignificant white space. If the body is blank, it returns an error whose
+// message is the argument `blank`. An empty object or list counts as blank unless allowBlank is true.
 func asRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 	if isBlank(body) {
 		return nil, invalid(blank)
@@ -154,7 +153,7 @@ func asRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 // date formats a time in Unix milliseconds, in UTC.
 func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// reply answers with status 200 and v as JSON. If err is an error, it only returns that.
+// reply answers with status 200 and v as JSON. If err is not nil, it sends nothing and returns err.
 func (c *call) reply(v any, err error) error {
 	if err == nil {
 		writeJSON(c.w, http.StatusOK, v)

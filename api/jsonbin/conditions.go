@@ -23,7 +23,7 @@ func (c *call) ifMatch() *bins.IfMatch {
 		if tag == "*" {
 			m.Any = true
 		}
-		if revision, ok := revisionOf(tag); ok { // also from the tag of a partial answer
+		if revision, ok := revisionOf(tag); ok { // also from an ETag with a suffix, see setFormETag
 			m.Revisions = append(m.Revisions, revision)
 		}
 	}
@@ -35,8 +35,8 @@ func (c *call) setETag(b bins.Bin) {
 	c.w.Header().Set("ETag", `"`+strconv.FormatUint(b.Revision, 10)+`"`)
 }
 
-// setFormETag sets the ETag of an answer to a read. It is the revision of the bin and, for anything
-// but a whole record with its metadata, the hash that [call.form] returns.
+// setFormETag sets the ETag of an answer to a read. It is the revision of the bin. If the client
+// asked for a JSONPath or for no metadata, a hash of these options is appended.
 func (c *call) setFormETag(b bins.Bin, path string) {
 	c.setETag(b)
 	if form := c.form(path); form != "" {
@@ -85,8 +85,7 @@ func tagsOf(values []string) []string {
 	return tags
 }
 
-// revisionOf returns the revision in a tag. The tag must look like one that setFormETag
-// writes.
+// revisionOf returns the revision in an ETag of the form "<revision>" or "<revision>-<hash>".
 func revisionOf(tag string) (revision uint64, ok bool) {
 	text, ok := strings.CutPrefix(tag, `"`)
 	text, closed := strings.CutSuffix(text, `"`)

@@ -113,8 +113,8 @@ func invalid(text string) error {
 	return &storage.Error{Op: "jsonbin", Kind: storage.KindInvalid, Text: text}
 }
 
-// tooLong returns the error for a name of more than limit characters. thing is the kind of object
-// that has the name.
+// tooLong returns the error for a name of more than limit characters. The argument `thing` is the
+// kind of object that has the name.
 func tooLong(thing string, limit int64) error {
 	return invalid(fmt.Sprintf("Name of the %s cannot be above %d characters", thing, limit))
 }

@@ -7,15 +7,15 @@ import (
 	"ringbin/node/accounts"
 )
 
-// JSONBin's reference has a sample of the rights that is not valid JSON: its names have no quotes,
-// and a comma follows the last member.
+// These patterns repair the sample of an access key's rights in JSONBin's API reference, which is
+// not valid JSON. Its names have no quotes, and a comma follows the last member.
 var (
 	bareName  = regexp.MustCompile(`([{,]\s*)([a-z]+)(\s*:)`)
 	lastComma = regexp.MustCompile(`,(\s*\})`)
 )
 
-// parseRights reads the rights of an access key. The body is an object whose only member
-// is bins, an object with exactly four booleans. It may be written as in JSONBin's reference.
+// parseRights reads the rights of an access key. The body is an object whose only member is "bins", an object
+// with exactly four booleans. Unquoted names and trailing commas are accepted, as in JSONBin's reference.
 func parseRights(body []byte) (rights []string, ok bool) {
 	body = bareName.ReplaceAll(body, []byte(`$1"$2"$3`))
 	text, ok := rawjson.Compact(lastComma.ReplaceAll(body, []byte("$1")))

@@ -22,7 +22,7 @@ type schemaDocRenamed struct {
 	Metadata idAndName `json:"metadata"`
 }
 
-// withSchemaDoc answers with a schema and its metadata, unless err is an error.
+// withSchemaDoc answers with a schema and its metadata. If err is not nil, it only returns err.
 func (c *call) withSchemaDoc(d bins.SchemaDoc, text []byte, err error) error {
 	if err != nil {
 		return err
@@ -214,9 +214,8 @@ func withSchema[T any](c *call, collection, account string, record []byte, propo
 	return none, &storage.Error{Op: "jsonbin.withSchema", Kind: storage.KindUnavailable, Code: "schema_changed"}
 }
 
-// validate checks a record against the schema doc of a collection. It returns nil if the collection
-// has no schema doc. If the schema doc belongs to an account other than account, the collection
-// does too. In that case the collection counts as not found.
+// validate checks a record against the schema doc of a collection. It returns nil if the collection has no schema doc.
+// If the doc is not owned by the given account, neither is the collection, and the error is collection_not_found.
 func (c *call) validate(collection, account string, record []byte) (*bins.SchemaUsed, error) {
 	const op = "jsonbin.validate"
 	doc, text, found, err := c.s.Bins.SchemaFor(c.r.Context(), collection)

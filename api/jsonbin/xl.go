@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// xlField is the name of the form's field with the record of an XL bin.
+	// xlField is the name of the form field that holds the record of an extra-large (XL) bin.
 	xlField = "xlbin"
 	// xlFormMax is how many bytes a form may have in addition to the record.
 	xlFormMax = 1 << 20
@@ -58,8 +58,7 @@ func (c *call) createXLBin() error {
 	return c.reply(xlCreated{binCreated{ID: b.ID, CreatedAt: date(b.Created), Private: b.Private, Name: b.Name}}, nil)
 }
 
-// readForm reads the record from the field xlbin of a form. If there is no such field, the record
-// is the first file.
+// readForm reads the record from the field "xlbin" of a form. If there is no such field, the record is the first file.
 func (c *call) readForm(in *bins.IncomingXL) error {
 	limit := c.settings.XLMaxBytes
 	if c.r.ContentLength > limit+xlFormMax {
@@ -91,8 +90,8 @@ func (c *call) readForm(in *bins.IncomingXL) error {
 	}
 }
 
-// readXLRecord reads a record of any size piece by piece, with the rules and messages of
-// [call.record].
+// readXLRecord streams the record of an extra-large (XL) bin into `in`. It refuses blank, invalid
+// and too deeply nested JSON with the same messages as for ordinary bins.
 func (c *call) readXLRecord(in *bins.IncomingXL, f *fields.Field) error {
 	limit := c.settings.XLMaxBytes
 	text := fields.JSONText(web.Limited(f.Value, limit, recordTooLarge(limit)), f.ContentType)
@@ -137,8 +136,8 @@ func (c *call) readXLBin() error {
 	return c.streamXL(v)
 }
 
-// streamXL answers with the record of an XL bin. It adds the bin's metadata unless the client
-// declined it.
+// streamXL answers with the record of an extra-large (XL) bin. It adds the bin's metadata unless
+// the client declined it.
 func (c *call) streamXL(v bins.BinVersion) error {
 	record, err := c.s.Bins.XLRecord(c.r.Context(), v)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 const (
 	charsMax = 1024
 	nodesMax = 1_000_000
-	// Matches may lie inside each other, so together they may be larger than the record. They may
-	// have answerFactor times the bytes of the record, or answerFree bytes if that is more.
+	// Matches may be nested, so together they may be larger than the record. Their total size is
+	// limited to answerFactor times the record's size, or answerFree bytes if that is more.
 	answerFactor = 8
 	answerFree   = 64 << 10
 )
@@ -60,7 +60,7 @@ type walk struct {
 	meter   rawjson.Meter
 	reserve func(int64) error
 	memory  int // reserved bytes that are not used yet
-	nodes   int // listed so far
+	nodes   int // children listed so far; limited by nodesMax
 	left    int // bytes that further matches may have
 	found   [][]byte
 	err     error
@@ -111,7 +111,7 @@ type child struct {
 
 // list returns the children of a node in the order in which JavaScript lists them. Names that are
 // array indexes come first, in ascending order. If several members have the same name, the last
-// value counts, in the place of the first.
+// value counts, at the position of the first such member.
 func (w *walk) list(n *node) []child {
 	if n.isListed || !rawjson.IsContainer(n.text[0]) {
 		return n.children

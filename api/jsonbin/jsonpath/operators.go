@@ -7,9 +7,9 @@ import (
 	"github.com/tdewolff/parse/v2/js"
 )
 
-// unaryOperators and binaryOperators are the operators that the npm package accepts. It does not
-// evaluate the operators whose function is nil here. The operators && and || are evaluated
-// elsewhere, because they may skip their second operand.
+// unaryOperators and binaryOperators are the operators that the npm package accepts. A nil function
+// marks an operator that the npm package parses but does not evaluate. The operators && and || are
+// evaluated elsewhere, because they may skip their second operand.
 var (
 	unaryOperators = map[js.TokenType]func(w *walk, v any) any{
 		js.NotToken:    func(_ *walk, v any) any { return !isTrue(v) },
@@ -88,8 +88,7 @@ func isIdentical(a, b any) bool {
 	return ok && &x[0] == &y[0]
 }
 
-// equal is the operator ==. It compares values of two types as numbers. null and
-// undefined equal only each other.
+// equal is the operator ==. It compares values of different types as numbers. null and undefined equal only each other.
 func (w *walk) equal(a, b any) bool {
 	if isMissing(a) || isMissing(b) {
 		return isMissing(a) && isMissing(b)

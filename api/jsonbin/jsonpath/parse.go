@@ -126,7 +126,7 @@ func (p *pathParser) selector() (selector, error) {
 	return property(text), nil
 }
 
-// script reads a script up to the first closing parenthesis that a closing bracket follows.
+// script reads a script up to the first ")]".
 func (p *pathParser) script() (script, error) {
 	source, rest, ok := strings.Cut(p.rest, ")]")
 	if !ok {

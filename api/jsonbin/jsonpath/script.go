@@ -18,7 +18,7 @@ type script struct {
 	cost     int // the length of its source
 }
 
-// run evaluates a script. current is the value of @ in the script. v is the result. ok is false if
+// run evaluates a script. The argument `current` is the value of @ in the script. ok is false if
 // the script has no value; see [expression].
 func (s script) run(w *walk, current []byte) (v any, ok bool) {
 	if !w.spend(s.cost) {
@@ -200,11 +200,11 @@ func (c compiler) conditional(e *js.CondExpr) (expression, error) {
 	}, nil
 }
 
-// flagsOf has the flags of JavaScript's regular expressions as RE2 writes them.
-// g and u change nothing for a single test of a text.
+// flagsOf maps the flags of JavaScript's regular expressions to RE2 syntax. The flags g and u
+// change nothing for a single test of a text.
 var flagsOf = map[rune]string{'i': "(?i)", 'm': "(?m)", 's': "(?s)", 'g': "", 'u': ""}
 
-// test compiles /pattern/flags.test(value), the only call.
+// test compiles /pattern/flags.test(value), the only function call that scripts may make.
 func (c compiler) test(e *js.CallExpr) (expression, error) {
 	method, ok := e.X.(*js.DotExpr)
 	if !ok || method.Y.String() != "test" || len(e.Args.List) != 1 || e.Args.List[0].Rest || e.Optional || method.Optional {

@@ -40,14 +40,14 @@ type selector interface {
 type (
 	wildcard struct{}
 	property string // also the length of a list or a text
-	deepName string // property after two dots, where length is a name like others
+	deepName string // a property after "..", where "length" is an ordinary name
 	item     int
 	slice    struct {
 		first, last *int
 		gap         int
 	}
 	filter   struct{ script }
-	computed struct{ script } // an index
+	computed struct{ script } // an index that a script computes
 )
 
 func (wildcard) choose(w *walk, n *node, next func([]byte)) {

@@ -204,8 +204,7 @@ func (w *walk) join(b *strings.Builder, v container) {
 	}
 }
 
-// formatNumber writes a number as JavaScript does. JSON has the same form, except for
-// values that it lacks.
+// formatNumber writes a number as JavaScript does. JSON has the same format, except that it lacks NaN and Infinity.
 func formatNumber(n float64) string {
 	switch {
 	case n == 0:

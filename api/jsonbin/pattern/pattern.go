@@ -63,8 +63,8 @@ func Compile(text string, sizeMax int) (*Pattern, error) {
 	return &Pattern{re, size}, nil
 }
 
-// Match reports whether a text matches. It returns false as soon as the meter ends the evaluation.
-// For each character, the meter counts as many bytes as the pattern has instructions.
+// Match reports whether a text matches. It charges the work to the meter: for each character, one
+// byte per instruction of the pattern. It returns false as soon as the meter stops the evaluation.
 func (p *Pattern) Match(text string, meter *rawjson.Meter) bool {
 	if len(text) <= stepsAtOnce/p.size {
 		return meter.Spend(len(text)*p.size) && p.MatchString(text)

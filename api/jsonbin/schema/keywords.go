@@ -25,8 +25,8 @@ type keyword struct {
 	check func(c *checker, v rawjson.Span) string // the mismatch in words, or ""
 }
 
-// before defines the order of the keywords of one value: first type, then required, then the
-// others by name.
+// before reports whether k is checked before the other keyword. The order is "type", then
+// "required", then the rest by name.
 func (k keyword) before(other keyword) bool {
 	rank := func(name string) int {
 		if i := slices.Index([]string{"type", "required"}, name); i >= 0 {
@@ -85,8 +85,8 @@ func (r *rule) add(name string, check func(c *checker, v rawjson.Span) string) {
 	r.keywords = append(r.keywords, keyword{name, check})
 }
 
-// addFor adds a keyword that applies only to values of the type kind. The keyword accepts values of
-// all other types.
+// addFor adds a keyword that applies only to values of one JSON type, given in `kind`. The keyword
+// accepts values of all other types.
 func (r *rule) addFor(kind, name string, holds func(c *checker, v rawjson.Span) bool, text string) {
 	r.add(name, func(c *checker, v rawjson.Span) string {
 		if rawjson.TypeOf(c.value(v)) != kind || holds(c, v) {
@@ -327,7 +327,7 @@ func (c *checker) missing(v rawjson.Span, names []string) (string, bool) {
 	return "", false
 }
 
-// badName reports the first member whose name does not match the schema in names.
+// badName reports the first member whose name does not match the schema `names`, the value of propertyNames.
 func (c *checker) badName(v rawjson.Span, names *jsonschema.Schema) string {
 	for one := range c.children(v) {
 		if one.Name == nil {

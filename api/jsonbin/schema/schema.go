@@ -41,8 +41,8 @@ var (
 	ErrRemoteRef = errors.New("a $ref leaves the schema")
 )
 
-// Schema is a compiled schema. The library's compiler checks it against draft-07
-// and resolves its references. Validate reads the compiled form by itself.
+// Schema is a compiled schema. The library's compiler checks it against draft-07 and resolves its
+// references. Validate walks the compiled form itself, without the library's validator.
 type Schema struct {
 	root *jsonschema.Schema
 	doc  any // the parsed text
@@ -55,8 +55,8 @@ func Check(text []byte) error {
 	return err
 }
 
-// Compile compiles a stored schema. It accepts patterns of any length, because the first version
-// of ringbin stored them.
+// Compile compiles a stored schema. It accepts patterns of any length, because the first version of
+// ringbin stored schemas without a limit on that length.
 func Compile(text []byte) (*Schema, error) { return build(text, math.MaxInt) }
 
 // build compiles a schema whose patterns have at most lengthMax bytes each.
@@ -171,7 +171,7 @@ func (s *survey) schema(v any, base *url.URL, pointer string) {
 	}
 }
 
-// draft checks and deletes $schema.
+// draft deletes $schema if it names draft-06 or draft-07. Any other value makes the schema invalid.
 func (s *survey) draft(v map[string]any) {
 	named, ok := v["$schema"]
 	if !ok {
@@ -282,7 +282,7 @@ func patternsOf(v any) []string {
 }
 
 // patternsFit reports whether patterns are within their limits. It ignores malformed patterns. The
-// compiler refuses malformed patterns later, unless they are plain data.
+// compiler refuses them later, unless they are only data, as in an enum.
 func patternsFit(all []string, lengthMax int) bool {
 	total := 0
 	for _, text := range all {

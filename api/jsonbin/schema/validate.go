@@ -37,10 +37,9 @@ func (m *Mismatch) String() string {
 	return m.path + " " + string(unicode.ToUpper(first)) + m.text[size:]
 }
 
-// Validate checks a record, which must come from rawjson.Compact. It returns the first mismatch,
-// or nil. Parents are checked before children, and siblings in the order of the record. For one
-// value, type is checked first, then required, then the other keywords by name. The only error is
-// ErrTooCostly, also when ctx ends.
+// Validate checks a record, which must come from rawjson.Compact. It returns the first mismatch, or nil. Parents are
+// checked before children, and siblings in the order of the record. For one value, "type" is checked first, then
+// "required", then the other keywords by name. The only error is ErrTooCostly, also when ctx ends.
 func (s *Schema) Validate(ctx context.Context, record []byte) (*Mismatch, error) {
 	c := &checker{meter: rawjson.NewMeter(ctx), text: record, schema: s, rules: map[*jsonschema.Schema]*rule{}}
 	m := c.check(rawjson.Span{End: len(record)}, []*jsonschema.Schema{s.root})
@@ -63,7 +62,7 @@ type checker struct {
 // step counts one step and reports whether the validation may go on.
 func (c *checker) step() bool { return c.spend(stepCost) }
 
-// spend is like step, for work on the given number of bytes.
+// spend counts work on the given number of bytes, and reports whether the validation may go on.
 func (c *checker) spend(bytes int) bool {
 	c.exhausted = c.exhausted || c.depth > depthMax || !c.meter.Spend(bytes)
 	return !c.exhausted
@@ -112,8 +111,8 @@ func (c *checker) isValid(v rawjson.Span, s *jsonschema.Schema) bool {
 	return c.check(v, []*jsonschema.Schema{s}) == nil
 }
 
-// expand adds the schemas that the given ones apply to the same value: through
-// references, allOf, a branch of if, and dependencies.
+// expand returns the given schemas, plus all that apply to the same value through their $ref,
+// allOf, if/then/else and dependencies.
 func (c *checker) expand(v rawjson.Span, schemas []*jsonschema.Schema) []*jsonschema.Schema {
 	all := slices.Clone(schemas)
 	add := func(s *jsonschema.Schema) {
@@ -149,7 +148,7 @@ func (c *checker) own(v rawjson.Span, all []*jsonschema.Schema) *Mismatch {
 	text := ""
 	cost := stepCost
 	if !rawjson.IsContainer(c.text[v.Start]) {
-		cost += v.End - v.Start // children counts the bytes of a container
+		cost += v.End - v.Start // the bytes of a container are counted in c.children
 	}
 	for _, s := range all {
 		for i, k := range c.rule(s).keywords {
