@@ -1,5 +1,5 @@
-// Package logins serves the way to an OpenID Connect provider and back, for users and for the operator. It sets the
-// same cookies as the logins with a key or a token. Package accounts decides who gets in.
+// Package logins serves the OpenID Connect login: the redirect to the provider and the callback, for users and for the
+// operator. It sets the same cookies as the logins with a key or a token. Package accounts decides who gets in.
 package logins
 
 import (
@@ -29,10 +29,11 @@ const (
 	callbackPath = userPath + "/callback"
 )
 
-// toMax is the size in bytes of the longest link to the page after a login. The ticket has to fit into a cookie.
+// toMax limits the length in bytes of the link to open after a login. The link is stored in the
+// ticket (the state of a pending login), which has to fit into a cookie.
 const toMax = 400
 
-// After returns the page that follows a login, for a link that anybody may have written.
+// After returns the page to open after a login. The argument `to` is the requested page, and is not trusted.
 type After func(to string) string
 
 // Pages serves the logins through the provider.
@@ -70,13 +71,13 @@ func (p *Pages) address(r *http.Request) site.Address {
 	return site.AddressOf(r, p.s.Config(), p.s.Config().PasteBaseURL, p.s.Settings().PasteWizard.BaseURL)
 }
 
-// login returns the handler of the link on a login page. It is a link because browsers apply the page's
-// form-action 'self' also to the redirect that answers a form.
+// login returns the handler of the link on a login page. A form would not work: browsers apply the
+// CSP directive form-action 'self' also to the redirect to the provider.
 func (p *Pages) login(purpose accounts.Purpose) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 		query, base := r.URL.Query(), p.address(r).Base
-		// The provider sends the browser back to the site's address, so the ticket must be a cookie of that host. The
-		// parameter prevents a loop behind a proxy that hides the host.
+		// The provider sends the browser back to the site's configured address, so the ticket cookie must be set on
+		// that host. The parameter "moved" prevents a redirect loop behind a proxy that hides the host.
 		if here := site.AddressOf(r, p.s.Config()).Base; !strings.HasPrefix(base+"/", here+"/") && !query.Has("moved") {
 			query.Set("moved", "1")
 			return site.Redirect(w, http.StatusSeeOther, base+r.URL.Path+"?"+query.Encode())
@@ -93,7 +94,8 @@ func (p *Pages) login(purpose accounts.Purpose) web.Handler {
 	}
 }
 
-// connect takes the form of the account page. It is a form so that other sites can't send it.
+// connect starts linking the user's account to an identity at the provider. The account page sends
+// it as a form, not a link, so that other sites can't trigger it.
 func (p *Pages) connect(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	if !p.address(r).IsOwn(r) {
 		return &storage.Error{Op: "logins.connect", Kind: storage.KindForbidden, Text: site.CrossSite}
@@ -109,7 +111,7 @@ func (p *Pages) connect(w http.ResponseWriter, r *http.Request, _ httprouter.Par
 	return p.onward(w, r, p.logins.Visitor(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
 }
 
-// begin gives the browser a ticket, and returns the URL at the provider.
+// begin stores the state of a new login (its ticket) in a cookie, and returns the provider's login URL.
 func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller, purpose accounts.Purpose, to string) (location string, err error) {
 	at := p.address(r)
 	if at.Untrusted {
@@ -122,8 +124,8 @@ func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller,
 	return location, err
 }
 
-// callback finishes a login. A callback that does not fit the ticket leaves it in the browser: the ticket may belong
-// to another tab, and links of strangers must not cancel a login.
+// callback finishes a login. If the request does not match the ticket cookie, the cookie is kept.
+// It may belong to another tab, and a link from a third party must not cancel a login.
 func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	ctx, query := r.Context(), r.URL.Query()
 	t, err := p.s.Accounts.OpenTicket(site.TicketCookie(r), query)
@@ -152,13 +154,14 @@ func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		return p.onward(w, r, site.OperatorVisitor(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
 	case accounts.AsUser:
 		site.SetLogin(w, cookie)
-	case accounts.ToConnect: // the login goes on
+	case accounts.ToConnect: // the user keeps the current session
 	}
 	return site.Redirect(w, http.StatusSeeOther, next)
 }
 
-// onward answers with a page that opens a URL at once. Unlike a redirect, this begins a new navigation on this site.
-// So form-action does not apply to it, and the browser sends the operator's cookie, which is SameSite=Strict.
+// onward answers with a page that opens a URL at once. Unlike a redirect, this begins a new
+// navigation on this site. So the CSP directive form-action does not apply to it, and the browser
+// sends the operator's cookie, which is SameSite=Strict.
 func (p *Pages) onward(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
 	w.Header().Set("Refresh", "0; url="+location)
 	return p.pages.Show(w, r, site.Page{Site: p.site(r, visitor), Name: "onward", Title: title, Body: struct{ Title, Location string }{title, location}})
