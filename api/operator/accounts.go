@@ -88,7 +88,7 @@ func keyUse(kind accounts.KeyKind) string {
 	return use
 }
 
-// deposit credits the account. The reference makes a form that is sent twice count once.
+// deposit credits the account. The field "reference" makes it idempotent, so a form that is sent twice counts once.
 func (p *Pages) deposit(v *forms.Visit) error {
 	cents, err := v.Cents("amount")
 	if err == nil {
@@ -112,7 +112,7 @@ func (p *Pages) changeAccount(v *forms.Visit) error {
 	}
 	name, email := v.Field("name"), strings.TrimSpace(v.Field("email"))
 	patch := accounts.AccountPatch{Name: &name, Disabled: new(v.Field("disabled") != ""), Admin: new(v.Field("admin") != "")}
-	if quota != a.QuotaBytes>>20 { // the form shows whole MiB: left as it is, the field must not round the quota
+	if quota != a.QuotaBytes>>20 { // the form shows whole MiB, so an unchanged field must not round the quota
 		patch.QuotaBytes = new(quota << 20)
 	}
 	if email != "" {

@@ -16,7 +16,7 @@ import (
 
 // verdict is what is wrong with the cluster, and what it means.
 type verdict struct {
-	Class   string // of the notice: "", "warn" or "bad"
+	Class   string // CSS class of the notice: "", "warn" or "bad"
 	What    string // one sentence
 	Meaning string
 	Do      string // what to do; may be empty
@@ -27,7 +27,7 @@ type clusterPage struct {
 
 	Verdict verdict
 	Waiting []waiting // what the operator has to do, besides the Verdict
-	Others  []verdict // further reasons, which end by themselves
+	Others  []verdict // further health problems, which resolve by themselves
 	Events  []event   // of the last 24 hours
 	Up      int
 	Need    int   // voters that must answer for anything to be written
@@ -35,7 +35,7 @@ type clusterPage struct {
 	Missing int64 // copies
 	Lost    int64
 	Corrupt int64
-	Blobs   int64 // on the node that has most
+	Blobs   int64 // number of blobs on the node that has the most
 	Bytes   int64
 
 	Certificate certificate
@@ -48,19 +48,19 @@ type waiting struct {
 	Path, Button string // the page for it; may be empty
 }
 
-// pagesFor are the pages on which the operator can do something about a reason.
+// pagesFor maps a health code to the page where the operator can act on it: its path and the text of its button.
 var pagesFor = map[string][2]string{
 	health.CodeReports:   {site.OperatorPath + "/takedowns", "Look at it"},
 	health.CodeUnlimited: {site.OperatorPath + "/settings", "Settings"},
 }
 
-// certificate is the public certificate that ends first.
+// certificate describes the public TLS certificate that expires first among the nodes.
 type certificate struct {
 	Ends int64  // Unix milliseconds; 0: no node has a certificate
-	Node string // its name
+	Node string // name of the node that has it
 }
 
-// Numbers for the functions of the templates, which count in int64.
+// These methods return int64, because the template functions take that type.
 func (c clusterPage) OtherCount() int64 { return int64(len(c.Others)) }
 func (c clusterPage) Need64() int64     { return int64(c.Need) }
 func (c clusterPage) Left64() int64     { return int64(c.Move.Left) }
@@ -96,7 +96,7 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	todo, said := h.Waiting(), down
 	for _, r := range h.Reasons {
 		switch v := reasonOf(r); {
-		case down && (r.Code == health.CodeNodeDown || r.Code == health.CodeNoTolerance): // the verdict says it
+		case down && (r.Code == health.CodeNodeDown || r.Code == health.CodeNoTolerance): // in the verdict already
 		case !said && !slices.Contains(health.Advisory, r.Code):
 			page.Verdict, said = v, true
 		case slices.ContainsFunc(todo, func(w health.Reason) bool { return w.Code == r.Code }):
@@ -109,8 +109,8 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	return page
 }
 
-// awayOf returns how many copies can't be reached, because their nodes do not answer. Such a node has as many copies for
-// each of its partitions as the others.
+// awayOf returns how many copies can't be reached, because their nodes do not answer. This is an
+// estimate: it assumes that such a node has as many copies per partition as the others.
 func awayOf(nodes []node.MemberStatus) int64 {
 	var copies, partitions, away int64
 	for _, m := range nodes {
@@ -146,7 +146,7 @@ func sentence(text string) string {
 	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
 }
 
-// downOf says which members do not answer, and what that means.
+// downOf reports which members are down, and what that means. The argument `there` counts the voters that are up.
 func downOf(page clusterPage, there int, now int64) verdict {
 	var names []string
 	since := now
@@ -201,7 +201,7 @@ func (p *Pages) cluster(v *forms.Visit) error {
 // eventsShown is how many events the first page has at most.
 const eventsShown = 10
 
-// event is an entry in the record of what happened.
+// event is an entry in the cluster's activity log.
 type event struct {
 	site.EventWords
 
@@ -284,7 +284,7 @@ func (p *Pages) stay(v *forms.Visit) error {
 	return err
 }
 
-// remove removes a dead member, if its name was typed.
+// remove removes a dead member, if the operator has confirmed by typing its name.
 func (p *Pages) remove(v *forms.Visit) error {
 	m, _, err := p.find(v)
 	if err != nil {

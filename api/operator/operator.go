@@ -1,5 +1,5 @@
-// Package operator is the web pages of the cluster's operator: nodes, accounts, reports, activity and settings.
-// They have a short login of their own, with the operator's token or through the provider (package logins).
+// Package operator is the web pages of the cluster's operator: nodes, accounts, reports, activity and settings. They
+// have their own short-lived login, with the operator's token or through OpenID Connect (package logins).
 package operator
 
 import (
@@ -63,8 +63,8 @@ func IsPage(path string) bool {
 	return found && (rest == "" || rest[0] == '/' && !strings.HasPrefix(rest, "/api_"))
 }
 
-// enter lets the operator in. If the setting admin_api switches the operator's API off on the public
-// port, these pages do not exist there either.
+// enter checks the operator's login, and returns the URL of the login page if there is none. If the setting
+// admin_api switches the operator's API off on the public port, these pages do not exist there either.
 func (p *Pages) enter(v *forms.Visit) (login string, err error) {
 	v.Contact = p.s.Settings().Contact
 	if !p.s.Settings().AdminAPI {
@@ -85,7 +85,7 @@ func (p *Pages) enter(v *forms.Visit) (login string, err error) {
 
 type loginPage struct {
 	Lost     bool   // the site is on plain HTTP, where browsers drop the cookie
-	Provider string // its name; "": only the token logs in
+	Provider string // name of the OpenID Connect provider; "": login is only possible with the token
 }
 
 func (p *Pages) showLogin(v *forms.Visit) error {

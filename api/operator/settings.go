@@ -33,7 +33,7 @@ func (s setting) Usual() string { return inUnits(s.Name, plainText(json.RawMessa
 // IsFlag reports whether the setting is either on or off.
 func (s setting) IsFlag() bool { return s.kind == 't' || s.kind == 'f' }
 
-// About returns a rounded size if the value is a size that the field shows in bytes. Otherwise it returns "".
+// About returns a rounded size to show beside a field that has a size in plain bytes. For other fields it returns "".
 func (s setting) About() string {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if err != nil || !isSize(s.Name) || n < 1<<10 {
@@ -98,8 +98,8 @@ func (g group) Title() string {
 // Count returns the number of settings.
 func (g group) Count() int64 { return int64(len(g.Settings)) }
 
-// allSettings returns every setting in the order of the reference. typed returns what a form has for a
-// name, or the value.
+// allSettings returns every setting, in the order of the reference documentation. The callback
+// `typed` returns the form's input for a setting, or its current value if the form has none.
 func allSettings(s state.Settings, typed func(name, value string) string) ([]setting, error) {
 	text, err := json.Marshal(s)
 	if err != nil {
@@ -132,8 +132,8 @@ func flatten(prefix string, text json.RawMessage, values map[string]json.RawMess
 	}
 }
 
-// plainText returns a value as people write it: words without quotes, and lists with commas. It returns
-// text that is not JSON as it is.
+// plainText returns a value as people write it: strings without quotes, and lists with commas. It
+// returns text that is not JSON as it is.
 func plainText(value json.RawMessage) string {
 	var word string
 	if json.Unmarshal(value, &word) == nil {
@@ -143,7 +143,7 @@ func plainText(value json.RawMessage) string {
 	if json.Unmarshal(value, &list) == nil {
 		words := make([]string, len(list))
 		for i, item := range list {
-			b, _ := json.Marshal(item) // numbers and words encode
+			b, _ := json.Marshal(item) // can't fail: numbers and strings only
 			words[i] = strings.Trim(string(b), `"`)
 		}
 		return strings.Join(words, ", ")
@@ -229,7 +229,7 @@ type settingsPage struct {
 	Changes []setting // to be confirmed; none: the page shows the form
 }
 
-// typed returns what the form has for a setting.
+// typed returns a function that looks up the form's input for a setting, and falls back to the current value.
 func typed(v *forms.Visit) func(name, value string) string {
 	return func(name, value string) string {
 		if sent := v.Fields("set." + name); len(sent) > 0 {
@@ -258,7 +258,7 @@ func (p *Pages) settings(v *forms.Visit) error {
 			i = len(page.Groups)
 			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || search != ""})
 		}
-		page.Groups[i].Open = page.Groups[i].Open || s.Typed != s.Value // of a refused form
+		page.Groups[i].Open = page.Groups[i].Open || s.Typed != s.Value // show edits of a refused form
 		page.Groups[i].Settings = append(page.Groups[i].Settings, s)
 	}
 	return v.Show("settings", "Settings", page)
