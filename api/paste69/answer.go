@@ -39,8 +39,8 @@ func (o object) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// union is an answer that has each member twice, under the same name: inside the object data, and
-// beside data at the top level (flat). Some members have different values in the two places.
+// union is an answer that has each member twice, under the same name: inside the JSON object
+// "data", and at the top level (flat). Some members have different values in the two places.
 type union struct {
 	data, flat object
 	base       string
@@ -54,10 +54,10 @@ func (c *call) union() *union { return &union{base: c.base(), absolute: c.alias}
 // like returns another empty union for the same request, for an item of a list.
 func (u *union) like() *union { return &union{base: u.base, absolute: u.absolute} }
 
-// put adds a member with the same value in data and at the top level.
+// put adds a member with the same value in "data" and at the top level.
 func (u *union) put(name string, value any) { u.split(name, value, value) }
 
-// split adds a member with one value in data and another one at the top level.
+// split adds a member with one value in "data" and another one at the top level.
 func (u *union) split(name string, data, flat any) {
 	u.data = append(u.data, member{name, data})
 	u.flat = append(u.flat, member{name, flat})
@@ -66,7 +66,7 @@ func (u *union) split(name string, data, flat any) {
 // link adds a URL of this server.
 func (u *union) link(name, path string) { u.split(name, u.inData(path), u.base+path) }
 
-// inData returns a URL of this server in the form that data uses: relative or absolute.
+// inData returns a URL of this server in the form that the object "data" uses: relative or absolute.
 func (u *union) inData(path string) string {
 	if u.absolute {
 		return u.base + path
@@ -74,8 +74,8 @@ func (u *union) inData(path string) string {
 	return path
 }
 
-// items returns a list two times: as it is in data, and as it is at the top level. It calls add for
-// each item, to put the item's members into a union.
+// items renders a list twice: for the object "data", and for the top level of the answer. It calls
+// add for each item, to put the item's members into a union.
 func items[T any](u *union, all []T, add func(*union, T)) (data, flat []object) {
 	data, flat = []object{}, []object{}
 	for _, v := range all {

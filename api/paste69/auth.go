@@ -38,8 +38,8 @@ func (c *call) enter(w who, rate limits.RateClass) error {
 	return refused
 }
 
-// identify finds the account of the API key, if the route uses keys. Without a key, a login counts
-// for reading: other sites can't read the answers, and none of these requests changes anything.
+// identify finds the account of the API key, if the route uses keys. GET and HEAD without a key may
+// use the login cookie. That is safe: they change nothing, and other sites can't read the answers.
 func (c *call) identify(w who) error {
 	key := c.apiKey()
 	if w == nobody {
@@ -97,8 +97,8 @@ func (c *call) wrongSecret(err error) error {
 	return err
 }
 
-// byDeleteKey is wrongSecret for requests with a delete key. It counts a wrong key and a missing
-// paste alike. Otherwise the rate limit would show whether a private paste exists.
+// byDeleteKey counts a failed request with a delete key against the rate limit for wrong secrets. It counts a
+// wrong key and a missing paste alike. Otherwise the rate limit would show whether a private paste exists.
 func (c *call) byDeleteKey(err error) error {
 	if c.deleteKey() == "" {
 		return err

@@ -32,7 +32,7 @@ func pageRoutes() []route {
 
 // site returns the data about the request that every page needs.
 func (d *Dialect) site(r *http.Request) pages.Site {
-	user, _ := d.logins().User(r.Context(), r) // a page for everybody is shown without the name, too
+	user, _ := d.logins().User(r.Context(), r) // on an error, a public page just lacks the user's name
 	return pages.Site{Base: d.base(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact, Visitor: d.logins().Visitor(user)}
 }
 
@@ -121,12 +121,12 @@ func (c *call) statsPage() error {
 
 func (c *call) recipe() error { return pages.Recipe(c.w, c.site(), c.params.ByName("name")) }
 
-// asset answers for assets that do not exist: package api serves the others.
+// asset answers 404 for assets that do not exist. Package api serves the existing ones.
 func (c *call) asset() error {
 	return &storage.Error{Op: "paste69.asset", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 }
 
-// keyForm answers GET /keys/request. Only people get the form: to others this method is unknown.
+// keyForm answers GET /keys/request. Browsers get the form, and other clients get 405.
 func (c *call) keyForm() error {
 	if !isBrowser(c.r) {
 		c.w.Header().Set("Allow", "POST, OPTIONS")
@@ -141,9 +141,8 @@ func isFormPost(r *http.Request) bool {
 	return mediaType == "multipart/form-data" || mediaType == "application/x-www-form-urlencoded"
 }
 
-// After an upload by form, a cookie carries the delete URL to the page that shows the paste. It stays
-// for some minutes, so that the page has the card for the author after a reload, too. The cookie
-// authenticates nothing.
+// After an upload by form, a cookie carries the delete URL to the page that shows the paste. It lasts some
+// minutes, so that the author still sees the share card after a reload. The cookie authenticates nothing.
 const (
 	cookieName    = "deletion_url"
 	cookieSeconds = 5 * 60
@@ -186,7 +185,7 @@ func (c *call) cookieKey(p pastes.Paste) string {
 	return key
 }
 
-// viewPaste answers with the page of a paste. For its author it begins with the card to share it.
+// viewPaste answers with the page of a paste. For the paste's author, the page begins with a share card.
 func (c *call) viewPaste(p pastes.Paste) error {
 	var text []byte
 	if _, media := pages.MediaKind(p.MediaType); !media {

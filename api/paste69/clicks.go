@@ -17,8 +17,8 @@ const (
 	hostMax      = 253
 )
 
-// otherBrowser is the family of all browsers that are not in families. The number of families is
-// fixed, because each link has a counter per family and day.
+// otherBrowser is the family of all browsers that are not in the map `families`. The number of
+// families is fixed, because each link has a counter per family and day.
 const otherBrowser = "Other"
 
 var families = map[string]string{

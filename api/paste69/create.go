@@ -27,13 +27,13 @@ const jsonTestMax = 1 << 20
 
 var errNoForm = errors.New("too large for the test whether it is JSON")
 
-// createFields are the fields of an upload. Those with content come first.
+// createFields are the fields of an upload. The two that supply the content come first.
 var createFields = []string{
 	contentField, urlField, "filename", "extension", "ext", "expires_in", "expires", "expires_at", "private",
 }
 
-// contentAliases are names for the content that scripts for other paste services use. They count in
-// multipart forms only. Any other body with these names is stored as it was sent.
+// contentAliases are names for the content that scripts for other paste services use. They are
+// recognized only in multipart forms. Any other body with these names is stored as it was sent.
 var contentAliases = []string{"sprunge", "f:1", "clbin", "text"}
 
 const (
@@ -101,7 +101,7 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	if err := c.open(r, body); err != nil {
 		c.close()
 		if e, ok := errors.AsType[*storage.Error](err); ok && packed && e.Code == "invalid_body" {
-			explained := *e // the client may have packed something else than it says
+			explained := *e // the compressed body may not have the declared type
 			explained.Text += ": unpacked as its Content-Encoding says, it does not fit its Content-Type"
 			return nil, &explained
 		}
@@ -110,7 +110,7 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	return c, nil
 }
 
-// open finds out the format of the body and goes to the content.
+// open finds out the format of the body and reads up to the start of the content.
 func (c *create) open(r *http.Request, body io.Reader) error {
 	src, body, err := c.formOf(r, body)
 	if err != nil {
@@ -176,8 +176,8 @@ func namesFile(r *http.Request) bool {
 	return r.Header.Get("X-Filename") != "" || r.Header.Get("X-Extension") != ""
 }
 
-// decide finds out whether a body is a form by reading it to its end. It then returns a second
-// reader from the start: one of the fields if the body is a form, or else one of the raw body.
+// decide finds out whether a body is a form by reading it to its end. It then rewinds, and returns
+// a reader of the fields if the body is a form, or else a reader of the raw body.
 func (c *create) decide(body io.Reader, test fields.Test, open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
 	c.kept = c.o.Keep(body)
 	isForm := test.Passes(open(c.kept))
@@ -282,8 +282,8 @@ func (c *create) isParts() bool {
 	return parts
 }
 
-// file handles a part named file. An empty part without a file name means that the user chose no
-// file in the browser's form.
+// file handles the multipart field named "file". An empty part without a file name means that the
+// user chose no file in the browser's form.
 func (c *create) file(f *fields.Field) error {
 	value, some, err := fields.Filled(f.Value)
 	switch {
@@ -344,8 +344,8 @@ func (t *typedText) Read(p []byte) (int, error) {
 	}
 }
 
-// isLineFeed reports whether the next byte is a line feed. The next byte is the first byte of read
-// or, if read is empty, the next byte in t.r.
+// isLineFeed reports whether the next byte is a line feed. It takes that byte from the slice `read`
+// or, if the slice is empty, peeks at t.r.
 func (t *typedText) isLineFeed(read []byte) bool {
 	if len(read) > 0 {
 		return read[0] == '\n'

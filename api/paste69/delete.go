@@ -14,8 +14,8 @@ import (
 // ids of this length.
 const linkIDLength = 6
 
-// isLink reports whether the id in the path belongs to a short link and not to a paste. An ending that an owner chose
-// may look like the id of a paste, so such links are only deleted below /u.
+// isLink reports whether the id in the path belongs to a short link and not to a paste. A custom id that a
+// link's owner chose may look like the id of a paste, so such links are only deleted below /u.
 func (c *call) isLink() bool {
 	if len(c.pasteID()) == linkIDLength {
 		return !c.service().Pastes.OwnsPaste(c.caller, c.pasteID())
@@ -67,8 +67,8 @@ func (c *call) deleted(message string, link bool) error {
 	return c.done(message)
 }
 
-// confirm shows people which paste or short link a delete URL deletes, and asks them. It never deletes,
-// because programs follow links in messages. So other clients get an error.
+// confirm shows a page that names the paste or short link behind a delete URL, and asks for confirmation. It
+// never deletes, because programs follow links in messages. Clients other than browsers get an error.
 func (c *call) confirm() error {
 	if c.isLink() {
 		return c.confirmLink()

@@ -82,10 +82,11 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	if wantsLink(r) { // a person at a command line
 		message = inWords(err, message)
 	}
-	_ = web.WriteJSON(w, status, errorBody{Error: message}) // strings: they encode
+	_ = web.WriteJSON(w, status, errorBody{Error: message}) // can't fail: only a string and a bool
 }
 
-// inWords returns the message for people. It names the limit where that of the API does not.
+// inWords returns the message for people. For a paste that is too large, it names the size limit,
+// which the API's message omits.
 func inWords(err error, message string) string {
 	e, _ := errors.AsType[*storage.Error](err)
 	if e == nil {

@@ -9,8 +9,7 @@ import (
 	"ringbin/storage"
 )
 
-// messages are the answers to a request for an API key, by the way in which the operator has new
-// keys delivered.
+// messages are the answers to a request for an API key, by the delivery mode that the operator has configured.
 var messages = map[string]string{
 	"email":    "Please check your email to verify your API key",
 	"log":      "The verification link was written to the server log",
@@ -98,7 +97,7 @@ func (c *call) redeem(token string) error {
 }
 
 func (c *call) describeKey() error {
-	if c.apiKey() == "" { // a login in a browser may be one of another API
+	if c.apiKey() == "" { // a browser's login may have been opened with a key of another API
 		return &storage.Error{Op: "paste69.describeKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
 	}
 	if err := c.identify(keyOnly); err != nil {

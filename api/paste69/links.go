@@ -13,8 +13,8 @@ import (
 	"ringbin/node/pastes"
 )
 
-// putLink adds the members of a short link. In data, url is the target. At the top level, url is
-// the short URL, because there url is always the URL to share.
+// putLink adds the members of a short link. Inside "data", the member "url" is the target. At the
+// top level it is the short URL, because there "url" is always the URL to share.
 func putLink(u *union, l pastes.Link, deleteKey string) {
 	short := "/u/" + l.ID
 	u.put("id", l.ID)
@@ -48,8 +48,8 @@ func (c *call) shorten() error {
 	return c.send(u, "")
 }
 
-// ShortenFor makes a short link from a form on a page, for the user who is logged in. ending and expiresIn may be
-// empty.
+// ShortenFor makes a short link from a form on a page, for the user who is logged in. The argument
+// `ending` is a custom id for the link. It may be empty, and so may expiresIn.
 func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, title, ending, expiresIn string) (l pastes.Link, err error) {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.admit(limits.RateWrites); err != nil {
@@ -107,7 +107,7 @@ func (c *call) updateLink() error {
 	return c.send(u, "")
 }
 
-// RedirectFor lets a short link of the user who is logged in lead to another target.
+// RedirectFor changes the target and the title of a short link, for the user who is logged in.
 func (d *Dialect) RedirectFor(r *http.Request, user accounts.Caller, id, target, title string) error {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.admit(limits.RateWrites); err != nil {
@@ -174,8 +174,8 @@ func (c *call) listLinks() error {
 	return c.sendList(u, data, flat, total, order)
 }
 
-// putListed adds the members of a short link in a list. Here url is the target, both in data and at
-// the top level. Each item has its short URL in short_url.
+// putListed adds the members of a short link in a list. Here "url" is the target, both in "data"
+// and at the top level. Each item has its short URL in short_url.
 func putListed(u *union, l pastes.Link) {
 	u.put("id", l.ID)
 	u.put("url", l.Target)

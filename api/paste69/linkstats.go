@@ -11,7 +11,7 @@ import (
 	"ringbin/node/pastes"
 )
 
-// topMax is the length of a list of the most frequent names.
+// topMax is how many referrers, countries or browsers each ranking lists.
 const topMax = 10
 
 // clicks holds the statistics of a short link for a range of days.

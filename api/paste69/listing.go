@@ -48,8 +48,8 @@ func parsePaging(q url.Values) (pastes.ListOrder, error) {
 	return o, nil
 }
 
-// positive reads a positive integer. It returns most for larger values, and standard if the query
-// does not have the parameter.
+// positive reads a positive integer from the query. It caps the value at `most`, and returns the
+// default `standard` if the query does not have the parameter.
 func positive(q url.Values, name string, standard, most int) (int, error) {
 	if !q.Has(name) {
 		return standard, nil

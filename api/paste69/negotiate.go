@@ -38,21 +38,21 @@ func wanted(r *http.Request) form {
 	return formBytes
 }
 
-// wantsPreview reports whether a chat asks for a paste of which only the page has a preview. Chats accept any
-// type, so their Accept alone would get them the bytes. They show pictures, sound and films from the bytes.
+// wantsPreview reports whether a chat app's link previewer should get the HTML page of a paste. Previewers accept any
+// type, so by Accept alone they would get the raw bytes. They can preview those only for images, audio and video.
 func wantsPreview(r *http.Request, mediaType string) bool {
 	_, media := pages.MediaKind(mediaType)
 	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")
 }
 
-// wantsLink reports whether the answer to an upload is the link alone: Accept names text, and not
-// JSON.
+// wantsLink reports whether the answer to an upload is the link alone: Accept names text/plain, and
+// neither JSON nor HTML.
 func wantsLink(r *http.Request) bool {
 	accepted := web.Accepted(r.Header)
 	return names(accepted, "text/plain") && !names(accepted, "application/json") && !namesHTML(accepted)
 }
 
-// isBrowser reports whether a request accepts HTML by name.
+// isBrowser reports whether the Accept header names HTML explicitly, not only by a wildcard.
 func isBrowser(r *http.Request) bool { return namesHTML(web.Accepted(r.Header)) }
 
 func namesHTML(accepted []web.MediaRange) bool {

@@ -19,14 +19,14 @@ type option struct {
 	kind fields.Kind
 }
 
-// options holds the options of a request by their source. The body has priority over the query,
-// and the query over headers. If a name is repeated, the first value counts. An empty value counts
-// as absent. The only exception is an empty value of private, which is an error. Otherwise a paste
-// could become public because a client lost the value.
+// options holds the options of a request by their source. The body has priority over the query, and
+// the query over headers. If a name is repeated, the first value counts. An empty value counts as
+// absent. The only exception is an empty value of the option "private", which is an error.
+// Otherwise a paste could become public because a client lost the value.
 type options struct {
 	body, query, header map[string]option
 
-	expires readExpires // reads the option expires, the old name of expires_in
+	expires readExpires // parses the option "expires", the old name of "expires_in"
 }
 
 type readExpires func(text string, now time.Time) (pastes.Expiry, error)
@@ -73,8 +73,8 @@ func (w *options) takeHeaders(h http.Header) {
 	}
 }
 
-// all returns the values of an option that has several names, the most important source first.
-// The option's old name must be the last of names.
+// all returns the values of an option that has several names, from the body, then the query, then
+// the headers. The option's old name must be the last argument.
 func (w *options) all(names ...string) []option {
 	var found []option
 	for _, source := range []map[string]option{w.body, w.query, w.header} {
@@ -99,7 +99,7 @@ func (w *options) texts(names ...string) ([]string, error) {
 	return texts, nil
 }
 
-// text returns the most important text, "" if there is none.
+// text returns the value of an option from the source with the highest priority, or "" if there is none.
 func (w *options) text(names ...string) (string, error) {
 	texts, err := w.texts(names...)
 	if err != nil || len(texts) == 0 {
