@@ -47,14 +47,14 @@ type root struct {
 // dialect is one HTTP API, or the web pages of an API.
 type dialect struct {
 	has    func(r *http.Request) bool // reports whether a request belongs to this API by its path or signature
-	claims func(r *http.Request) bool // reports whether the id in a shared path is this API's; may be nil
+	claims func(r *http.Request) bool // for shared paths: reports whether the id is this API's; may be nil
 	serve  func(w http.ResponseWriter, r *http.Request)
 	fail   func(w http.ResponseWriter, r *http.Request, err error)
-	// strangers, if not "", makes root apply the rate limit per client address. Its value is the
-	// API's name in the access log. It is "" for APIs that apply this limit themselves.
+	// If strangers is not "", root applies the rate limit per client address, and logs refused
+	// requests under this API name. It is "" for APIs that apply this limit themselves.
 	strangers string
-	// keys is true if the API accepts keys in headers. Root then leaves requests with a known key to
-	// the API, which counts them for the key, or else with [web.CountStranger].
+	// keys is true if the API accepts keys in headers. Root then does not rate-limit requests with a known
+	// key. The API counts them against the limit of the key, or else with [web.CountStranger].
 	keys bool
 }
 

@@ -27,10 +27,9 @@ func newCustomers(s *node.Service) *customers {
 	return &customers{s: s, strangers: make(chan struct{}, strangersMax)}
 }
 
-// enter finds the account or the address that a request counts for, and counts the request until
-// leave is called. It returns the request with this customer in its context. If the customer has
-// too many open requests, the error is KindRateLimited. If all strangers together have too many, it
-// is KindUnavailable.
+// enter finds the account or the address that a request counts for, and counts the request until leave is called. It
+// returns the request with this customer in its context. If the customer has too many open requests, the error is
+// KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
 func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), err error) {
 	settings, rec := c.s.Settings(), web.RecordOf(r)
 	account, isOperator := c.knownKey(r)
@@ -53,7 +52,7 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 	if err != nil {
 		return r, nil, err
 	}
-	if !isOperator && !s3.Signed(r) { // for a signature, Become finds the account before anything else is done
+	if !isOperator && !s3.Signed(r) { // for a signed S3 request, Become finds the account before any work
 		select {
 		case c.strangers <- struct{}{}:
 			counted := own
@@ -67,7 +66,8 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 	return with, leave, nil
 }
 
-// placed returns a request with its customer and its place in the context. leave gives the place back.
+// placed returns a copy of r whose context holds the customer and the request's slot (a place). The function
+// own frees that slot. leave frees the slot that the request holds at the time, since Become may swap it.
 func placed(r *http.Request, who share.Customer, own func()) (with *http.Request, leave func()) {
 	at := &place{leave: own}
 	return r.WithContext(context.WithValue(share.WithCustomer(r.Context(), who), placeKey{}, at)), func() { at.leave() }
@@ -87,14 +87,14 @@ func (c *customers) knownKey(r *http.Request) (account string, isOperator bool) 
 	return "", false
 }
 
-// place is where an open request is counted. Only the goroutine of the request uses it.
+// place is the slot of an open request in its customer's concurrency limit. Only the goroutine of the request uses it.
 type place struct{ leave func() }
 
 type placeKey struct{}
 
-// Become counts an open request of the S3 API for an account, and no longer for the address of its
-// client. The account is known only after the signature of the request or of its form was checked.
-// The errors are those of enter.
+// Become moves an open S3 request from the concurrency limit of its client's address to the limit
+// of an account. The account is known only after the signature of the request or of its form was
+// checked. If the account has too many open requests, the error is KindRateLimited.
 func (c *customers) Become(r *http.Request, account string) (*http.Request, error) {
 	at, ok := r.Context().Value(placeKey{}).(*place)
 	if !ok {
@@ -141,8 +141,8 @@ func secretsOf(h http.Header) []string {
 	return found
 }
 
-// isQuick reports whether a request is answered at once, from memory: a health check, or an asset of
-// the pages. It needs no place, so a busy node stays in the list of its load balancer.
+// isQuick reports whether a request is answered at once, from memory: a health check, or an asset of the pages. Such
+// requests do not count against the concurrency limits, so that a load balancer does not drop a busy node.
 func isQuick(s *node.Service) func(r *http.Request) bool {
 	return func(r *http.Request) bool {
 		return (isHealth(r.URL.Path) || site.IsAsset(r.URL.Path)) && !s3.Has(r, s.Config().S3Domain)

@@ -19,7 +19,7 @@ import (
 // does any work for them.
 const (
 	requestsMax  = 4096
-	strangersMax = requestsMax - requestsMax/4 // without a known key; the rest is kept for customers
+	strangersMax = requestsMax - requestsMax/4 // requests without a known key; the rest is kept for accounts
 )
 
 // requestIDMax is the length of the longest request id that a client may choose.
@@ -36,8 +36,8 @@ type front struct {
 	logger  *slog.Logger
 	numbers *numbers
 	places  chan struct{}
-	// isQuick reports whether a request needs no place: it is answered at once, from memory. If it
-	// is nil, all requests need one.
+	// isQuick reports whether a request is answered at once, from memory, and so needs no slot in
+	// f.places. If it is nil, all requests need a slot.
 	isQuick func(*http.Request) bool
 	// enter counts a request for its account or its client's address, and limits how many requests
 	// each of them may have open. If it is nil, as on the operator's port, open requests have no
@@ -54,8 +54,8 @@ func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	}
 }
 
-// before returns a copy of f that wraps the handler next. Both count their requests in the same
-// metrics and against the same limit, requestsMax.
+// before returns a copy of f that wraps another handler, next. Both count their requests in the
+// same metrics and against the same limit, requestsMax.
 func (f *front) before(next http.Handler, render web.ErrorFunc) *front {
 	other := *f
 	other.next, other.render, other.enter = next, render, nil
@@ -97,7 +97,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.next.ServeHTTP(sent, own)
 }
 
-// admit gives a request a place until leave is called, and counts it with enter.
+// admit takes one of the node's request slots, and counts the request for its customer with f.enter. leave undoes both.
 func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err error) {
 	if f.isQuick != nil && f.isQuick(r) {
 		return r, func() {}, nil

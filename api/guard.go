@@ -13,9 +13,9 @@ import (
 // headerMax limits the size of a request's URL and headers, in bytes.
 const headerMax = 36 << 10
 
-// fitHeader reports whether the URL and the headers of a request are small enough. Pages of other hosts
-// below the same domain can set so many cookies for this site that no request would be. So from too
-// large a request, fitHeader removes all cookies but those that only this host can set.
+// fitHeader reports whether the URL and the headers of a request fit into headerMax. If they are too large,
+// it first removes all cookies except the __Host- ones, which only this host can set. Otherwise other hosts
+// below the same domain could set so many cookies for this site that every request is refused.
 func fitHeader(r *http.Request) bool {
 	fits := func() bool {
 		size := len(r.RequestURI)
@@ -64,7 +64,7 @@ func guard(s *node.Service, next http.Handler, render web.ErrorFunc) http.Handle
 			s.ReportForwarder(web.ClientAddr(r, nil))
 		}
 		watchLinks(s, w, r)
-		if !proxied && hsts != nil { // a proxy sets this header for its own name
+		if !proxied && hsts != nil { // behind a proxy, the proxy sets HSTS for its own host name
 			w.Header()["Strict-Transport-Security"] = hsts
 		}
 		if r.Header.Get("Service-Worker") == "script" {

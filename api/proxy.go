@@ -9,9 +9,9 @@ import (
 	"ringbin/node"
 )
 
-// watchLinks lets the operator find out that links don't lead back to a proxy. It reports such
-// requests to the node's health. It also gives the answer of /healthz a link to itself, which
-// "ringbin doctor" compares with the URL that it asked.
+// watchLinks helps the operator to notice that links in answers do not lead back to the reverse
+// proxy. It reports the affected requests to the node's health. It also sets Content-Location on
+// /healthz, which "ringbin doctor" compares with the URL that it requested.
 func watchLinks(s *node.Service, w http.ResponseWriter, r *http.Request) {
 	cfg := s.Config()
 	if r.URL.Path == "/healthz" {
@@ -26,11 +26,11 @@ func watchLinks(s *node.Service, w http.ResponseWriter, r *http.Request) {
 // it. It returns "" if they would, or if the request shows no sign of a proxy. The texts contain
 // nothing of the request, because clients choose its headers.
 func wrongLinks(r *http.Request, cfg node.Config) string {
-	// Without further lines, nginx adds no header. It speaks HTTP/1.0, where other clients have no
-	// reason to ask for the end of the connection.
+	// By default, nginx adds no forwarding header. It is recognized by HTTP/1.0 with "Connection:
+	// close", which other HTTP/1.0 clients have no reason to send.
 	plain := !r.ProtoAtLeast(1, 1) && r.Header.Get("Connection") == "close"
 	forwarded := len(r.Header["X-Forwarded-For"]) > 0
-	if !plain && !forwarded || isHealth(r.URL.Path) { // the checks of balancers get no links
+	if !plain && !forwarded || isHealth(r.URL.Path) { // answers to health checks contain no links
 		return ""
 	}
 	scheme, host := web.Origin(r, cfg.TrustedProxies, cfg.BehindTLS)
@@ -47,6 +47,6 @@ func wrongLinks(r *http.Request, cfg node.Config) string {
 // anyHost contains all addresses.
 var anyHost = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
-// isRemote reports whether the first address of X-Forwarded-For is another machine. It only informs
-// the operator, so it believes any proxy.
+// isRemote reports whether the first address of X-Forwarded-For is another machine. The result is
+// only used for a warning to the operator, so the header is trusted from any sender.
 func isRemote(r *http.Request) bool { return !web.ClientAddr(r, anyHost).IsLoopback() }
