@@ -36,9 +36,9 @@ type Dialect struct {
 	reserved map[string]bool // first path segments, which are never used as ids
 }
 
-// New returns the handler of Paste69's requests on a node. It handles every path at the root except
-// the paths in others, which are the node's other routes. It never issues an id that equals the
-// first segment of a path in others.
+// New returns the handler of Paste69's requests on a node. The argument `others` lists the node's other
+// routes. The handler serves every path at the root except those, and never issues an id that equals their
+// first segment.
 func New(s *node.Service, others []web.Route) *Dialect {
 	rendered, err := pages.New(highlight.New(highlight.TimeMax))
 	if err != nil {
@@ -96,9 +96,8 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // TakesPost reports whether clients can send POST to a path.
 func (d *Dialect) TakesPost(path string) bool { return d.router.Has(http.MethodPost, path) }
 
-// CreateFor makes a paste from the form on the page for new pastes, for the user who is logged in or,
-// if c is the zero Caller, for nobody. The caller of CreateFor has checked that the form comes from a
-// page of this site.
+// CreateFor creates a paste from the web form for new pastes. c is the logged-in user, or the zero Caller for
+// an anonymous paste. The calling code must have checked that the form comes from a page of this site.
 func (d *Dialect) CreateFor(w http.ResponseWriter, r *http.Request, c accounts.Caller) error {
 	made := &call{d: d, w: w, r: r, caller: c, typed: true}
 	if err := made.admit(limits.RateWrites); err != nil {

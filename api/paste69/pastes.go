@@ -15,16 +15,16 @@ import (
 	"ringbin/storage"
 )
 
-// contentMax is the size in bytes of the longest text that an answer with metadata includes.
+// contentMax is the size in bytes of the longest paste whose text is included in an answer with metadata.
 const contentMax = 1 << 20
 
-// pasteID returns the id in the path. It ignores everything from the first dot on.
+// pasteID returns the paste id in the path. It ignores everything from the first dot on.
 func (c *call) pasteID() string {
 	id, _, _ := strings.Cut(c.params.ByName("id"), ".")
 	return id
 }
 
-// putPaste adds the members of a paste, except its delete URL.
+// putPaste adds the JSON fields of a paste to the answer u, except its delete URL.
 func putPaste(u *union, p pastes.Paste) {
 	tail := pasteTail(p)
 	u.put("id", p.ID)
@@ -39,8 +39,8 @@ func putPaste(u *union, p pastes.Paste) {
 	u.link("download_url", "/download/"+tail)
 }
 
-// putOwned adds the members of a paste for a caller who may delete it. A paste without an owner
-// gets no delete URL, because deleting it needs the delete key.
+// putOwned adds the JSON fields of a paste to the answer u, for a caller who may delete it. A paste without an
+// owner gets no delete URL, because deleting it needs the delete key.
 func putOwned(u *union, p pastes.Paste) {
 	putPaste(u, p)
 	if p.Account != "" {
@@ -62,9 +62,9 @@ func (c *call) createPaste() error {
 	})
 }
 
-// createAtRoot handles POST /, to which scripts for 0x0.st send files. With the setting plain_links
-// it answers a multipart body with the link alone, unless the client accepts JSON by name, and reads
-// expires in hours.
+// createAtRoot handles POST /, to which scripts for 0x0.st send files. If the setting plain_links is on, a
+// multipart upload gets only the link as its answer, and its field "expires" is read as hours. That does not
+// apply if the Accept header names application/json.
 func (c *call) createAtRoot() error {
 	mediaType, _ := web.MediaType(c.r.Header.Get("Content-Type"))
 	c.plain = c.service().Settings().Paste69.PlainLinks && mediaType == "multipart/form-data" &&
@@ -89,11 +89,11 @@ func (c *call) createDocument() error {
 	return c.create(func(p pastes.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
 }
 
-// rawType is the type of bodies that are content, whatever they look like.
+// rawType is the media type that makes a body be stored as raw content, even if it looks like a form.
 const rawType = "application/octet-stream"
 
-// create takes an upload and makes a paste. A browser that posts a form gets a page. For all other
-// clients, create calls answer, which sends the answer.
+// create reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
+// the callback `answer` sends the response.
 func (c *call) create(answer func(p pastes.Paste, deleteKey string) error) error {
 	s := c.service()
 	if c.caller.Account == "" && !s.Settings().Paste69.AnonymousUploads {
@@ -207,7 +207,7 @@ func (c *call) readPaste() error {
 	return c.send(u, "")
 }
 
-// paste returns the paste in the path if the caller may read it.
+// paste returns the paste whose id is in the path, if the caller may read it.
 func (c *call) paste() (pastes.Paste, error) {
 	p, err := c.service().Pastes.Paste(c.r.Context(), c.caller, c.pasteID())
 	return p, c.named(err, noPaste)
@@ -220,9 +220,9 @@ func (c *call) countView(p pastes.Paste) {
 	}
 }
 
-// text reads the text of a paste, of at most limit bytes. It returns nil if the paste is longer or
-// not in UTF-8. If part is true, people will read the text on a page. In that case text returns the
-// start of a longer paste, and it decodes old encodings.
+// text reads the text of a paste, of at most limit bytes. It returns nil if the paste is longer or not in
+// UTF-8. Set `part` if the text is for display on a page. Then a longer paste is truncated instead, and legacy
+// encodings are decoded.
 func (c *call) text(p pastes.Paste, limit int64, part bool) ([]byte, error) {
 	if !p.UTF8 && (!part || !isOldText(p)) || p.CID.Size() > limit && !part {
 		return nil, nil
@@ -320,8 +320,8 @@ func (c *call) bytesType(p pastes.Paste) string {
 	return mediaType
 }
 
-// attachment returns the Content-Disposition of a download. It has the file name twice: in ASCII
-// for old clients, and exactly.
+// attachment returns the Content-Disposition of a download. It has the file name twice: in ASCII for old
+// clients, and in percent-encoded UTF-8.
 func attachment(filename string) string {
 	var plain, exact strings.Builder
 	for _, r := range filename {

@@ -22,9 +22,9 @@ type route struct {
 	who             who
 	rate            limits.RateClass
 	do              func(*call) error
-	alias           bool   // a second path for an endpoint, where URLs in data are absolute, too
+	alias           bool   // a second path for an endpoint; there, URLs in the field "data" are absolute, too
 	html            bool   // browsers get pages, also for errors
-	page            string // path of the page that shows people the same; "": there is none
+	page            string // path of the web page with the same data, for browsers; "": there is none
 }
 
 // routes returns all routes in any order. The router prefers literals to parameters.

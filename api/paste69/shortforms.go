@@ -65,7 +65,7 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	return form, err
 }
 
-// readLink reads what is to change about a short link. An empty field changes nothing.
+// readLink reads the new target and title of a short link. An empty field gives nil, which changes nothing.
 func readLink(r *http.Request) (target, title *string, err error) {
 	w, err := readSmall(r, linkFields)
 	if err != nil {
@@ -173,7 +173,7 @@ func readSmall(r *http.Request, names []string) (*options, error) {
 	return w, w.takeAll(src, names)
 }
 
-// takeAll adds the fields of a body whose name is in names.
+// takeAll reads all fields of a body, and adds those that are listed in `names` to w.
 func (w *options) takeAll(src fields.Reader, names []string) error {
 	for {
 		f, err := src.Next()
@@ -197,8 +197,8 @@ func (w *options) takeAll(src fields.Reader, names []string) error {
 
 var errForeignBody = errors.New("no form of the route's")
 
-// smallFields finds out the form of a small body. It returns nil for a body that is
-// just a URL.
+// smallFields detects the format of a small body and returns a reader of its fields. It returns nil for a body
+// that is just a URL.
 func smallFields(body []byte, contentType string, names []string) (fields.Reader, error) {
 	mediaType, _ := web.MediaType(contentType)
 	if mediaType == "multipart/form-data" {
@@ -225,7 +225,8 @@ func smallFields(body []byte, contentType string, names []string) (fields.Reader
 	return nil, fields.Invalid(errForeignBody)
 }
 
-// isURL reports whether a body is a URL. One that is too long is a URL, too: the client learns the limit.
+// isURL reports whether a body is a URL. A URL that is too long also counts, so that the client gets the
+// error that states the limit.
 func isURL(body string) bool {
 	_, err := weburl.Read(body)
 	return err == nil || storage.CodeOf(err) == weburl.CodeTooLong

@@ -35,7 +35,8 @@ func pasteTail(p pastes.Paste) string {
 	return p.ID + "." + p.Extension
 }
 
-// linkDeletePath is deletePath for a short link. The ending that its owner chose may look like the id of a paste.
+// linkDeletePath returns the path that deletes a short link. A custom id, which the owner chose, may look
+// like a paste id. So ids of a non-standard length get a path below /u/ instead of /delete/.
 func linkDeletePath(id, deleteKey string) string {
 	path := deletePath(id, deleteKey)
 	if len(id) == linkIDLength {

@@ -1,5 +1,5 @@
-// Package encrypted reads and writes pastes that only people with the key can read. The key stays behind the
-// # of a link, which browsers never send. The script of the pages, page.js, does the same in a browser.
+// Package encrypted reads and writes pastes that only people with the key can read. The key is in the link's fragment
+// (after the #), which browsers never send. The script of the pages, page.js, does the same in a browser.
 //
 // An encrypted paste is text, so every API takes it:
 //
@@ -25,10 +25,10 @@ const Prefix = "ringbin-encrypted:"
 
 const header = Prefix + "1:"
 
-// Name is the file name of encrypted pastes outside of the encryption. Nodes see no other name.
+// Name is the file name under which every encrypted paste is stored. The real name is encrypted, so nodes never see it.
 const Name = "encrypted.txt"
 
-// Bytes of a key and of a nonce.
+// Sizes of a key and of a nonce, in bytes.
 const (
 	keyBytes   = 32
 	nonceBytes = 12

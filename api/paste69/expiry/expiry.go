@@ -173,7 +173,7 @@ func (p *durationParser) add(u unit, whole, thousandths int64) error {
 	return nil
 }
 
-// digits reads a number of 1 to most digits.
+// digits reads a decimal number that has at least one digit, and no more digits than `most`.
 func (p *durationParser) digits(most int) (int64, error) {
 	n, i := int64(0), 0
 	for ; i < len(p.rest) && p.rest[i] >= '0' && p.rest[i] <= '9'; i++ {
@@ -211,8 +211,8 @@ func lower(s string) string {
 	}, s)
 }
 
-// Hours reads a lifetime as scripts for 0x0.st send it: a number of hours or, from 10^12 on, the end
-// in Unix milliseconds. It reads any other text as In does.
+// Hours parses a lifetime as scripts for 0x0.st send it. A number below 10^12 is a count of hours. Any larger
+// number is the expiry time in Unix milliseconds. Other text is parsed by [In].
 func Hours(text string, now time.Time) (pastes.Expiry, error) {
 	const millisMin = 1_000_000_000_000
 	n, err := strconv.ParseUint(text, 10, 63)

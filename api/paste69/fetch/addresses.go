@@ -31,9 +31,9 @@ func prefixes(list ...string) []netip.Prefix {
 	return parsed
 }
 
-// refused reports whether the fetcher must not connect to an address. It checks the address, and
-// any IPv4 address inside it, against three lists: refusedPrefixes, the operator's list deny, and
-// own, the addresses of this host and the cluster.
+// refused reports whether the fetcher must not connect to an address. It checks the address, and any IPv4
+// address inside it, against refusedPrefixes, `deny` (the operator's list) and `own` (the addresses of this
+// host and the cluster).
 func refused(a netip.Addr, deny []netip.Prefix, own []netip.Addr) bool {
 	if !a.IsValid() || a.Zone() != "" {
 		return true

@@ -30,7 +30,7 @@ const (
 	addressesMax = 4 // addresses of one name that are tried
 	headerMax    = 64 << 10
 	fetchesMax   = 16 // fetches at a time
-	fetchesEach  = 8  // of one account or client address
+	fetchesEach  = 8  // fetches at a time for one account or client address
 )
 
 // Rules are the operator's settings.
@@ -72,8 +72,8 @@ func New(o Options) *Fetcher {
 	return &Fetcher{o: o, slots: share.New(fetchesMax, fetchesEach)}
 }
 
-// failed returns the only error of this package. It copies the text of err and does not wrap it.
-// So the result contains neither io.EOF nor another Kind.
+// failed returns fetch_failed, the error that this package reports for every failure. It copies the text of
+// err and does not wrap it. So the result contains neither io.EOF nor another Kind.
 func failed(err error) error {
 	return &storage.Error{
 		Op: "paste69", Kind: storage.KindInvalid, Code: "fetch_failed", Text: "Failed to fetch URL", Err: errors.New(err.Error()),
@@ -107,7 +107,7 @@ func lastSegment(u *url.URL) string {
 	return segments[len(segments)-1]
 }
 
-// fetchedBody limits a body and replaces its errors by the one of this package.
+// fetchedBody limits the size of a body, and turns its read errors into the error fetch_failed.
 type fetchedBody struct {
 	io.ReadCloser
 
@@ -266,7 +266,8 @@ type hop struct {
 
 var errRefused = errors.New("refused")
 
-// check refuses a URL before its name is looked up.
+// check refuses a URL with a forbidden port, with credentials or without a host, and one that is too long.
+// It runs before the DNS lookup.
 func (h *hop) check(u *url.URL) error {
 	ports := h.rules.Ports
 	if len(ports) == 0 {

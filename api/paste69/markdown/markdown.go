@@ -1,6 +1,6 @@
-// Package markdown renders Markdown as GitHub does, as HTML that can stand in a page.
-// It hides two guards: documents that would take too long are not rendered, and a
-// sanitiser removes everything that prose does not need.
+// Package markdown renders Markdown as GitHub does, to HTML that is safe to embed in a page. It has two
+// safeguards: documents that would take too long are not rendered, and a sanitiser removes everything that
+// prose does not need.
 package markdown
 
 import (
@@ -34,10 +34,10 @@ import (
 // ids of the page around it.
 const headingPrefix = "md-"
 
-// Limits of a document. The parser can't be stopped, and a few kilobytes can keep it
-// busy for minutes. It takes more than linear time for the marks of one paragraph. It
-// recurses for each level of nesting. It fills every row of a table up to the width of
-// its head. Documents that people write are far below these limits.
+// Limits of a document. The parser can't be stopped, and a few kilobytes can keep it busy for minutes. It
+// takes more than linear time for the inline syntax characters ("marks") of one paragraph. It recurses for
+// each level of nesting. It fills every row of a table up to the width of its head. Documents that people
+// write are far below these limits.
 const (
 	nestingMax    = 64     // blocks that one line opens
 	marksMax      = 4_096  // in one paragraph
@@ -53,13 +53,13 @@ type Renderer struct {
 	policy *bluemonday.Policy
 }
 
-// New returns a Renderer that colours code with code and shares its time budget.
+// New returns a Renderer that colours code blocks with the given highlighter and shares its time budget.
 func New(code *highlight.Highlighter) *Renderer {
 	return &Renderer{code: code, policy: prosePolicy()}
 }
 
-// prosePolicy allows the elements of prose. It removes images, because loading them shows their
-// host who reads the page. It also removes styles, forms, and all ids except the ids of headings.
+// prosePolicy allows the elements of prose. It removes images, because loading them would reveal the page's
+// readers to the image's host. It also removes styles, forms, and all ids except the ids of headings.
 func prosePolicy() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
 	p.AllowElements("h1", "h2", "h3", "h4", "h5", "h6", "p", "br", "hr", "blockquote", "pre", "code", "em", "strong",
@@ -70,7 +70,7 @@ func prosePolicy() *bluemonday.Policy {
 	p.AllowAttrs("align").Matching(regexp.MustCompile(`^(left|center|right)$`)).OnElements("p", "div", "h1", "h2", "h3", "th", "td")
 	p.AllowAttrs("id").Matching(regexp.MustCompile(`^`+headingPrefix+`[\pL\pN_-]{1,100}$`)).OnElements("h1", "h2", "h3", "h4", "h5", "h6")
 	p.AllowAttrs("class").Matching(tokenClasses()).OnElements("span")
-	p.AllowAttrs("title").Matching(regexp.MustCompile(`^U\+20[26][0-9A-E]$`)).OnElements("span") // of characters that change the direction
+	p.AllowAttrs("title").Matching(regexp.MustCompile(`^U\+20[26][0-9A-E]$`)).OnElements("span") // labels bidi controls
 	p.AllowAttrs("class").Matching(regexp.MustCompile(`^code$`)).OnElements("pre")
 	p.AllowAttrs("tabindex").Matching(regexp.MustCompile(`^0$`)).OnElements("pre")      // the keyboard can scroll it
 	p.AllowAttrs("type").Matching(regexp.MustCompile(`^checkbox$`)).OnElements("input") // task lists
@@ -193,7 +193,7 @@ func converter(ctx context.Context) goldmark.Markdown {
 	)
 }
 
-// headings creates the ids of one document's headings. It counts equal ones.
+// headings creates the ids of one document's headings. It counts duplicates, to give each a numeric suffix.
 type headings map[string]int
 
 // Generate returns the id for a heading's text.
@@ -227,7 +227,7 @@ func slugOf(words string) string {
 	return cmp.Or(slug, "heading")
 }
 
-// fragments adds headingPrefix to links to headings.
+// fragments rewrites links within the document (#name), so that they have headingPrefix like the ids of headings.
 type fragments struct{}
 
 // Transform changes the links of a document.
@@ -251,7 +251,7 @@ func destination(link *ast.Link, isLink bool) []byte {
 // blocks renders code in colour, and images as links.
 type blocks struct {
 	ctx  context.Context //nolint:containedctx // of one document
-	left int             // tokens that may be coloured yet
+	left int             // how many more tokens may be coloured
 }
 
 // RegisterFuncs registers the renderers of code, images and tasks.
@@ -262,7 +262,7 @@ func (b *blocks) RegisterFuncs(r renderer.NodeRendererFuncRegisterer) {
 	r.Register(extast.KindTaskCheckBox, task)
 }
 
-// task renders the box of a task with a name for screen readers.
+// task renders the checkbox of a task list item, with a label for screen readers.
 func task(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
 	if !entering {
 		return ast.WalkContinue, nil

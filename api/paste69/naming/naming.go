@@ -66,8 +66,8 @@ func cleanName(name string) string {
 	return name // . and .. are trimmed away
 }
 
-// visible drops characters that are invisible or misleading: control, bidi control and zero-width
-// characters.
+// visible is a mapping for strings.Map. It drops characters that are invisible or misleading: control, bidi
+// control and zero-width characters.
 func visible(r rune) rune {
 	if unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) {
 		return -1

@@ -39,13 +39,13 @@ func sniff(head []byte, isText bool) sniffed {
 	return s
 }
 
-// Text reports whether content is text in UTF-8. read must have received all of the content. A
+// Text reports whether content is text in UTF-8. The validator `read` must have received all of the content. A
 // PDF may be valid UTF-8 as a whole, but nobody wants to read it as text.
 func Text(read *UTF8, head []byte) bool {
 	return read.Valid() && !read.nul && !bytes.HasPrefix(head, []byte("%PDF-"))
 }
 
-// Readable decodes text for people. The text may be UTF-8, UTF-16 with a byte order mark, or
+// Readable converts text to UTF-8 for display. The text may be UTF-8, UTF-16 with a byte order mark, or
 // Windows-1252, which includes Latin-1.
 func Readable(text []byte) []byte {
 	if text = fields.UTF8(text); utf8.Valid(text) {

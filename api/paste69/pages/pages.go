@@ -16,7 +16,7 @@ import (
 	"ringbin/api/site/chart"
 )
 
-// siteName is the name in recipes for other programs.
+// siteName is this site's name in the setup files for other programs, such as ShareX.
 const siteName = "ringbin"
 
 //go:embed templates
@@ -48,14 +48,15 @@ type Front struct {
 	Draft                   *Draft // nil: the form is empty
 }
 
-// Paid are the terms for files that are too large for a paste. They become uploads, which cost money.
+// Paid holds the limit and price for files that are too large for a paste. They become HashBin uploads,
+// which cost money.
 type Paid struct {
 	Max         int64 // bytes
 	CentsPerGiB int64 // for 30 days
 	Balance     int64 // cents
 }
 
-// Draft is the paste of which the form has a copy.
+// Draft is the content that pre-fills the form when a visitor duplicates a paste.
 type Draft struct {
 	Filename, Text string
 	Private        bool
@@ -67,7 +68,7 @@ const DraftMax = 1 << 20
 // Open reports whether the visitor may make pastes.
 func (page Front) Open() bool { return page.Anonymous || page.User }
 
-// Max returns the size of the visitor's largest paste in bytes.
+// Max returns the size in bytes of the largest paste that the visitor may create.
 func (page Front) Max() int64 {
 	if page.User {
 		return page.MaxUploadKey
@@ -75,7 +76,7 @@ func (page Front) Max() int64 {
 	return page.MaxUpload
 }
 
-// Low returns how many days the visitor's largest pastes stay.
+// Low returns the shortest retention for this visitor in days. It applies to the largest pastes.
 func (page Front) Low() int64 {
 	if page.User {
 		return page.Retention.KeyMinDays
@@ -83,7 +84,7 @@ func (page Front) Low() int64 {
 	return page.Retention.AnonymousMinDays
 }
 
-// High returns how many days the visitor's smallest pastes stay.
+// High returns the longest retention for this visitor in days. It applies to the smallest pastes.
 func (page Front) High() int64 {
 	if page.User {
 		return page.Retention.KeyMaxDays
@@ -94,7 +95,7 @@ func (page Front) High() int64 {
 // language is a choice in the form for new pastes.
 type language struct{ Extension, Name string }
 
-// languages are the choices. The extension decides the colours.
+// languages are the choices in the form for new pastes. The extension selects the syntax highlighting.
 var languages = []language{
 	{"txt", "Plain text"},
 	{"md", "Markdown"},
@@ -125,7 +126,7 @@ var languages = []language{
 	{"yaml", "YAML"},
 }
 
-// LanguageOf returns the name of the language with an extension of the form, in lower case, or "".
+// LanguageOf returns the lower-case name of the language with a file extension, or "" if the form does not offer it.
 func LanguageOf(extension string) string {
 	for _, l := range languages {
 		if l.Extension == extension {
@@ -159,8 +160,8 @@ type Paste struct {
 	DeleteKey string
 	Owned     bool // it belongs to an account
 	Mine      bool // it belongs to the account of the visitor's login
-	// Unasked marks a page for a chat, whose request has the same Accept as one for the bytes. Caches must
-	// not answer those with it.
+	// Unasked marks a page that is sent to a chat's link preview bot. Its request has the same Accept header
+	// as a request for the raw bytes, so caches must not reuse the page for those.
 	Unasked bool
 	// QueryKey is the API key of the request's ?api_key=. The links of a private paste
 	// need it too, because nothing else authenticates them.
@@ -214,7 +215,7 @@ type LinkStats struct {
 	Range                               chart.Range
 	Views, Unique                       int64   // in the range
 	Referrers, Countries, Browsers      []Tally // most first
-	QueryKey                            string  // as in Paste; the form for the days sends it
+	QueryKey                            string  // the request's ?api_key=; the date range form resends it
 }
 
 // Short returns the short URL.
@@ -234,7 +235,7 @@ func (page LinkStats) Tops() []TopList {
 // Stats is the page for GET /stats.
 type Stats struct {
 	Site
-	Pastes, Links, Blobs, Bytes int64 // alive now; Blobs and Bytes of the whole store
+	Pastes, Links, Blobs, Bytes int64 // current totals; Blobs and Bytes cover the whole store
 	Nodes                       int64 // of the cluster; 0 if unknown
 	Retention                   Retention
 	MaxUpload, MaxUploadKey     int64
@@ -251,7 +252,7 @@ type Docs struct {
 	FetchUploads            bool
 }
 
-// New parses the templates. code colours text.
+// New parses the templates. The argument `code` does the syntax highlighting.
 func New(code *highlight.Highlighter) (*Pages, error) {
 	frame, err := site.Parse(pageFiles, "", template.FuncMap{
 		"languages": func() []language { return languages },

@@ -63,9 +63,9 @@ func shareX(kind string) shareXConfig {
 	}
 }
 
-// shareXUploader uploads images, text and files. ShareX needs absolute URLs, which
-// are in the flat members of an answer. The recipe has no API key, because uploads
-// work without one and a placeholder would be refused.
+// shareXUploader uploads images, text and files. ShareX needs absolute URLs, which are in the top-level fields
+// of an answer. The recipe has no API key, because uploads work without one and a placeholder would be
+// refused.
 func shareXUploader(s Site) string {
 	c := shareX("ImageUploader, TextUploader, FileUploader")
 	delete(c.Headers, "Authorization")

@@ -51,7 +51,8 @@ func (p *Pages) viewOf(ctx context.Context, page Paste) viewPage {
 	return v
 }
 
-// preview returns what chats show of the paste. It returns nil for pastes that not everybody can read.
+// preview returns the link preview that chat apps show for the paste. It returns nil for pastes that not
+// everybody can read.
 func (v viewPage) preview() *site.Preview {
 	if v.Private || v.Kind == "encrypted" {
 		return nil
@@ -63,8 +64,8 @@ func (v viewPage) preview() *site.Preview {
 	return p
 }
 
-// Duplicate returns the link to the form for new pastes, with a copy of this one in it. It returns "" if there
-// can be none. That form knows visitors by their login, and not by a key in the address.
+// Duplicate returns the link to the form for new pastes, pre-filled with this paste. It returns "" if the paste can't
+// be duplicated. That form authenticates visitors by their login only, not by an API key in the URL.
 func (v viewPage) Duplicate() string {
 	if v.Kind != "text" && v.Kind != "rendered" || v.Size > DraftMax || v.Private && !v.Mine {
 		return ""
@@ -85,15 +86,15 @@ func kindOf(page Paste) string {
 	case page.Text != nil:
 		return "text"
 	case media && page.Private && page.Visitor.Name == "":
-		return "private" // the key in a link would stay in the history
+		return "private" // an API key in a link would stay in the browser's history
 	case media:
 		return kind
 	}
 	return "none"
 }
 
-// embedded are the images, sounds and videos that current browsers play by themselves. They would show
-// others, such as the HEIC photos of phones, as a broken picture.
+// embedded lists the image, audio and video types that current browsers support natively. Other types, such as
+// the HEIC photos of phones, would appear as a broken picture.
 var embedded = []string{
 	"image/apng", "image/avif", "image/bmp", "image/gif", "image/jpeg", "image/png", "image/svg+xml", "image/vnd.mozilla.apng", "image/webp", "image/x-icon",
 	"audio/aac", "audio/flac", "audio/mp4", "audio/mpeg", "audio/ogg", "audio/wav", "audio/webm", "audio/x-m4a",
@@ -119,12 +120,12 @@ func (page Paste) suffix() string {
 	return "." + page.Extension
 }
 
-// route returns the path of the paste that begins with word, such as "/raw/".
+// route returns a path of the paste: the prefix `word`, such as "/raw/", then the id and the extension.
 func (page Paste) route(word string) string {
 	return word + page.ID + page.suffix()
 }
 
-// own returns a link of a paste. If the paste is private, it adds the API key of the request.
+// own returns the link to one of the paste's routes. If the paste is private, it adds the API key of the request.
 func (page Paste) own(route string, query url.Values) string {
 	if page.Private && page.QueryKey != "" {
 		query.Set("api_key", page.QueryKey)

@@ -55,8 +55,8 @@ func hostEnd(s string) int {
 	return len(s)
 }
 
-// isHostName reports whether s is a name such as www.example.com, with or without a port. The last
-// part of a name has letters, unlike that of an address or a version.
+// isHostName reports whether s is a name such as www.example.com, with or without a port. Its last label must
+// not be all digits, which rules out IP addresses and version numbers.
 func isHostName(s string) bool {
 	name, port, hasPort := strings.Cut(s, ":")
 	if _, ok := web.ParseUint(port, 1<<16-1); hasPort && !ok {
@@ -67,8 +67,8 @@ func isHostName(s string) bool {
 	return err == nil && len(last) < len(ascii)-1 && strings.Trim(last, "0123456789") != ""
 }
 
-// escape escapes what is written plainly in the path or query of a URL, and must not be: blanks, and
-// percent signs that begin no escape.
+// escape percent-encodes two things in the path or query of a URL: white space, and percent signs that begin
+// no valid escape.
 func escape(path string) string {
 	var b strings.Builder
 	for at, r := range path {
