@@ -101,7 +101,7 @@ func (v *visit) showLogs() error {
 	if err == nil {
 		list, err = v.service().Requests.Browse(v.r.Context(), v.caller, q)
 	}
-	if storage.KindOf(err) == storage.KindInvalid { // the filters again, as they were typed
+	if storage.KindOf(err) == storage.KindInvalid { // show the form again, with the filters as typed
 		var status int
 		status, page.Wrong = explain(err)
 		return v.renderAs(status, "logs", "Requests with tokens", page)

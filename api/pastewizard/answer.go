@@ -18,7 +18,7 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	_ = web.WriteJSON(w, status, v) // can't fail: strings, numbers and booleans only
 }
 
-// reply answers with status 200 and v as JSON. If err is an error, it only returns that.
+// reply answers with status 200 and v as JSON. If err is not nil, it returns err and writes nothing.
 func (c *call) reply(v any, err error) error {
 	if err == nil {
 		writeJSON(c.w, http.StatusOK, v)
@@ -36,8 +36,8 @@ func (c *call) replyHead(contentType string) {
 // contentStep is the size of the write buffer for content, in bytes.
 const contentStep = 32 << 10
 
-// replyAround answers with a JSON text: before, content as a string, and after.
-// It escapes content while writing instead of copying it, since it may be large.
+// replyAround answers with JSON in three pieces: `before`, then `content` as a JSON string, then `after`. It
+// escapes content while writing instead of copying it, since it may be large.
 func (c *call) replyAround(before string, content []byte, after string) error {
 	quoted, err := writeQuoted(io.Discard, content)
 	if err != nil {

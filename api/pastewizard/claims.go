@@ -41,13 +41,12 @@ func IsPage(path string) bool {
 	return false
 }
 
-// ClaimsPaste reports whether PasteWizard answers a request below /p/. It does if the path is
-// /p/:id, without escapes, and the id is the hash of a note that the visitor may know of. Paste69
-// answers all other requests below /p/. It can't reach notes, so no other path or method reads,
-// changes or deletes them.
+// ClaimsPaste reports whether PasteWizard answers a request below /p/. It does if the path is /p/:id, without
+// escapes, and the id belongs to a note whose existence the visitor may know of. Paste69 answers all other
+// requests below /p/. It can't reach notes, so no other path or method reads, changes or deletes them.
 //
-// PasteWizard also answers forms for an id under which the visitor finds nothing, since Paste69
-// has no forms there. So the id of a private note gets the same answer as an unknown one.
+// PasteWizard also answers a POST to an id under which the visitor finds nothing, since Paste69 has no forms
+// there. So the id of a private note gets the same answer as an unknown id.
 func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	id, ok := strings.CutPrefix(r.URL.Path, "/p/")
 	if !ok || r.URL.RawPath != "" || !isHash(id) {
@@ -77,15 +76,15 @@ func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
 	return d.s.Notes.Find(r.Context(), notes.NoteReader{Caller: v.caller}, id)
 }
 
-// Lengths of hashes in characters. Nodes create only hashes of hashDrawn characters. Imported notes
-// may have other lengths.
+// Lengths of note ids ("hashes") in characters. Nodes create only hashes of hashDrawn characters. Imported
+// notes may have other lengths.
 const (
 	hashMin   = 4
 	hashMax   = 32
 	hashDrawn = 8
 )
 
-// isHash reports whether s has the form of a hash.
+// isHash reports whether s has the form of a note's id, which PasteWizard calls a hash.
 func isHash(s string) bool {
 	return len(s) >= hashMin && len(s) <= hashMax && strings.Trim(s, web.Alphanumeric) == ""
 }

@@ -56,8 +56,8 @@ var messages = web.Messages{Codes: map[string]string{
 	storage.KindRateLimited:     rateLimited,
 }}
 
-// errorBody is the body of an error. LimitPerMinute is for 429 only,
-// PasswordRequired for a missing or wrong password of a note.
+// errorBody is the JSON body of an error. LimitPerMinute is set only with status 429. PasswordRequired is set
+// if the password of a note is missing or wrong.
 type errorBody struct {
 	OK               bool   `json:"ok"`
 	Error            string `json:"error"`

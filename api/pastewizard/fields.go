@@ -28,9 +28,9 @@ const (
 	numberMax   = 1 << 53 // JSON readers that use float64 keep integers exact up to here
 )
 
-// sent reports whether a field was sent with a value other than null. An empty field counts as
-// absent, since forms send all their fields. There are three exceptions. An edit may set an empty
-// title, and empty content or scopes must cause an error.
+// sent reports whether a field was sent with a value other than null. An empty field counts as absent, since
+// forms send all their fields. The exceptions are "title", which an edit may set to empty, and "content" and
+// "scopes", which must cause an error when empty.
 func (f fields) sent(name fieldName) bool {
 	v := f[name]
 	return v.kind == valueOther || v.kind == valueText && (v.text != "" || name == "title" || name == "content" || name == "scopes")
@@ -45,8 +45,8 @@ func (v value) asText() (text string, ok bool) {
 	return v.text, v.kind != valueOther && !v.bad
 }
 
-// input reads the fields of a request one after the other. Fields that are wrong count as not sent, and err is the error
-// for the first of them. Callers check it after the last field.
+// input reads the fields of a request one after the other. An invalid field counts as not sent, and err keeps
+// the error of the first such field. Callers check err after the last field.
 type input struct {
 	fields
 	err error
@@ -70,8 +70,8 @@ func (in *input) text(name fieldName) string {
 	return text
 }
 
-// flag reads a field that is on or off, in any of the usual words, such as yes or false. It returns
-// the value of absent if the field was not sent.
+// flag reads a field that is on or off, in any of the usual words, such as yes or false. If the field was not
+// sent, it returns the default `absent`.
 func (in *input) flag(name fieldName, absent bool) bool {
 	if !in.sent(name) {
 		return absent
@@ -87,7 +87,7 @@ func (in *input) flag(name fieldName, absent bool) bool {
 	return absent
 }
 
-// number reads an integer from least to most. It returns nil if the field was not sent.
+// number reads an integer in the range [least, most]. It returns nil if the field was not sent.
 func (in *input) number(name fieldName, least, most int64) *int64 {
 	if !in.sent(name) {
 		return nil
@@ -101,8 +101,8 @@ func (in *input) number(name fieldName, least, most int64) *int64 {
 	return &n
 }
 
-// hash reads the hash of a note, which is required. A malformed hash gives the same error as an
-// unknown hash: KindNotFound.
+// hash reads the id ("hash") of a note, which is required. A malformed hash gives the same error as an unknown
+// hash: KindNotFound.
 func (in *input) hash() string {
 	v := in.fields["hash"]
 	switch {
@@ -187,8 +187,8 @@ var expiries = map[string]notes.NoteExpiry{
 	"10m": {Span: 10 * time.Minute}, "1h": {Span: time.Hour}, "1d": {Span: day}, "1w": {Span: 7 * day}, "1m": {Span: 30 * day},
 }
 
-// expiry reads the lifetime of a note. If the field was not sent, it reads the text in absent
-// instead.
+// expiry reads the lifetime of a note. If the field was not sent, it uses the default `absent`, such as
+// "never".
 func (in *input) expiry(absent string) notes.NoteExpiry {
 	word := in.fields["expiry"].text
 	if !in.sent("expiry") {

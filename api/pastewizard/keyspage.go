@@ -63,8 +63,8 @@ func (v *visit) tokenRow(key accounts.Key) (row tokenRow, err error) {
 	return row, err
 }
 
-// tokensQuery returns the query that asks for the same list of tokens again. It
-// begins with "?", or is "" if no field is set.
+// tokensQuery returns the URL query that reproduces a list of tokens, with its filters and cursor. It begins
+// with "?", or is "" if no field is set.
 func tokensQuery(asked fields) string {
 	query := url.Values{}
 	for _, name := range []fieldName{"user_id", "revoked", "cursor"} {

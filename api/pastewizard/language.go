@@ -8,7 +8,7 @@ import (
 	"ringbin/api/web"
 )
 
-// plainText is the language of notes without colours.
+// plainText is the language of notes without syntax highlighting.
 const plainText = "plaintext"
 
 // languageMax is the longest name of a language, in bytes.

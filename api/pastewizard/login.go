@@ -24,8 +24,8 @@ func (v *visit) identify() (err error) {
 
 func (v *visit) logins() site.Logins { return site.Logins{Accounts: v.service().Accounts} }
 
-// AfterLogin returns the page that follows a login, see [site.AfterLogin]. It can be one that needs a
-// login, or the first page, which offers more after one.
+// AfterLogin returns the page to open after a login, see [site.AfterLogin]. It accepts `to` if that is a page
+// that needs a login, or the front page, which offers more to logged-in users.
 func AfterLogin(to string) string {
 	return site.AfterLogin(to, site.DashboardPath, func(path string) bool {
 		return dashboard.IsPage(path) || slices.Contains([]string{"/", keysPath, tokensPath, logsPath}, path)

@@ -16,8 +16,8 @@ import (
 	"ringbin/storage"
 )
 
-// The cookie that replaces the password of one note. Its value, from
-// notes.Service.UnlockNote, is valid for as long as the cookie.
+// The unlock cookie stands in for the password of one note. Its value comes from notes.Service.UnlockNote, and
+// expires together with the cookie.
 const (
 	unlockCookie  = "paste_" // followed by the hash of the note
 	unlockSeconds = 10 * 60
@@ -95,15 +95,15 @@ func (v *visit) openNote() error {
 	return v.redirect(http.StatusSeeOther, "/p/"+hash)
 }
 
-// ready returns the card with which the author of a secret shares it. It returns nil for other visitors and
-// for notes that burn nothing and ask for nothing.
+// ready returns the card with which the author shares a note. It returns nil for other visitors, and for notes
+// that neither burn after reading nor have a password.
 func (v *visit) ready(n notes.Note) *site.Ready {
 	if n.Account != v.caller.Account || !n.Burn && n.Password == "" {
 		return nil
 	}
 	at := v.siteData()
 	card := &site.Ready{
-		Encrypted: n.Title == encrypted.Name, // nobody may look inside before the reader
+		Encrypted: n.Title == encrypted.Name, // judged by the title: only the reader may open the content
 		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: at.Path(site.DashboardPath + "/files/note/" + n.Hash),
 		Files: at.Path(site.DashboardPath + "/files"), Home: at.Path("/"), Burns: n.Burn, Expires: n.Expires,
 	}
@@ -213,8 +213,8 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 // followCode redirects from a short URL to the note, even if the note has expired or burned. For
 // another user's private note it answers 404, as the note's own page does.
 //
-// Unlisted notes made by older versions have codes of 6 symbols, which can be guessed. So an unknown
-// code counts as a wrong secret, and above that limit no code is looked up.
+// Unlisted notes made by older versions have codes of 6 symbols, which can be guessed. So an unknown code
+// counts against the rate limit for wrong secrets. Above that limit, no code is looked up.
 func (v *visit) followCode() error {
 	if err := v.service().Limits.CheckWrongSecrets(v.addr()); err != nil {
 		return err

@@ -55,7 +55,7 @@ func (c *call) url(hash string) string { return c.base() + "/p/" + hash }
 
 func (c *call) shortURL(code string) string { return c.base() + "/s/" + code }
 
-// flagBody returns a boolean as answers have it: 1 or 0.
+// flagBody returns a boolean in the form that the API's answers use: 1 or 0.
 func flagBody(v bool) int {
 	if v {
 		return 1
@@ -63,8 +63,8 @@ func flagBody(v bool) int {
 	return 0
 }
 
-// readRequest returns the hash of the note that the client asks for, and the reader
-// with the password that was sent.
+// readRequest returns the id of the requested note, and a NoteReader with the caller and the password that was
+// sent.
 func (c *call) readRequest() (hash string, r notes.NoteReader, err error) {
 	in := c.fields.input()
 	r.Caller, hash = c.caller, in.hash()

@@ -34,7 +34,7 @@ func (in *input) noteEdit(contentMax int64) (hash string, e notes.NoteEdit) {
 	}
 }
 
-// optional calls read for a field that was sent, and returns nil if it was not.
+// optional returns a pointer to the result of read(), or nil if the field was not sent.
 func optional[T any](in *input, name fieldName, read func() T) *T {
 	if !in.sent(name) {
 		return nil

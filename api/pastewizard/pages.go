@@ -52,7 +52,7 @@ type notePage struct {
 	Encrypted        bool          // the page's script decrypts the content
 	Markdown         bool          // the content can be rendered, so the page shows the tabs
 	Prose            template.HTML // rendered Markdown; empty: the page shows the source
-	Burned           bool          // by this view
+	Burned           bool          // this view has burned the note
 	Privacy          string        // "" for a public note
 	Language         string
 	Owner            string // display name; "" if the account is gone
@@ -110,7 +110,7 @@ type tokensPage struct {
 	Tokens       []tokenRow
 	Revoked      bool   // the list includes revoked tokens
 	Next         string // route of the next page; "" on the last one
-	Other        string // route of the same list with Revoked reversed
+	Other        string // route of the same list with Revoked toggled
 	User         string // number of the account that the list is limited to; "" for all
 	Back         string // query of this page, for the way back from a form
 	DefaultLimit int64  // requests per minute
@@ -154,10 +154,9 @@ func (p *pages) show(w http.ResponseWriter, r *http.Request, page site.Page) err
 	return p.frame.Show(w, r, framed)
 }
 
-// note answers with the page of a note. The page always has the whole content,
-// since a burned note can't be read again. Content above highlight.BytesMax is
-// escaped while it is sent, without colours, so that it is not copied in memory.
-// rendered asks for Markdown as a document.
+// note answers with the page of a note. The page always has the whole content, since a burned note can't be
+// read again. Content above highlight.BytesMax is escaped while it is sent, without colours, so that it is not
+// copied in memory. If `rendered` is set, Markdown is shown as HTML instead of as source.
 func (p *pages) note(w http.ResponseWriter, r *http.Request, f site.Page, page notePage, content []byte, rendered bool) error {
 	page.Encrypted = encrypted.Is(content)
 	plain := len(content) > highlight.BytesMax || page.Encrypted

@@ -23,7 +23,7 @@ var fieldNames = []string{
 	"confirm", "key", "action", "back", "scope_read", "scope_write", "scope_admin", "link", "reason", "contact",
 }
 
-// UnmarshalText sets n to a name of fieldNames, and to "" for all others.
+// UnmarshalText sets n to the name if that is in fieldNames, and to "" otherwise.
 func (n *fieldName) UnmarshalText(name []byte) error {
 	*n = ""
 	if slices.Contains(fieldNames, string(name)) {
@@ -82,6 +82,6 @@ func (v *value) UnmarshalJSON(raw []byte) error {
 // that a field can use is a list of scopes.
 const rawMax = 1 << 10
 
-// wholeCharacters matches a JSON string without an escape for one half of a UTF-16 surrogate pair.
-// Such a half is not a character.
+// wholeCharacters matches a JSON string in which no \u escape is an unpaired UTF-16 surrogate. Such a
+// surrogate is not a character.
 var wholeCharacters = regexp.MustCompile(`^(?:[^\\]|\\(?:[^u]|u(?:[^dD]|[dD](?:[0-7]|[89abAB]..\\u[dD][c-fC-F]))))*$`)

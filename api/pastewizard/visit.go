@@ -16,7 +16,7 @@ import (
 	"ringbin/storage"
 )
 
-// access is the login that a page needs.
+// access is the kind of login that a page needs.
 type access uint8
 
 const (
@@ -101,7 +101,7 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 		web.SetRetryAfter(w.Header(), err)
 	}
 	v := &visit{d: d, w: w, r: r, at: d.addressOf(r)}
-	_ = v.identify() // the page is shown without the name, too
+	_ = v.identify() // on failure, the page only lacks the user's name
 	if d.pages.frame.ShowProblem(w, r, v.siteData(), site.Problem{Status: status, Message: message}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
@@ -167,7 +167,7 @@ func (v *visit) redirect(status int, route string) error {
 	h := v.w.Header()
 	site.SetHeaders(h)
 	h.Del("Content-Type")
-	h.Set("Cache-Control", "no-store") // as released
+	h.Set("Cache-Control", "no-store") // as in earlier releases
 	h.Set("Location", v.at.Prefix+route)
 	h.Set("Content-Length", "0")
 	v.w.WriteHeader(status)
