@@ -37,7 +37,7 @@ const (
 // checksumHeader is the start of the names of the headers and trailers with a checksum.
 const checksumHeader = "X-Amz-Checksum-"
 
-// aboutChecksums are the ends of headers that begin like one with a checksum, but have none.
+// aboutChecksums are the suffixes of the X-Amz-Checksum-* headers that carry no checksum value.
 var aboutChecksums = []string{"Algorithm", "Mode", "Type"}
 
 // body reads the content that a request carries, without framing. It computes all checksums that the
@@ -62,8 +62,8 @@ type body struct {
 	hashes    io.Writer   // all hashes above
 }
 
-// newBody prepares the body of a request for reading. It makes all checks that need only the headers.
-// If ofBody is false, the checksum headers are about something else than the body, and are ignored.
+// newBody prepares the body of a request for reading. It makes all checks that need only the headers. If
+// ofBody is false, the checksum headers do not describe the body, and are ignored.
 func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	b := &body{content: r.Body, size: r.ContentLength, md5: md5.New()} //nolint:gosec // see the import
 	if r.Body == nil {
@@ -79,7 +79,7 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	if err := b.unframe(sign); err != nil {
 		return nil, err
 	}
-	if values := r.Header["Content-Md5"]; values != nil { // an empty one is a checksum that the client has lost
+	if values := r.Header["Content-Md5"]; values != nil { // refused if empty: the client has lost its checksum
 		sum, err := base64.StdEncoding.DecodeString(values[0])
 		if err != nil || len(sum) != md5.Size {
 			return nil, &storage.Error{Op: "s3.newBody", Kind: storage.KindInvalid, Code: codeInvalidMD5, Field: "Content-MD5"}
@@ -100,7 +100,7 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	return b, nil
 }
 
-// compute makes finish return a checksum of the server's choice, if the client sends none.
+// compute makes finish return a checksum with the given algorithm, unless the client sends a checksum itself.
 func (b *body) compute(algorithm string) {
 	if create := objects.Hashes[algorithm]; create != nil && b.checksum == nil {
 		b.algorithm, b.checksum, b.own = algorithm, create(), true
@@ -108,7 +108,7 @@ func (b *body) compute(algorithm string) {
 	}
 }
 
-// unframe sets up the content according to the value of X-Amz-Content-Sha256.
+// unframe prepares the decoding of chunks or the SHA-256 check, whichever X-Amz-Content-Sha256 asks for.
 func (b *body) unframe(sign *signature) error {
 	chunks := func(signed *signature, trailing bool) {
 		c := newChunkReader(b.content, signed, trailing)
@@ -220,7 +220,7 @@ func badDigest(header string) error {
 	return &storage.Error{Op: "s3.body", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
 }
 
-// verifyChecksum compares the checksum that the client chose. The trailer must have no other one.
+// verifyChecksum compares the client's checksum with the computed one. The trailer must have no other checksum.
 func (b *body) verifyChecksum() (objects.Checksum, error) {
 	for name, values := range b.trailer {
 		algorithm, ok := strings.CutPrefix(name, checksumHeader)
@@ -241,8 +241,8 @@ func (b *body) verifyChecksum() (objects.Checksum, error) {
 	return sum, nil
 }
 
-// cause returns the reason for which content was not stored. An error of the body comes first, since
-// the code that stores content wraps it.
+// cause returns why content was not stored: the error from reading the body if there was one, or else err. The
+// read error is preferred because the code that stores content wraps it.
 func (b *body) cause(err error) error {
 	if b.failed != nil {
 		return b.failed

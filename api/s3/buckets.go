@@ -53,7 +53,7 @@ func (c *call) listBuckets() error {
 	return c.answer(out)
 }
 
-// createBucket takes the tags from the body, and any region.
+// createBucket creates a bucket with the tags in the request's body. It accepts any region.
 func (c *call) createBucket() error {
 	var in struct {
 		XMLName xml.Name      `xml:"CreateBucketConfiguration"`

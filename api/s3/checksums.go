@@ -11,7 +11,7 @@ import (
 	"ringbin/storage"
 )
 
-// Values of x-amz-checksum-type: the checksum is that of the object's bytes, or that of the checksums of its parts.
+// Values of x-amz-checksum-type. The checksum covers either the object's bytes or the checksums of its parts.
 const (
 	typeWhole     = "FULL_OBJECT"
 	typeComposite = "COMPOSITE"
@@ -52,7 +52,7 @@ func newChecksum(sum objects.Checksum) (e checksumElements) {
 	return e
 }
 
-// newPartChecksum is for parts, whose checksums have only one type.
+// newPartChecksum returns a part's checksum for XML. It omits ChecksumType, since parts have only one type.
 func newPartChecksum(sum objects.Checksum) checksumElements {
 	e := newChecksum(sum)
 	e.Type = ""
@@ -68,7 +68,7 @@ func (e *checksumElements) checksum() objects.Checksum {
 	return objects.Checksum{}
 }
 
-// uploadChecksum says in XML which checksum an upload in parts has.
+// uploadChecksum is the checksum algorithm and type of a multipart upload, in XML.
 type uploadChecksum struct {
 	Algorithm string `xml:"ChecksumAlgorithm,omitempty"`
 	Type      string `xml:"ChecksumType,omitempty"`
@@ -81,7 +81,7 @@ func newUploadChecksum(s objects.Sums) uploadChecksum {
 	return uploadChecksum{strings.ToUpper(s.Algorithm), sumsType(s)}
 }
 
-// chosenSums returns the checksum that a client wants for an upload in parts or for a copy.
+// chosenSums returns the checksum algorithm and type that a client wants for a multipart upload or a copy.
 func chosenSums(h http.Header) (objects.Sums, error) {
 	algorithm, kind := h.Get(checksumHeader+"Algorithm"), h.Get(checksumHeader+"Type")
 	s := objects.Sums{Algorithm: strings.ToLower(algorithm), Whole: kind == typeWhole}
@@ -118,8 +118,8 @@ func wholeChecksum(h http.Header) objects.Checksum {
 	return objects.Checksum{}
 }
 
-// setAskedSums sets the ETag of an object and, if the client asks for it, the checksum of what it gets: the object, or one of
-// its parts.
+// setAskedSums sets the ETag header of an object. If the client asks for it, it also sets the checksum of the
+// object or of the requested part.
 func (c *call) setAskedSums(o objects.Object) {
 	sum := o.Checksum
 	if !strings.EqualFold(c.r.Header.Get("X-Amz-Checksum-Mode"), "ENABLED") {
@@ -129,7 +129,7 @@ func (c *call) setAskedSums(o objects.Object) {
 	}
 	c.setSums(o.ETag, sum)
 	if sum.Algorithm != "" {
-		c.w.Header().Set(checksumHeader+"Type", checksumType(o.Checksum)) // how the sums of the parts make that of the object
+		c.w.Header().Set(checksumHeader+"Type", checksumType(o.Checksum)) // the object's type, even for a part
 	}
 }
 

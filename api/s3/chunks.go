@@ -20,9 +20,9 @@ const (
 	trailersMax  = 16      // lines of the trailer
 )
 
-// chunkReader removes the framing that S3 calls aws-chunked: chunks with their size in front, and a
-// trailer after the last one. In a signed body every chunk and the trailer have a signature, which
-// covers the one before it.
+// chunkReader removes the framing that S3 calls aws-chunked: chunks with their size in front, and a trailer
+// after the last one. In a signed body every chunk and the trailer have a signature, which also covers the
+// previous signature.
 //
 // A chunk's bytes are returned before its signature is known. So the content is valid only when
 // Read has returned io.EOF.
@@ -36,8 +36,8 @@ type chunkReader struct {
 	begun bool // the first chunk was reached
 	ended bool
 	left  int64 // bytes of the current chunk that are not read yet
-	// given is the signature of the current chunk as sent. previous is the one of the chunk before
-	// it, or that of the request.
+	// given is the signature that the client sent for the current chunk. previous is the signature of the
+	// preceding chunk or, for the first chunk, of the request.
 	given, previous string
 	sum             hash.Hash // SHA-256 of the current chunk
 }
@@ -186,8 +186,8 @@ func (c *chunkReader) readTrailer() error {
 	return malformedChunks("The trailer of the body has too many lines")
 }
 
-// lastLine is line for the end of the body. It returns io.EOF after the last line, which may lack its
-// line break.
+// lastLine reads a line of the trailer. Unlike the method line, it accepts a final line without a line break,
+// and returns io.EOF after it.
 func (c *chunkReader) lastLine() (string, error) {
 	if _, err := c.from.Peek(1); err != nil {
 		if errors.Is(err, io.EOF) {

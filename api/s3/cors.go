@@ -14,8 +14,8 @@ import (
 	"ringbin/storage"
 )
 
-// Browsers let a page read answers of another host only if that host allows it, and ask before most requests
-// (OPTIONS, a preflight). The rules of the bucket decide. For buckets without rules, the setting cors_origins does.
+// CORS: browsers let a page read answers of another host only if that host allows it. Before most requests they ask
+// with a preflight (OPTIONS). The bucket's CORS rules decide or, if it has none, the setting cors_origins.
 
 // codePageRefused is the code of the error for a preflight that no rule allows.
 const codePageRefused = "page_refused"
@@ -26,7 +26,7 @@ const (
 	corsBytesMax = 16 << 10
 )
 
-// corsRules are the rules of a bucket. Clients send and get them in the same form.
+// corsRules are the CORS rules of a bucket. PUT and GET use the same XML.
 type corsRules struct {
 	XMLName   xml.Name   `xml:"CORSConfiguration"`
 	Namespace string     `xml:"xmlns,attr,omitempty"`
@@ -114,7 +114,8 @@ func (c *call) deleteCORS() error {
 	return c.ok(http.StatusNoContent)
 }
 
-// findRule returns the first rule that allows a request, or nil. headers are those that the page sets itself.
+// findRule returns the first rule that allows a request, or nil. `text` is the bucket's CORS configuration,
+// and `headers` are the request headers that the page sets itself.
 func findRule(text []byte, origin, method string, headers []string) *corsRule {
 	var all corsRules
 	if xml.Unmarshal(text, &all) != nil { //nolint:gosec // never: putCORS wrote it, and it fills only this type
@@ -199,7 +200,7 @@ func (c *call) preflight() error {
 	return c.ok(http.StatusOK)
 }
 
-// allowListed lets pages of the origins that the operator lists read an answer. It reports whether the page may.
+// allowListed sets the CORS headers if the request's origin is in the operator's list, and reports whether it is.
 func allowListed(h http.Header, r *http.Request, origins []string) bool {
 	allowed := web.AllowOrigin(h, r, origins)
 	if allowed {
@@ -208,8 +209,8 @@ func allowListed(h http.Header, r *http.Request, origins []string) bool {
 	return allowed
 }
 
-// pageWriter lets pages read an answer, errors included. It looks for the rules when the answer begins: by then, the
-// operation has waited for the newest state.
+// pageWriter adds CORS headers to an answer, errors included. It looks up the bucket's rules only when the
+// answer begins: by then, the operation has waited for the newest metadata.
 type pageWriter struct {
 	http.ResponseWriter
 

@@ -8,7 +8,7 @@ import (
 )
 
 // The program encrypts no objects itself. The operator may declare that the volumes of all nodes are encrypted
-// (s3.encrypted_volumes). Only then is it true when an answer says so.
+// (s3.encrypted_volumes). Only then do answers report objects as encrypted.
 
 const (
 	encryptionHeader = "X-Amz-Server-Side-Encryption"
@@ -32,14 +32,14 @@ func (c *call) checkEncryption(wanted string) error {
 	return nil
 }
 
-// setEncryption tells the client that an object lies on encrypted volumes.
+// setEncryption sets the encryption header if the operator has declared the volumes to be encrypted.
 func (c *call) setEncryption() {
 	if c.s.Settings().S3.EncryptedVolumes {
 		c.w.Header().Set(encryptionHeader, encryption)
 	}
 }
 
-// bucketEncryption is how the objects of a bucket are encrypted. Clients send and get it in the same form.
+// bucketEncryption is how the objects of a bucket are encrypted. PUT and GET use the same XML.
 type bucketEncryption struct {
 	XMLName   xml.Name         `xml:"ServerSideEncryptionConfiguration"`
 	Namespace string           `xml:"xmlns,attr,omitempty"`
@@ -61,7 +61,7 @@ func (c *call) getEncryption() error {
 	return c.answerIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{{Algorithm: encryption}}})
 }
 
-// putEncryption accepts what holds anyway.
+// putEncryption stores nothing. It accepts only the configuration that already applies: AES256 on encrypted volumes.
 func (c *call) putEncryption() error {
 	var in bucketEncryption
 	if err := c.readXML(&in, true); err != nil {
@@ -85,7 +85,7 @@ func (c *call) putEncryption() error {
 	return c.ok(http.StatusOK)
 }
 
-// deleteEncryption brings back the default, which can't be changed.
+// deleteEncryption changes nothing: it resets a bucket to the default encryption, which every bucket always has.
 func (c *call) deleteEncryption() error {
 	if err := c.exists(); err != nil {
 		return err

@@ -118,8 +118,8 @@ var repliesByKind = map[storage.Kind]reply{
 	storage.KindCorrupt:         {500, "InternalError", "The server has failed: its log has the request id"},
 }
 
-// quotaReply answers requests for which the account's quota has no room. The code is that of a missing
-// right, because restic gives up at once after it, and repeats a request for minutes after others.
+// quotaReply answers requests that would exceed the account's quota. The code is AccessDenied because restic
+// gives up at once after that code, but retries for minutes after others.
 var quotaReply = reply{403, "AccessDenied", "The quota of the account is used up: delete something, or ask the operator for more"}
 
 // Names in the details of errors.
@@ -218,12 +218,13 @@ func unsupported(what string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
 }
 
-// malformedXML returns the error for a body whose elements are not those of the operation. text says what they must be.
+// malformedXML returns the error for a body whose XML elements do not fit the operation. `text` describes
+// what is expected.
 func malformedXML(text string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
 }
 
-// refused returns an error of KindInvalid whose code has its text in replies.
+// refused returns an error of KindInvalid with a code. The client's message comes from the table `replies`.
 func refused(code string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: code}
 }

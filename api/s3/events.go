@@ -9,8 +9,8 @@ import (
 	"ringbin/storage"
 )
 
-// notification says which changes of a bucket's objects are posted, and to which targets. Clients send and get it in the same
-// form.
+// notification is a bucket's event configuration: which changes of objects are posted to which webhooks. PUT
+// and GET use the same XML.
 type notification struct {
 	XMLName   xml.Name    `xml:"NotificationConfiguration"`
 	Namespace string      `xml:"xmlns,attr,omitempty"`
@@ -42,7 +42,7 @@ const (
 	eventsRemoved = "s3:ObjectRemoved:*"
 )
 
-// rule returns what a QueueConfiguration means.
+// rule validates a QueueConfiguration and converts it to an event rule.
 func (q queueRule) rule() (out objects.EventRule, err error) {
 	if err := known("QueueConfiguration", q.Other); err != nil {
 		return out, err

@@ -8,8 +8,8 @@ import (
 	"ringbin/storage"
 )
 
-// existingTries is how often a deletion with If-Match: * begins again, because somebody wrote the object in
-// the meantime.
+// existingTries limits the attempts of a deletion with If-Match: *. An attempt fails if somebody writes the
+// object concurrently.
 const existingTries = 10
 
 // deleteExisting deletes an object that must exist (If-Match: *).
@@ -30,7 +30,8 @@ func (c *call) deleteExisting() error {
 	}
 }
 
-// anyETag returns the ETag of an object or version. If there is none, the condition * does not hold.
+// anyETag returns the current ETag of an object or version, for the condition If-Match: *. If it does not
+// exist, the error is KindPrecondition.
 func (c *call) anyETag(n objects.Name) (string, error) {
 	o, err := c.s.Objects.Object(c.r.Context(), c.caller, n)
 	if storage.KindOf(err) == storage.KindNotFound {

@@ -12,10 +12,10 @@ import (
 	"ringbin/storage"
 )
 
-// ShareFolder lets everybody read the objects of a folder, or ends that. It changes the policy of the bucket, and keeps its
-// statements about anything else. folder is a prefix of keys that ends with a slash. To end the right for a whole bucket,
-// it may be empty. ShareFolder returns KindInvalid for a folder that no policy can name, and KindConflict if a statement
-// shares the folder together with something else.
+// ShareFolder grants or revokes public read access to the objects of a folder. It edits the bucket's policy
+// and keeps unrelated statements. `folder` is a key prefix that ends with a slash. It may be empty to revoke
+// access to the whole bucket. ShareFolder returns KindInvalid for a folder that no policy can name, and
+// KindConflict if a statement shares the folder together with something else.
 func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error {
 	const op = "s3.ShareFolder"
 	switch {
@@ -44,8 +44,8 @@ type statement struct {
 	Resource  string
 }
 
-// withFolder returns a policy that lets everybody read a folder if shared is set, and otherwise does not. text is the
-// policy until now. Without any statement there is no policy.
+// withFolder takes the current policy in `text`, and adds or removes public read access to a folder, depending
+// on `shared`. It returns the new policy and its grants, or nil if no statement is left.
 func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []objects.Grant, error) {
 	out := struct {
 		Version   string
@@ -102,7 +102,7 @@ type oneStatement struct {
 	grants []objects.Grant
 }
 
-// isOnly reports whether all rights of the statement are for everybody, and fit.
+// isOnly reports whether every grant of the statement is public and satisfies the predicate `fits`.
 func (s oneStatement) isOnly(fits func(objects.Grant) bool) bool {
 	return !slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account != "" || !fits(g) })
 }
@@ -128,8 +128,8 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 	return id, all, nil
 }
 
-// withoutLocation removes the statements that only tell everybody the region of the bucket, unless everybody has another right.
-// MinIO's client adds such a statement when it shares a folder.
+// withoutLocation removes the statements that only make GetBucketLocation public, unless the policy has
+// another public grant. MinIO's client adds such a statement when it shares a folder.
 func withoutLocation(all []oneStatement) []oneStatement {
 	for _, s := range all {
 		if slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account == "" && g.Acts != objects.ActLocate }) {

@@ -23,9 +23,9 @@ import (
 	"ringbin/storage"
 )
 
-// Forms let a browser upload an object to a bucket without a key. The owner of the bucket signs a policy, which says
-// what the form may send, and until when. Signature and policy are fields of the form, so the path tells a form from
-// requests to the other APIs.
+// Forms let a browser upload an object to a bucket without a key. The owner of the bucket signs a policy,
+// which says what the form may send, and until when. Signature and policy are fields of the form, so only the
+// path distinguishes a form from requests to the other APIs.
 
 // Limits of the fields before the file.
 const (
@@ -41,8 +41,8 @@ const (
 	codeFormTooLarge = "form_too_large"
 )
 
-// IsForm reports whether a request to a host that several APIs share may be a form for the bucket in its path, or the
-// preflight for one. The caller makes sure that no other API takes POST at this path.
+// IsForm reports whether a request may be a form upload to the bucket in its path, or the preflight for one.
+// It is for hosts that several APIs share. The caller must check that no other API accepts POST at this path.
 func IsForm(r *http.Request) bool {
 	if !isBucketName(strings.Trim(r.URL.Path, "/")) {
 		return false
@@ -60,7 +60,7 @@ func isForm(r *http.Request) bool {
 
 func (c *call) hasForm() bool { return c.bucket != "" && c.key == "" && isForm(c.r) }
 
-// postObject stores the file of a form. c.r becomes the request that would upload the same without a form.
+// postObject stores the file of a form. It replaces c.r by the equivalent plain upload request.
 func (c *call) postObject(now time.Time) error {
 	values, file, err := readForm(c.r)
 	if err == nil {
@@ -82,7 +82,7 @@ func (c *call) postObject(now time.Time) error {
 		return err
 	}
 	at := c.url()
-	c.r = c.r.WithContext(c.r.Context()) // a copy: the code around this handler goes on with its own
+	c.r = c.r.WithContext(c.r.Context()) // a copy, so that the middleware's request stays unchanged
 	if c.r.Header, err = formHeader(values); err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func badPolicy(text string, err error) error {
 	return &storage.Error{Op: "s3.formPolicy", Kind: storage.KindInvalid, Code: codeFormPolicy, Text: text, Err: err}
 }
 
-// parseFormPolicy reads a policy. Its members are those of Amazon's, in their case.
+// parseFormPolicy reads a policy. Its JSON members have Amazon's names, which are case-sensitive.
 func parseFormPolicy(text string) (formPolicy, error) {
 	p := formPolicy{most: math.MaxInt64 - 1}
 	var in map[string]json.RawMessage // a struct would accept names in any case
@@ -243,7 +243,7 @@ func (p *formPolicy) add(condition json.RawMessage) error {
 	return nil
 }
 
-// formText is a text or a number of a policy.
+// formText is a JSON string or number in a form's policy, kept as text.
 type formText string
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -259,7 +259,8 @@ func (t *formText) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// freeFields are the fields that a policy need not name. So are those that begin with x-ignore-.
+// freeFields are the form fields that need no condition in the policy. Fields that begin with x-ignore-
+// need none either.
 var freeFields = []string{"policy", "x-amz-signature"}
 
 // check compares the fields of a form with its policy. Each field needs a condition.
@@ -289,7 +290,7 @@ func (p *formPolicy) check(values map[string]string, now time.Time) error {
 	return nil
 }
 
-// formHeader returns the headers with which a request would upload the same as a form.
+// formHeader converts the fields of a form to the headers of an equivalent plain upload.
 func formHeader(values map[string]string) (http.Header, error) {
 	h := http.Header{}
 	for field, value := range values {
@@ -310,7 +311,7 @@ func formHeader(values map[string]string) (http.Header, error) {
 	return h, nil
 }
 
-// storeFile stores the body of c.r, of which only the lower limit in bytes is known.
+// storeFile stores the body of c.r, whose size is not known in advance. It refuses a body of fewer than `least` bytes.
 func (c *call) storeFile(least int64) (objects.Object, error) {
 	to, err := c.write()
 	if err != nil {
@@ -336,7 +337,8 @@ func (c *call) storeFile(least int64) (objects.Object, error) {
 	return o, nil
 }
 
-// answerForm answers as the form wishes. at is the URL of the new object.
+// answerForm sends the redirect or status that the form's success_action_* fields ask for. `at` is the URL
+// of the new object.
 func (c *call) answerForm(values map[string]string, at, etag string) error {
 	h := c.w.Header()
 	if to, err := url.Parse(values["success_action_redirect"]); err == nil && to.Host != "" && (to.Scheme == "https" || to.Scheme == "http") {

@@ -34,8 +34,8 @@ const (
 	aclOwner   = "bucket-owner-full-control" // says nothing about others
 )
 
-// checkHeaders refuses requests that ask for a function which this server lacks. public reports whether
-// the server has public buckets.
+// checkHeaders refuses requests that ask for a function which this server lacks. `public` is true if the
+// server supports public buckets.
 func checkHeaders(h http.Header, public bool) error {
 	for name, values := range h {
 		if !strings.HasPrefix(name, "X-Amz-") || strings.Join(values, "") == "" {
@@ -54,8 +54,8 @@ func checkHeaders(h http.Header, public bool) error {
 	return nil
 }
 
-// storageClasses lists the classes that an upload may name. All objects are stored as STANDARD, which
-// keeps what the others promise.
+// storageClasses lists the classes that an upload may name. All objects are stored as STANDARD, which meets
+// the guarantees of all other classes.
 var storageClasses = []string{
 	storageClass, "DEEP_ARCHIVE", "EXPRESS_ONEZONE", "GLACIER", "GLACIER_IR", "INTELLIGENT_TIERING", "ONEZONE_IA", "REDUCED_REDUNDANCY", "STANDARD_IA",
 }
@@ -69,15 +69,15 @@ func hasPrefix(name string, all []string) bool {
 	return false
 }
 
-// ownParameters lists the parameters of signed URLs that are not headers. Those about checksums
-// describe an empty body, because the client did not have the body when it signed the URL.
+// ownParameters lists the parameters of signed URLs that are not headers. The checksum parameters describe an
+// empty body, because the client did not have the body when it signed the URL.
 var ownParameters = []string{
 	"X-Amz-Algorithm", "X-Amz-Checksum-", "X-Amz-Content-Sha256", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Decoded-Content-Length", "X-Amz-Expires",
 	"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Security-Token", "X-Amz-Signature", "X-Amz-Signedheaders", "X-Amz-Trailer",
 }
 
-// withParameters returns the headers of a request with those that its signed URL has as parameters.
-// Some clients put x-amz- headers there.
+// withParameters returns a copy of the headers, plus the x-amz- headers that some clients send as query
+// parameters of a signed URL.
 func withParameters(h http.Header, q url.Values) http.Header {
 	all := h.Clone()
 	for parameter, values := range q {
@@ -89,7 +89,7 @@ func withParameters(h http.Header, q url.Values) http.Header {
 	return all
 }
 
-// keptHeader returns what an object keeps of the headers of its upload.
+// keptHeader returns the headers of an upload that are stored with the object.
 func keptHeader(h http.Header) (objects.Header, error) {
 	kept := objects.Header{Meta: map[string]string{}}
 	total := 0
@@ -125,7 +125,7 @@ func keptHeader(h http.Header) (objects.Header, error) {
 	return kept, nil
 }
 
-// fieldsOf returns the fields of a header that have a header of their own, by its name.
+// fieldsOf maps the names of the standard HTTP headers that an object stores to their fields in h.
 func fieldsOf(h *objects.Header) map[string]*string {
 	return map[string]*string{
 		"Cache-Control": &h.CacheControl, "Content-Disposition": &h.ContentDisposition, "Content-Encoding": &h.ContentEncoding,
@@ -145,7 +145,7 @@ func withoutChunked(encoding string) string {
 	return strings.Join(kept, ", ")
 }
 
-// setHeader writes the headers that an object has kept.
+// setHeader copies the headers that are stored with an object to the answer.
 func setHeader(h http.Header, kept objects.Header) {
 	for name, field := range fieldsOf(&kept) {
 		if *field != "" {
@@ -180,8 +180,8 @@ func condition(h http.Header) (objects.Condition, error) {
 	return cond, nil
 }
 
-// wantETag refuses an ETag of quotes alone. A client that has lost the ETag sends that, and its
-// condition must not be dropped.
+// wantETag is the error text for an empty ETag, which is only quotes. A client that has lost the ETag sends
+// that, and its condition must not be dropped.
 const wantETag = "must be an ETag, not an empty one"
 
 func unquote(etag string) string { return strings.Trim(strings.TrimSpace(etag), `"`) }

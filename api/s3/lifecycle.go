@@ -11,9 +11,9 @@ import (
 
 const ruleIDMax = 255 // bytes
 
-// lifecycle is the configuration that says when the objects of a bucket expire. Clients send and get
-// it in the same form. Each Other collects elements that this server does not know: they would keep
-// or delete objects in another way, so none may be ignored.
+// lifecycle is the configuration that says when the objects of a bucket expire. PUT and GET use the same XML.
+// The fields named Other collect unknown elements. These must be refused, because they could change which
+// objects are kept or deleted.
 type lifecycle struct {
 	XMLName   xml.Name        `xml:"LifecycleConfiguration"`
 	Namespace string          `xml:"xmlns,attr,omitempty"`
@@ -117,7 +117,8 @@ func (c *call) putLifecycle() error {
 	return c.ok(http.StatusOK)
 }
 
-// known returns an error that names the first of some elements that this server does not know.
+// known returns an error that names the first unknown XML element in `others`, or nil if there is none. The
+// argument `in` is the name of the parent element.
 func known(in string, others []unknown) error {
 	if len(others) == 0 {
 		return nil

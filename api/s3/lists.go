@@ -26,8 +26,8 @@ func (c *call) limit(parameter string) (int, error) {
 	return int(min(n, pageMax)), nil
 }
 
-// continuation returns the name behind which a page begins, from the token of an earlier answer. It is ""
-// for the first page.
+// continuation decodes the request's continuation token. It returns the name after which the page begins, or
+// "" for the first page.
 func (c *call) continuation() (last string, err error) {
 	const name = "continuation-token"
 	b, err := base64.RawURLEncoding.DecodeString(c.query.Get(name))
@@ -37,11 +37,11 @@ func (c *call) continuation() (last string, err error) {
 	return string(b), nil
 }
 
-// newContinuation returns the token for the page behind a name.
+// newContinuation returns the token for the page that begins after the name `last`.
 func newContinuation(last string) string { return base64.RawURLEncoding.EncodeToString([]byte(last)) }
 
-// encoder returns the function that writes keys and prefixes into a list. With encoding-type=url they
-// are percent-encoded, because XML lacks some characters.
+// encoder returns the function that encodes keys and prefixes for a listing. With encoding-type=url they are
+// percent-encoded, because XML can't represent some characters.
 func (c *call) encoder() (encoding string, text func(string) string, err error) {
 	switch encoding = c.query.Get("encoding-type"); encoding {
 	case "":
@@ -139,7 +139,7 @@ func (c *call) listObjects() error {
 	}
 	for _, o := range page.Objects {
 		one := listedObject{text(o.Key), date(o.Modified), quote(o.ETag), o.Size, storageClass, nil}
-		if c.caller.Account != "" && (!second || q.Get("fetch-owner") == "true") { // strangers need not know accounts
+		if c.caller.Account != "" && (!second || q.Get("fetch-owner") == "true") { // not for anonymous callers
 			one.Owner = &owner{page.Owner, page.Owner}
 		}
 		out.Contents = append(out.Contents, one)
@@ -165,8 +165,8 @@ func (c *call) listObjects() error {
 // storageClass is the class of all objects.
 const storageClass = "STANDARD"
 
-// listUploads lists the uploads in a bucket that are not completed. With a delimiter, keys that
-// contain it behind the prefix are folded like those of objects.
+// listUploads lists the uploads in a bucket that are not completed. Keys that contain the delimiter after the
+// prefix are grouped into common prefixes, as in ListObjects.
 func (c *call) listUploads() error {
 	type upload struct {
 		Key          string
@@ -213,7 +213,7 @@ func (c *call) listUploads() error {
 		Namespace: namespace, Bucket: c.bucket, KeyMarker: text(after), UploadIDMarker: q.Get("upload-id-marker"), Prefix: text(prefix),
 		Delimiter: text(delimiter), EncodingType: encoding, MaxUploads: limit, IsTruncated: more,
 	}
-	listed := folded(after, prefix, delimiter) // by the page before
+	listed := folded(after, prefix, delimiter) // the common prefix that the previous page has listed
 	for _, u := range all {
 		common := folded(u.Key, prefix, delimiter)
 		if common == "" {

@@ -43,10 +43,10 @@ func holdStatus(on bool) string {
 	return "OFF"
 }
 
-// bypasses reports whether a request wants to end a lock that is not for compliance.
+// bypasses reports whether a request asks to override a lock in governance mode.
 func bypasses(h http.Header) bool { return strings.EqualFold(h.Get(governanceHeader), "true") }
 
-// retention reads a mode with its date. Both are empty for none.
+// retention parses a lock mode and its retain-until date. If both are empty, there is no retention.
 func retention(mode, until string) (l objects.Lock, err error) {
 	if mode == "" && until == "" {
 		return l, nil
@@ -74,7 +74,7 @@ func wantedLock(h http.Header) (objects.Lock, error) {
 	return l, err
 }
 
-// setLock shows the lock of a version.
+// setLock sets the headers that describe the lock of an object version.
 func setLock(h http.Header, l objects.Lock) {
 	if l.Mode != objects.LockNone {
 		h.Set(lockModeHeader, modeName(l.Mode))
@@ -85,7 +85,7 @@ func setLock(h http.Header, l objects.Lock) {
 	}
 }
 
-// bucketLock says how the versions of a bucket are locked. Clients send and get it in the same form.
+// bucketLock is a bucket's object lock configuration. PUT and GET use the same XML.
 type bucketLock struct {
 	XMLName   xml.Name  `xml:"ObjectLockConfiguration"`
 	Namespace string    `xml:"xmlns,attr,omitempty"`
@@ -179,7 +179,7 @@ func (in bucketLock) lock() (l objects.BucketLock, err error) {
 	return l, nil
 }
 
-// versionRetention is until when a version is locked. Clients send and get it in the same form.
+// versionRetention is the mode and end date of a version's lock. PUT and GET use the same XML.
 type versionRetention struct {
 	XMLName   xml.Name  `xml:"Retention"`
 	Namespace string    `xml:"xmlns,attr,omitempty"`
@@ -188,7 +188,8 @@ type versionRetention struct {
 	Other     []unknown `xml:",any"`
 }
 
-// lockOf returns the lock of the version that a request names. It returns an error if the bucket has no locks.
+// lockOf returns the lock of the version that a request names. It returns an error if object lock is off
+// for the bucket.
 func (c *call) lockOf() (objects.Lock, error) {
 	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.name())
 	if err != nil {
@@ -227,7 +228,7 @@ func (c *call) putRetention() error {
 	return c.update(objects.Change{Retention: &l, Bypass: bypasses(c.r.Header)})
 }
 
-// update changes traits of the version that a request names.
+// update changes the lock, tags or ACL of the object version that a request names.
 func (c *call) update(change objects.Change) error {
 	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.name(), change)
 	if err != nil {
@@ -237,7 +238,7 @@ func (c *call) update(change objects.Change) error {
 	return c.ok(http.StatusOK)
 }
 
-// legalHold keeps a version until somebody ends the hold. Clients send and get it in the same form.
+// legalHold keeps a version until somebody ends the hold. PUT and GET use the same XML.
 type legalHold struct {
 	XMLName   xml.Name  `xml:"LegalHold"`
 	Namespace string    `xml:"xmlns,attr,omitempty"`

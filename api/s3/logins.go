@@ -14,14 +14,15 @@ import (
 	"ringbin/node/objects"
 )
 
-// The pages of a bucket upload files with a login in place of a signature. Otherwise their requests are those of
-// every client of S3. The caller makes sure that no other site has sent them.
+// The dashboard's bucket pages upload files with a login session instead of a signature. Otherwise they send
+// ordinary S3 requests. The caller must check that the requests are not cross-site.
 
-// uploading lists the operations that a login can carry out.
+// uploading lists the operations that are allowed with a login session.
 var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "AbortMultipartUpload"}
 
-// Upload carries out an operation that uploads an object, or a part of one. The query of the request selects it. Its
-// parameter call stands for the header amz-sdk-invocation-id, which marks requests with a signature.
+// Upload carries out an operation that uploads an object, or a part of one. The query of the request
+// selects it. The query parameter "call" replaces the header amz-sdk-invocation-id, because that header
+// would route the request to the S3 API, which needs a signature.
 func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
 	c := d.loggedIn(w, r, caller, bucket, key)
 	op, err := c.operation()
@@ -41,7 +42,7 @@ func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts
 		c.r = c.r.Clone(c.r.Context())
 		c.r.Header.Set("Amz-Sdk-Invocation-Id", id)
 	}
-	if op.name == "CreateMultipartUpload" { // else the client would learn only at the end that it can't have the name
+	if op.name == "CreateMultipartUpload" { // refuse an unavailable name now, not after the last part
 		to, err := c.write()
 		if err == nil {
 			err = c.s.Objects.Check(c.r.Context(), caller, to, -1)
@@ -53,7 +54,7 @@ func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts
 	return op.do(c)
 }
 
-// StoreFile stores a file of a form. With replace unset, there must be no object of this name.
+// StoreFile stores a file of a form. Unless `replace` is set, it fails if the object already exists.
 func (d *Dialect) StoreFile(r *http.Request, caller accounts.Caller, bucket, key string, file *fields.Field, replace bool) error {
 	c := d.loggedIn(nil, r.Clone(r.Context()), caller, bucket, key)
 	c.r.Header = http.Header{"Content-Type": {file.ContentType}}
@@ -69,8 +70,8 @@ func (d *Dialect) loggedIn(w http.ResponseWriter, r *http.Request, caller accoun
 	return &call{s: d.s, w: w, r: r, query: r.URL.Query(), bucket: bucket, key: key, caller: caller, sign: &signature{payload: unsignedPayload}}
 }
 
-// SignedURL returns a URL under which everybody can read an object for some time, of at most a week. base is the URL
-// of the site, and key the id of the access key that signs.
+// SignedURL returns a presigned URL with which anybody can read an object for the duration `life`, at most a
+// week. `base` is the URL of the site, and `key` is the id of the access key that signs.
 func (d *Dialect) SignedURL(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error) {
 	_, secret, err := d.s.Keys.Key(ctx, key)
 	if err != nil {

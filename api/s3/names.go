@@ -7,10 +7,10 @@ import (
 	"ringbin/node/objects"
 )
 
-// XML has no control characters, so lists show them as U+FFFD unless the client asks for percent-encoded
-// names. Clients such as rclone with provider=Other don't ask. They read by the names in the list, and
-// continue and open folders by them. The functions in this file find out which names are meant. Writes and
-// deletions take every name literally.
+// XML can't represent control characters, so listings show them as U+FFFD unless the client asks for
+// percent-encoded names. Clients such as rclone with provider=Other don't ask. They then use the altered names
+// to read objects, continue listings and open folders. The functions in this file map such names back to the
+// real keys. Writes and deletions take every name literally.
 
 // shown returns a character as a list in XML shows it.
 func shown(r rune) rune {
@@ -20,7 +20,7 @@ func shown(r rune) rune {
 	return r
 }
 
-// meantBy returns the start of a key that a list shows as name, or "" if the key begins differently.
+// meantBy returns the prefix of `key` that a listing would show as `name`, or "" if there is no such prefix.
 func meantBy(name, key string) string {
 	at := 0
 	for _, want := range name {
@@ -33,9 +33,9 @@ func meantBy(name, key string) string {
 	return key[:at]
 }
 
-// meant returns the first name, or start of a name, that a list of the bucket shows as name. It returns name
-// itself if there is none. only reports whether there is one alone. meant reads one page of the list: keys
-// with a control character come before all others that begin alike.
+// meant returns the first real key or key prefix that a listing shows as `name`, or `name` itself if there is
+// none. The result `only` is false if several match. Reading one page of the listing suffices, because keys
+// with a control character sort before all others with the same prefix.
 func (c *call) meant(name string) (key string, only bool, err error) {
 	before, _, replaced := strings.Cut(name, string(utf8.RuneError))
 	if !replaced || c.query.Get("encoding-type") != "" {
@@ -64,9 +64,9 @@ func (c *call) meant(name string) (key string, only bool, err error) {
 	return key, true, nil
 }
 
-// readMeant lets a request read the object that a list shows under its key.
+// readMeant replaces c.key by the real key that a listing shows under that name, if exactly one matches.
 func (c *call) readMeant() error {
-	if c.sign == nil { // strangers see no lists
+	if c.sign == nil { // anonymous clients see no listings
 		return nil
 	}
 	key, only, err := c.meant(c.key)

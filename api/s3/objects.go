@@ -83,7 +83,7 @@ func (c *call) setSums(etag string, sum objects.Checksum) {
 	}
 }
 
-// setExpiry tells the client when a rule of the bucket deletes an object.
+// setExpiry sets the header X-Amz-Expiration if a lifecycle rule will delete the object.
 func (c *call) setExpiry(o objects.Object) {
 	if o.Expires != 0 {
 		at := time.UnixMilli(o.Expires).UTC().Format(http.TimeFormat)
@@ -125,7 +125,7 @@ func (c *call) getObject() error {
 	setLock(h, o.Traits.Lock)
 	c.setTagCount(o)
 	c.setExpiry(o)
-	if !c.ownHost { // others have objects or pages on this host
+	if !c.ownHost { // the host is shared with other buckets or the web pages
 		h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	}
 	h.Add("Vary", "Service-Worker")
@@ -151,8 +151,8 @@ func (c *call) getObject() error {
 	return err
 }
 
-// selectPart makes the request one for the bytes of a part. Clients read the parts of an object at the
-// same time. An object that was not uploaded in parts has one.
+// selectPart turns a request with partNumber into a range request for that part. Clients use this to read
+// parts in parallel. An object that was not uploaded in parts counts as one part.
 func (c *call) selectPart(o objects.Object, content objects.Content) error {
 	_, number, err := c.uploadedPart()
 	if err != nil {
@@ -179,8 +179,8 @@ func (c *call) selectPart(o objects.Object, content objects.Content) error {
 	return nil
 }
 
-// isPlainRange reports whether a request asks for one range, without conditions. S3 has no range of an
-// empty object, and clients find out by such a request that an object is empty.
+// isPlainRange reports whether a request asks for one range, without conditions. S3 refuses every range of an
+// empty object, and clients use such a request to detect empty objects.
 func (c *call) isPlainRange() bool {
 	h := c.r.Header
 	bytes, ok := strings.CutPrefix(h.Get("Range"), "bytes=")
@@ -233,7 +233,7 @@ func (w *objectWriter) WriteHeader(status int) {
 // Unwrap is for http.ResponseController.
 func (w *objectWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// unread is the content of an object in an answer without a body.
+// unread is a placeholder for an object's content, for answers without a body.
 type unread struct{}
 
 func (unread) Read([]byte) (int, error)                { return 0, io.EOF }
@@ -269,7 +269,8 @@ func (c *call) copyObject() error {
 	if to.KeepTags, err = keepsTags(c.r.Header); err != nil {
 		return err
 	}
-	// These can change an object elsewhere, so clients copy it onto itself with them. Here each object has both anyway.
+	// On other servers these headers can change an object, so clients send them to copy an object onto
+	// itself. Here all objects have the same encryption and storage class anyway.
 	to.Renew = c.r.Header.Get(encryptionHeader) != "" || c.r.Header.Get("X-Amz-Storage-Class") != ""
 	replace := false
 	switch directive := c.r.Header.Get("X-Amz-Metadata-Directive"); directive {
@@ -419,7 +420,8 @@ func (c *call) wantedDeletion(one deletion) (d objects.Deletion, err error) {
 	return d, err
 }
 
-// deletedAs returns the result of a deletion in which the client named a version, or "".
+// deletedAs returns the entry for one deleted object in the answer. `named` is the version id that the
+// client sent, or "".
 func deletedAs(named string, d objects.Deleted) deletedObject {
 	out := deletedObject{Key: d.Key, Marker: d.Marker}
 	if d.Version != "" || named != objects.VersionNull { // in a bucket without versions, null is the object itself

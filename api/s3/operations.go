@@ -120,7 +120,7 @@ func operations() []operation {
 // table is the result of operations. It must not be changed.
 var table = operations()
 
-// otherSubresources lists subresources that no operation has, and that can have a value.
+// otherSubresources lists subresources that select no operation here, and whose query parameter can have a value.
 var otherSubresources = []string{"analytics", "append", "intelligent-tiering", "inventory", "metrics", partNumber, "select", "select-type"}
 
 // plainParameters lists parameters that may be empty and select no operation.
@@ -171,8 +171,8 @@ func (c *call) operation() (operation, error) {
 	return operation{name: "Unsupported"}, unsupportedParameter(subresource)
 }
 
-// subresourceOf returns the parameter that selects an operation, or "". A parameter without a value
-// that this package does not know counts as a subresource, since most of S3's have none.
+// subresourceOf returns the parameter that selects an operation, or "". An unknown parameter without a value
+// counts as a subresource, since most S3 subresources have no value.
 func subresourceOf(q map[string][]string, at level) (string, error) {
 	var found []string
 	for name, values := range q {
@@ -223,7 +223,7 @@ func notConfigured(code string) error {
 	return &storage.Error{Op: "s3.missing", Kind: storage.KindNotFound, Code: codeNotConfigured, Details: map[string]any{detailCode: code}}
 }
 
-// empty returns an operation that answers with an empty element of a name.
+// empty returns an operation that answers with an empty XML element of the given name.
 func empty(element string) func(*call) error {
 	return func(c *call) error {
 		return c.answerIfExists(struct {
@@ -256,7 +256,7 @@ type owner struct {
 
 func (c *call) owner() owner { return owner{c.caller.Account, c.caller.Account} }
 
-// everybody is S3's name for all people.
+// everybody is the URI of the S3 group that includes all users, even anonymous ones.
 const everybody = "http://acs.amazonaws.com/groups/global/AllUsers"
 
 // acl answers that the owner has full access, and everybody can read if the bucket or object is public.

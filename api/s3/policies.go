@@ -11,20 +11,20 @@ import (
 	"ringbin/storage"
 )
 
-// A policy is a text in JSON. Each of its statements allows accounts, or everybody, some actions in a bucket. newGrants
-// makes a list of these rights. It refuses each element that has no place in the list, because the owner would rely on it.
+// A bucket policy is a JSON document. Each statement allows some actions to accounts or to everybody. newGrants turns
+// it into a list of grants. It refuses any element that grants can't express, because the owner would rely on it.
 
 // policyMax is the size of the largest policy in bytes.
 const policyMax = 20 << 10
 
-// codeMalformedPolicy is the code of errors about a policy that is wrong, not only beyond what this server can do.
+// codeMalformedPolicy is the error code for an invalid policy, as opposed to one that uses an unsupported feature.
 const codeMalformedPolicy = "malformed_policy"
 
 // everyone is the Principal that stands for everybody.
 const everyone = "*"
 
-// policyActions has what each action of a policy allows, in lower case because case does not count. A pattern stands for all
-// that others can do in a bucket, which does not include its settings.
+// policyActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions ignore
+// case. A wildcard covers only what non-owners can do in a bucket, which excludes the bucket's settings.
 var policyActions = map[string]objects.Acts{
 	"s3:getobject":         objects.ActGet,
 	"s3:getobjectversion":  objects.ActGetVersions,
@@ -57,7 +57,7 @@ type policyText struct {
 	grants []objects.Grant
 }
 
-// newGrants returns what a policy of a bucket says.
+// newGrants parses a bucket policy and returns its grants.
 func newGrants(text []byte, bucket string) ([]objects.Grant, error) {
 	compact, ok := rawjson.Compact(text)
 	if !ok {
@@ -118,7 +118,7 @@ func (p *policyText) texts(element string, at rawjson.Span) ([]string, error) {
 	return all, nil
 }
 
-// members returns the members of an object. It refuses others than those that are known, and a name that occurs twice.
+// members returns the members of a JSON object. It refuses duplicate names, and names that are not in `known`.
 func (p *policyText) members(element string, at rawjson.Span, known ...string) (map[string]rawjson.Span, error) {
 	if p.text[at.Start] != '{' {
 		return nil, malformed(element, "must be a JSON object")
@@ -139,7 +139,7 @@ func (p *policyText) members(element string, at rawjson.Span, known ...string) (
 	return all, nil
 }
 
-// only returns the member of an object that has one. ok is false for any other value.
+// only returns the single member of a JSON object. ok is false unless the value is an object with exactly one member.
 func (p *policyText) only(at rawjson.Span) (m rawjson.Child, ok bool) {
 	n := 0
 	for m = range rawjson.Children(p.text, at) {
@@ -195,7 +195,7 @@ func (p *policyText) statement(at rawjson.Span) error {
 	return nil
 }
 
-// add adds a grant, or what it allows to an equal one.
+// add adds a grant, or merges its actions into an existing grant for the same account and prefix.
 func (p *policyText) add(g objects.Grant) {
 	if g.Acts == 0 {
 		return
@@ -291,7 +291,8 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 	return acts, err
 }
 
-// condition returns grants with the prefixes for which a statement allows lists, or nil if it has no condition.
+// condition parses a statement's Condition. It returns one grant for each prefix that may be listed, or nil
+// if there is no Condition.
 func (p *policyText) condition(at rawjson.Span) (lists []objects.Grant, err error) {
 	if at.End == 0 {
 		return nil, nil
@@ -381,7 +382,8 @@ func (c *call) policyStatus() error {
 	}{Namespace: namespace, IsPublic: objects.IsPublic(b.Grants)})
 }
 
-// publicBlock is the configuration that takes all rights from everybody. This server has no parts of it.
+// publicBlock is the configuration that blocks all public access to a bucket. This server supports its four
+// flags only all on or all off.
 type publicBlock struct {
 	XMLName    xml.Name  `xml:"PublicAccessBlockConfiguration"`
 	Namespace  string    `xml:"xmlns,attr,omitempty"`

@@ -11,21 +11,21 @@ import (
 	"ringbin/storage"
 )
 
-// The domain of the S3 API (--s3-domain) is a host apart from the pages:
+// The domain of the S3 API (--s3-domain) is separate from the host of the web pages:
 //
 //	BUCKET.DOMAIN/KEY, DOMAIN/BUCKET/KEY   signed requests; without a signature, what everybody may read
 //
 // Each bucket has an origin of its own at BUCKET.DOMAIN, so web pages in it work as on any web server.
 // At the other hosts, browsers run nothing that an object contains.
 
-// Has reports whether a request belongs to the S3 API: it is signed, its client forgot to sign it, or it
-// names the domain of the API, which may be "".
+// Has reports whether a request belongs to the S3 API. It does if it is signed, comes from an S3 client
+// without a key, or has a host in the API's domain. `domain` may be "".
 func Has(r *http.Request, domain string) bool {
 	_, at := objects.BucketAt(r.Host, domain)
 	return at || Signed(r) || lacksSignature(r)
 }
 
-// visitBucket lists the operations on buckets that a policy can allow everybody.
+// visitBucket lists the bucket operations that a policy can allow without a signature.
 var visitBucket = []string{"ListObjects", "HeadBucket", "GetBucketLocation"}
 
 // visit answers a request without a signature. Such requests can only read.
@@ -49,7 +49,7 @@ func (c *call) visit() error {
 	if c.r.Method != get && c.r.Method != head || c.bucket == "" {
 		return unsigned
 	}
-	for name := range c.query { // others may be for the scripts of a page
+	for name := range c.query { // unknown parameters pass: a page's scripts may use them
 		if name == partNumber || name == "versionId" || slices.ContainsFunc(table, func(op operation) bool { return name != "" && op.level == object && op.subresource == name }) {
 			return unsigned
 		}
@@ -67,7 +67,8 @@ func (c *call) visit() error {
 	return nil
 }
 
-// orFolder leads a stranger from /2026 to /2026/ if that folder has a page. Otherwise it returns err.
+// orFolder redirects an anonymous request for a missing key, such as /2026, to /2026/ if that folder has an
+// index page. Otherwise it returns err.
 func (c *call) orFolder(err error) error {
 	if storage.CodeOf(err) != "no_such_key" || strings.HasSuffix(c.key, "/"+objects.IndexName) {
 		return err
@@ -84,8 +85,7 @@ func (c *call) orFolder(err error) error {
 	return c.ok(http.StatusFound)
 }
 
-// publicACL returns what x-amz-acl says about who may read: everybody or the owner. It returns nil if
-// the header does not say so.
+// publicACL returns true if x-amz-acl is public-read, false if it is private, and nil otherwise.
 func publicACL(h http.Header) *bool {
 	switch h.Get("X-Amz-Acl") {
 	case aclPublic:
@@ -115,8 +115,8 @@ func (c *call) putACL() error {
 	return c.ok(http.StatusOK)
 }
 
-// wantedACL reports whether a request to change an ACL makes a bucket public. It accepts the header
-// x-amz-acl, and a body with the grants that the operation acl answers with.
+// wantedACL reports whether a request to change an ACL makes a bucket public. It accepts the header x-amz-acl,
+// and a body with the grants that GET ?acl returns.
 func (c *call) wantedACL() (public bool, err error) {
 	if public := publicACL(c.r.Header); public != nil {
 		return *public, c.readXML(nil, true)

@@ -83,7 +83,7 @@ type Objects interface {
 	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error
 }
 
-// Traits changes what objects have besides their bytes, and whether a bucket keeps their versions.
+// Traits changes the locks, tags and ACLs of objects, and the versioning and lock settings of buckets.
 type Traits interface {
 	SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error
 	SetLock(ctx context.Context, c accounts.Caller, bucket string, l objects.BucketLock) error
@@ -134,7 +134,7 @@ type call struct {
 	r           *http.Request
 	query       url.Values
 	bucket, key string // "": none
-	ownHost     bool   // the host is that of the bucket alone
+	ownHost     bool   // the host is BUCKET.DOMAIN, which serves only this bucket
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
 }
@@ -224,7 +224,7 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	}
 	c.sign, c.caller = sign, caller
 	if sign.presigned {
-		c.r = c.r.WithContext(ctx) // a copy: the code around this handler goes on with its own
+		c.r = c.r.WithContext(ctx) // a copy, so that the middleware's request stays unchanged
 		c.r.Header = withParameters(c.r.Header, c.query)
 	}
 	return nil
@@ -233,7 +233,7 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 // admit counts a request against the limits of its key and of its account.
 func (c *call) admit() error {
 	if isBucketName(c.bucket) {
-		web.RecordOf(c.r).Path = "/" + c.bucket // never the key, which may say more than the operator should know
+		web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	}
 	rate, err := c.s.Limits.AdmitCaller(c.caller)
 	web.SetRate(c.w.Header(), rate)
@@ -252,8 +252,8 @@ func (c *call) checkRequest() error {
 	return c.checkEncryption(c.r.Header.Get(encryptionHeader))
 }
 
-// checkOwner refuses a request that expects a bucket to belong to another account than it does. The operation itself
-// refuses a bucket that the caller can't use.
+// checkOwner refuses a request whose expected-bucket-owner headers do not match the actual owners. If the
+// caller can't use a bucket, the operation itself refuses the request.
 func (c *call) checkOwner() error {
 	source, _ := source(c.r.Header)
 	for name, bucket := range map[string]string{"X-Amz-Expected-Bucket-Owner": c.bucket, "X-Amz-Source-Expected-Bucket-Owner": source.Bucket} {
@@ -284,7 +284,7 @@ func (c *call) countRefused(err error) error {
 	return err
 }
 
-// isBucketName reports whether a text has only characters of bucket names, and a length of one.
+// isBucketName reports whether s has a valid length for a bucket name, and only characters that are allowed in one.
 func isBucketName(s string) bool {
 	return len(s) >= 3 && len(s) <= 63 && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789.-") == ""
 }

@@ -39,9 +39,8 @@ const (
 	codeURLParameter = "signature_parameters"
 )
 
-// Signed reports whether a request belongs to the S3 API. The mark is a signature in the header
-// Authorization or in the query. A browser's preflight request has no signature, so a request for
-// one of S3's headers marks it, too.
+// Signed reports whether a request has an AWS signature, in the Authorization header or in the query. A
+// browser's preflight has no signature, so it counts as signed if it asks for an x-amz- header.
 func Signed(r *http.Request) bool {
 	if strings.HasPrefix(r.Header.Get("Authorization"), "AWS") {
 		return true
@@ -200,7 +199,7 @@ func mismatch(stringToSign, canonicalRequest string) error {
 	return e
 }
 
-// stringToSign returns the text whose signature is that of a canonical request.
+// stringToSign returns the text that is signed for a canonical request.
 func (s *signature) stringToSign(request string) string {
 	return strings.Join([]string{algorithm, s.date, s.scope, hexSHA256(request)}, "\n")
 }
@@ -249,13 +248,13 @@ func (s *signature) checkHeaders(h http.Header) error {
 	return nil
 }
 
-// isBlank is the white space that SDKs for Go and JavaScript fold in a header before they sign it. Those
-// for Python and others also fold a no-break or an ideographic space, as in French titles and Japanese
-// file names.
+// isBlank reports whether r is white space that the Go and JavaScript SDKs collapse in a header before they
+// sign it. The SDKs for Python and others also collapse no-break and ideographic spaces, which occur in French
+// titles and Japanese file names.
 func isBlank(r rune) bool { return r == ' ' || r == '\t' }
 
 // canonicalRequest returns the text that stands for a request in its signature. isSpace selects the white
-// space of headers that is folded.
+// space that is collapsed in header values.
 func (s *signature) canonicalRequest(r *http.Request, q url.Values, acceptEncoding string, isSpace func(rune) bool) string {
 	var b strings.Builder
 	b.WriteString(r.Method + "\n" + canonicalPath(r.URL) + "\n" + canonicalQuery(q) + "\n")
@@ -277,7 +276,7 @@ func (s *signature) canonicalRequest(r *http.Request, q url.Values, acceptEncodi
 	return b.String()
 }
 
-// canonicalPath returns the path with all characters encoded but unreserved ones. A slash that the
+// canonicalPath returns the path with all characters percent-encoded, except unreserved ones. A slash that the
 // client encoded stays encoded.
 func canonicalPath(u *url.URL) string {
 	var b strings.Builder
@@ -310,7 +309,7 @@ func canonicalQuery(q url.Values) string {
 	return strings.Join(pairs, "&")
 }
 
-// encode percent-encodes all bytes but unreserved ones and those in keep.
+// encode percent-encodes all bytes, except unreserved characters and those in the argument `keep`.
 func encode(s, keep string) string {
 	const digits = "0123456789ABCDEF"
 	var b strings.Builder

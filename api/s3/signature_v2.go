@@ -22,8 +22,8 @@ var signedParametersV2 = []string{
 	"versioning", "versions", "website",
 }
 
-// verifyV2 checks a URL with a signature of version 2. s3cmd makes such URLs, and so does boto3 for
-// the names of Amazon's regions. They can only read.
+// verifyV2 checks a URL with a signature of version 2. s3cmd makes such URLs, and so does boto3 if its region
+// is one of Amazon's. Such URLs allow only GET and HEAD.
 func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now time.Time) error {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return refuse(storage.KindInvalid, codeVersion, "URLs with signatures of version 2 can only read: sign with version 4, for which the region must be set to ringbin")

@@ -18,7 +18,7 @@ const (
 	tagCountHeader  = "X-Amz-Tagging-Count"
 )
 
-// tagging is the tags of an object or of a bucket. Clients send and get them in the same form.
+// tagging is the tags of an object or of a bucket. PUT and GET use the same XML.
 type tagging struct {
 	XMLName   xml.Name `xml:"Tagging"`
 	Namespace string   `xml:"xmlns,attr,omitempty"`
@@ -33,7 +33,7 @@ func newTagging(tags []objects.Tag) tagging {
 	return t
 }
 
-// wantedTags returns the tags in the headers of a write, where they have the form of a query.
+// wantedTags returns the tags in the header X-Amz-Tagging, which is encoded like a URL query.
 func wantedTags(h http.Header) (tags []objects.Tag, err error) {
 	for pair := range strings.SplitSeq(h.Get(taggingHeader), "&") {
 		if pair == "" {
@@ -52,7 +52,7 @@ func wantedTags(h http.Header) (tags []objects.Tag, err error) {
 	return tags, nil
 }
 
-// taggingOfForm turns the field of a form, which is XML, into the value of the header.
+// taggingOfForm converts the XML in a form's field "tagging" to a value for the header X-Amz-Tagging.
 func taggingOfForm(field string) (string, error) {
 	var in tagging
 	if err := xml.Unmarshal([]byte(field), &in); err != nil {
@@ -121,7 +121,7 @@ func (c *call) getBucketTags() error {
 	return nil
 }
 
-// textOfTags returns the tags of a bucket in the form in which it keeps them. No tags are the same as none.
+// textOfTags validates a bucket's tags and returns the XML in which they are stored, or nil for an empty list.
 func textOfTags(tags []objects.Tag) ([]byte, error) {
 	if err := objects.CheckTags("s3.textOfTags", tags, objects.BucketTagsMax); err != nil || len(tags) == 0 {
 		return nil, err

@@ -61,7 +61,7 @@ func (c *call) uploadPart() error {
 	if err != nil {
 		return err
 	}
-	if b.checksum == nil { // the checksum of the object needs those of all parts
+	if b.checksum == nil { // the object's checksum needs a checksum of every part
 		sums, err := c.s.Objects.Sums(c.r.Context(), c.caller, c.bucket, c.key, upload)
 		if err != nil {
 			return err

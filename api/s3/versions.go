@@ -23,7 +23,7 @@ func (c *call) name() objects.Name {
 	return objects.Name{Bucket: c.bucket, Key: c.key, Version: c.query.Get("versionId")}
 }
 
-// checkVersion refuses a versionId that no version can have, and one that the request can't name.
+// checkVersion refuses a malformed versionId, and any versionId on an operation that takes none.
 func (c *call) checkVersion(op operation) error {
 	id := c.query.Get("versionId")
 	switch {
@@ -36,14 +36,14 @@ func (c *call) checkVersion(op operation) error {
 	return nil
 }
 
-// setVersion tells the client which version it gets or has written. id is "" in a bucket that never had versions.
+// setVersion sets the header with the version that was read or written. id is "" in a bucket that never had versions.
 func (c *call) setVersion(id string) {
 	if id != "" {
 		c.w.Header().Set(versionHeader, id)
 	}
 }
 
-// setDeleted tells the client which version was deleted, or which marker hides the object now.
+// setDeleted sets the headers that name the deleted version, or the delete marker that now hides the object.
 func (c *call) setDeleted(d objects.Deleted) {
 	c.setVersion(d.Version)
 	if d.Marker {
@@ -51,7 +51,7 @@ func (c *call) setDeleted(d objects.Deleted) {
 	}
 }
 
-// setMarker adds what an error says about the marker that hides an object.
+// setMarker sets the headers that describe a delete marker, if the details of err name one.
 func setMarker(h http.Header, err error) {
 	e, _ := errors.AsType[*storage.Error](err)
 	if e == nil || e.Details[objects.DetailMarker] == nil {
@@ -67,10 +67,10 @@ func setMarker(h http.Header, err error) {
 	}
 }
 
-// codeIsMarker is the error code for a read of a version that is a marker.
+// codeIsMarker is the error code for a read of a version that is a delete marker.
 const codeIsMarker = "is_marker"
 
-// versioning is the state of a bucket's versions. Clients send and get it in the same form.
+// versioning is a bucket's versioning configuration. PUT and GET use the same XML.
 type versioning struct {
 	XMLName   xml.Name  `xml:"VersioningConfiguration"`
 	Namespace string    `xml:"xmlns,attr,omitempty"`

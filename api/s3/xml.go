@@ -11,7 +11,7 @@ import (
 	"ringbin/storage"
 )
 
-// namespace is that of all answers but errors.
+// namespace is the XML namespace of all answers except errors.
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 
 // date formats a time in Unix milliseconds, in UTC.
@@ -19,7 +19,7 @@ func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T
 
 func quote(etag string) string { return `"` + etag + `"` }
 
-// writeXML answers with v as XML. Characters that XML lacks become U+FFFD.
+// writeXML answers with v as XML. Characters that XML can't represent become U+FFFD.
 func writeXML(w http.ResponseWriter, status int, v any) {
 	text, err := xml.Marshal(v)
 	if err != nil {
@@ -28,7 +28,7 @@ func writeXML(w http.ResponseWriter, status int, v any) {
 	sendXML(w, status, text)
 }
 
-// sendXML answers with an element.
+// sendXML answers with XML that is already encoded, preceded by the XML declaration.
 func sendXML(w http.ResponseWriter, status int, text []byte) {
 	h := w.Header()
 	h.Set("Content-Type", "application/xml")
@@ -86,7 +86,7 @@ func (c *call) readXML(v any, ofBody bool) error {
 	return nil
 }
 
-// readCloser is a body for package web. The server closes the request's own body.
+// readCloser gives a body the no-op Close that web.ReadBody needs. The server closes the request's own body.
 type readCloser struct{ *body }
 
 // Close implements io.Closer.
