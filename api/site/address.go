@@ -15,13 +15,12 @@ type Address struct {
 	Base      string // absolute URL of the root, without a slash at its end
 	Prefix    string // path of Base
 	Secure    bool   // browsers use HTTPS
-	Untrusted bool   // plain HTTP from another machine: browsers hide a form's origin, and keep no login
+	Untrusted bool   // plain HTTP, not loopback: browsers hide a form's origin and reject the login cookie
 	own       []string
 }
 
-// AddressOf returns the address of the pages for a request. configured are the URLs that the operator
-// has set, of which the first that is not empty counts. Without one it is the URL of the request.
-// Pages accept forms from all of these origins.
+// AddressOf returns the address of the pages for a request. It is the first non-empty URL in `configured`,
+// which the operator has set, or else the URL of the request. Pages accept forms from all of these origins.
 func AddressOf(r *http.Request, cfg node.Config, configured ...string) Address {
 	scheme, host := web.Origin(r, cfg.TrustedProxies, cfg.BehindTLS)
 	return addressAt(scheme, host, configured...)
@@ -54,11 +53,10 @@ const CrossSite = "This form was sent from another site"
 // cross-site request forgery. Browsers send the source of a form in Sec-Fetch-Site. Old browsers
 // send only Origin.
 //
-// Browsers send no Sec-Fetch-Site to an untrusted site, and Origin is "null" because of our
-// Referrer-Policy. So IsOwn has to accept null there. That is safe, because a form from another
-// site arrives without cookies. Browsers keep no login cookie on plain HTTP, and they don't send
-// the cookie of a note (SameSite=Lax) with such a form. So the form has no more rights than its
-// author.
+// Browsers send no Sec-Fetch-Site to a site on plain HTTP (a.Untrusted), and Origin is "null" because of our
+// Referrer-Policy. So IsOwn has to accept null there. That is safe, because a form from another site arrives
+// without cookies. Browsers keep no login cookie on plain HTTP, and they don't send the cookie of a note
+// (SameSite=Lax) with such a form. So the form has no more rights than its author.
 func (a Address) IsOwn(r *http.Request) bool {
 	if from := r.Header.Get("Sec-Fetch-Site"); from != "" {
 		return from == "same-origin" || from == "none"

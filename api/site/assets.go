@@ -22,7 +22,7 @@ type asset struct {
 	plain, packed []byte
 	mediaType     string
 	version       string // hash of its bytes, part of its URL
-	integrity     string // the same hash, as browsers check it
+	integrity     string // the same hash, in the form for Subresource Integrity
 }
 
 // scriptName is the asset that all pages run.
@@ -77,7 +77,7 @@ func newAsset(extension string, content []byte) asset {
 		err = packer.Close()
 	}
 	if err != nil {
-		panic(err) // a buffer takes everything
+		panic(err) // writes to a bytes.Buffer never fail
 	}
 	sum := sha256.Sum256(content)
 	return asset{
@@ -86,8 +86,8 @@ func newAsset(extension string, content []byte) asset {
 	}
 }
 
-// policy returns the Content-Security-Policy of a page. more is the asset that it runs beside the script of
-// all pages, or "".
+// policy returns the Content-Security-Policy of a page. `more` names a script that the page runs in addition
+// to page.js, or is "".
 func policy(more string) string {
 	allowed := "'" + assets()[scriptName].integrity + "'"
 	if more != "" {
@@ -105,8 +105,8 @@ func assetAt(route string) (asset, bool) {
 	return a, found && (strings.HasPrefix(route, assetPrefix) || otherPaths[route] != "")
 }
 
-// IsAsset reports whether a path is that of an asset. No limit of requests counts assets: a page
-// that loads must not lose its style sheet to a limit.
+// IsAsset reports whether a path names an asset. Assets are exempt from rate limits, so that a page never
+// loads without its style sheet.
 func IsAsset(route string) bool {
 	_, found := assetAt(route)
 	return found
@@ -124,7 +124,7 @@ func ServeAsset(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	tag := `W/"` + a.version + `"` // weak: it stands for the packed bytes, too
+	tag := `W/"` + a.version + `"` // weak, because the gzipped form has the same ETag
 	h.Set("Cache-Control", CacheCheck)
 	if r.URL.Query().Get("v") == a.version {
 		h.Set("Cache-Control", cacheKeep)

@@ -8,14 +8,14 @@ import (
 	"ringbin/node/health"
 )
 
-// EventWords says what happened in the cluster.
+// EventWords describes an event in the cluster for people.
 type EventWords struct {
 	What  string // one sentence
 	More  string // such as a reason; may be empty
 	Class string // how bad it is: "", "warn" or "bad"
 }
 
-// problemWords say that a problem has begun and that it is solved, by its code.
+// problemWords maps a health code to two messages: for when the problem begins, and for when it is solved.
 var problemWords = map[string][2]string{
 	health.CodeCopies:  {"Copies are missing", "All copies are complete again"},
 	health.CodeCorrupt: {"Damaged copies were found", "All damaged copies are replaced"},
@@ -24,7 +24,7 @@ var problemWords = map[string][2]string{
 	health.CodeNoRoom:  {"Uploads are refused, because too few disks have room", "Uploads are accepted again"},
 }
 
-// TellEvent returns the words for an entry in the record of the cluster. The web pages and the command line have the same.
+// TellEvent describes an entry of the cluster's event log. The web pages and the command line both use it.
 func TellEvent(e node.Event) EventWords {
 	about := func(format string) string { return fmt.Sprintf(format, e.Subject) }
 	problem, known := problemWords[e.Subject]

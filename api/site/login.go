@@ -19,7 +19,7 @@ import (
 const (
 	userCookie     = "__Host-ringbin"
 	operatorCookie = "__Host-ringbin-operator"
-	ticketCookie   = "__Host-ringbin-ticket" // while the browser is at the provider
+	ticketCookie   = "__Host-ringbin-ticket" // during a login at the OpenID Connect provider
 )
 
 // LoginCookie returns the value of the user's login cookie, or "".
@@ -42,7 +42,7 @@ func SetLogin(w http.ResponseWriter, value string) {
 	http.SetCookie(w, cookie)
 }
 
-// SetOperatorLogin sets the cookie of the operator's login, which ends after life; "" deletes it.
+// SetOperatorLogin sets the cookie of the operator's login, valid for the duration `life`. An empty value deletes it.
 func SetOperatorLogin(w http.ResponseWriter, value string, life time.Duration) {
 	cookie := &http.Cookie{
 		Name: operatorCookie, Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
@@ -53,7 +53,7 @@ func SetOperatorLogin(w http.ResponseWriter, value string, life time.Duration) {
 	http.SetCookie(w, cookie)
 }
 
-// TicketCookie returns the ticket of the login through the provider that this browser has begun, or "".
+// TicketCookie returns the ticket of the OpenID Connect login that this browser has begun, or "".
 func TicketCookie(r *http.Request) string { return cookieOf(r, ticketCookie) }
 
 // SetTicket sets the cookie for TicketCookie; "" deletes it. The browser comes back from another site, so it would not
@@ -68,9 +68,9 @@ func SetTicket(w http.ResponseWriter, value string) {
 	http.SetCookie(w, cookie)
 }
 
-// AfterLogin returns the page that follows a login: the one at the URL to if isPage accepts its path, or
-// else home. Strangers can write links to a login, too. Browsers resolve ".." in a redirect, however it
-// is escaped, so isPage gets the resolved path.
+// AfterLogin returns the page to open after a login: the URL `to` if isPage accepts its path, or else `home`.
+// `to` is untrusted, since anybody can write a link to the login page. Browsers resolve ".." in a redirect,
+// however it is escaped, so isPage gets the resolved path.
 func AfterLogin(to, home string, isPage func(route string) bool) string {
 	u, err := url.Parse(to)
 	if err != nil || u.Host != "" {
@@ -91,7 +91,7 @@ const (
 	newKeySeconds = 60
 )
 
-// KeepSecret hands a new key to the next page, which a browser opens at a route without query.
+// KeepSecret passes a new key to the page at `route` in a short-lived cookie. It ignores any query in `route`.
 func KeepSecret(w http.ResponseWriter, route, secret string) {
 	route, _, _ = strings.Cut(route, "?")
 	http.SetCookie(w, newKeyAt(route, secret, newKeySeconds))
@@ -147,7 +147,7 @@ func (l Logins) Operator(r *http.Request) (c accounts.Caller, ends int64) {
 	return c, ends
 }
 
-// Visitor is who is logged in, as the head of a page shows it.
+// Visitor is the logged-in person, as the page header shows them.
 type Visitor struct {
 	Name string // "": nobody
 	Note string // the balance, or how long the login lasts; may be empty
@@ -158,7 +158,7 @@ type Visitor struct {
 	Provider string // name of the OpenID Connect provider for users; "": there is none
 }
 
-// Tab is a link in the row below the head.
+// Tab is a link in the navigation row below the page header.
 type Tab struct{ Path, Name string }
 
 // DashboardPath is the first page of a user.
@@ -167,7 +167,8 @@ const DashboardPath = "/dashboard"
 // OperatorPath is the first page of the operator.
 const OperatorPath = "/admin"
 
-// Visitor describes a user. Nobody gets a link to the dashboard, too, which asks for the login.
+// Visitor describes a user for the page header. An anonymous visitor also gets the link to the dashboard,
+// which then asks for a login.
 func (l Logins) Visitor(c accounts.Caller) Visitor {
 	v := Visitor{Home: DashboardPath, HomeName: "Dashboard", Provider: l.Accounts.ProviderName(accounts.AsUser)}
 	if c.Account == "" {
@@ -221,7 +222,7 @@ func Tabs(c accounts.Caller) []Tab {
 // pages Accounts and Activity link to them.
 var tokenTabs = []Tab{{"/admin/api_tokens", "All tokens"}, {"/admin/api_logs", "Requests with tokens"}}
 
-// OperatorTabs returns the pages of the operator, and the numbers beside them for a health report.
+// OperatorTabs returns the operator's tabs, and the counts to show beside them, which it takes from a health report.
 func OperatorTabs(h node.Health) (tabs []Tab, numbers map[string]int64) {
 	const reports = OperatorPath + "/takedowns"
 	for _, r := range h.Reasons {

@@ -6,14 +6,15 @@ import (
 	"ringbin/api/highlight"
 )
 
-// Preview is what chats show of a page, beside its title. Only pages that everybody with the link can read have one.
+// Preview is the link preview that chat apps show beside a page's title. Only pages that everybody with the
+// link can read have one.
 type Preview struct {
 	Link  string // absolute URL
 	Text  string
 	Image string // absolute URL; may be empty
 }
 
-// excerptMax is the number of bytes of a text that a preview has.
+// excerptMax is how many bytes of a text a preview shows at most.
 const excerptMax = 200
 
 // Excerpt returns the beginning of a text in one line.

@@ -14,19 +14,19 @@ type Problem struct {
 	Message   string // what went wrong, for people
 	RequestID string // may be empty
 	Wait      int64  // seconds after which to try again; 0: no time is known
-	Sent      bool   // a form was sent, whose fields the browser brings back
+	Sent      bool   // the request was a form; the browser can restore its fields
 	Unknown   bool   // the form may have been carried out
 	Typed     []Typed
 	Contact   string // the operator, as in [Site]
-	Operator  string // link to the operator; "": people are not told
+	Operator  string // link to contact the operator; "": none is shown
 	Login     string // path of the login if the visitor has to log in first, else ""
 }
 
-// Typed is a field of a form that was not carried out. The page of the error has it once more.
+// Typed is a field of a form that failed. The error page repeats it, so that the input is not lost.
 type Typed struct{ Name, Text string }
 
-// hiddenFields are those that pages fill in themselves, and secretFields those that are typed once
-// more: no page has a secret that the visitor typed.
+// hiddenFields are the form fields that pages fill in themselves. secretFields must be retyped after an error,
+// because no page repeats a secret that the visitor typed.
 var (
 	hiddenFields = []string{"do", "revision", "to"}
 	secretFields = []string{"token", "password"}
@@ -52,12 +52,12 @@ func IsTyped(fields []Typed) bool {
 	return slices.ContainsFunc(fields, func(t Typed) bool { return !t.Hidden() })
 }
 
-// Again reports whether the form may succeed later as it is.
+// Again reports whether sending the same form again later may succeed.
 func (p Problem) Again() bool {
 	return len(p.Typed) > 0 && (p.Login != "" || p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError)
 }
 
-// Shown reports whether the page has what was typed.
+// Shown reports whether the error page repeats any input of the visitor.
 func (p Problem) Shown() bool { return IsTyped(p.Typed) }
 
 // ShowProblem answers with the page of an error.
@@ -66,7 +66,7 @@ func (p *Pages) ShowProblem(w http.ResponseWriter, r *http.Request, at Site, pro
 	problem.Contact, problem.Operator = at.Contact, at.Operator()
 	problem.Sent = r.Method == http.MethodPost
 	if wait := web.RetryAfter(err); problem.Status == http.StatusTooManyRequests || problem.Status == http.StatusServiceUnavailable && wait > 1 {
-		problem.Wait = wait // a second stands for errors that name no time
+		problem.Wait = wait // for a 503, one second is only the default and is not shown
 	}
 	return p.Show(w, r, Page{Site: at, Name: "problem", Title: problem.Message, Status: problem.Status, Body: problem})
 }

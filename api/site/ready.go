@@ -8,8 +8,8 @@ import (
 	"rsc.io/qr"
 )
 
-// Ready is the card with which the author of something new shares it. It has the link, and says what will
-// happen to it.
+// Ready is the card that an author sees after creating an item, such as a paste. It shows the link to share,
+// and what will happen to the item.
 type Ready struct {
 	Title   string // "": the page has a heading of its own
 	Advice  string // what to do with the link; may be empty
@@ -17,13 +17,13 @@ type Ready struct {
 	Facts   []string
 	Burns   bool   // the first reader erases it
 	Expires int64  // Unix milliseconds; 0: never
-	Delete  string // path to which the form is sent that deletes it; "": the page has such a form
+	Delete  string // action of the card's delete form; "": the page has its own delete form
 	// Encrypted marks a paste that was encrypted in a browser. Its link lacks the key, which the page's script
 	// adds if the address of the page has it.
 	Encrypted bool
-	// Later is the link that deletes it later. Only an author without an account needs one.
+	// Later is the link with which the author can delete the item later. Only an author without an account needs one.
 	Later string
-	Files string // path of the list that has it; "": the author has no account
+	Files string // path of the author's list of files; "": the author has no account
 	Home  string // path of the form for new pastes; "": the card does not offer it
 }
 

@@ -1,6 +1,6 @@
-// Package site is the frame of all web pages: head and foot, one style sheet and one script, the
-// page of an error, and who is logged in. It hides templates, assets, headers and compression. The
-// pages of each subject are templates of their own packages, which Parse puts into the frame.
+// Package site is the frame of all web pages: header and footer, one style sheet and one script, the page of
+// an error, and who is logged in. It hides templates, assets, headers and compression. The pages of each
+// subject are templates of their own packages, which Parse puts into the frame.
 //
 // The package decides nothing about access. Package node does.
 package site
@@ -35,7 +35,7 @@ type Site struct {
 	Now int64
 	// Reports is true if the node has a form for reports of abuse. Pages then link to the form.
 	Reports bool
-	// Contact is how people reach the operator: a mail address or a URL; "": they are not told.
+	// Contact is the operator's email address or URL; "": pages show none.
 	Contact string
 	// Visitor is who is logged in.
 	Visitor Visitor
@@ -44,7 +44,7 @@ type Site struct {
 // URL returns the absolute URL of a path, for links that people copy.
 func (s Site) URL(route string) string { return s.Base + route }
 
-// Operator returns the link to the operator, or "".
+// Operator returns the link for contacting the operator, or "".
 func (s Site) Operator() string {
 	if strings.Contains(s.Contact, "://") || s.Contact == "" {
 		return s.Contact
@@ -68,7 +68,7 @@ type Page struct {
 	Title string // before the site's name; may be empty
 	Wide  bool   // the page uses the whole width
 	Tabs  []Tab  // the row of links below the head; nil: there is none
-	// Waiting is how many things wait for the visitor. The title in the browser's tab begins with it.
+	// Waiting is the number of items that need the visitor's attention. The title in the browser's tab begins with it.
 	Waiting int64
 	Numbers map[string]int64 // beside the links in Tabs, by their paths
 	Status  int              // 0: 200
@@ -82,14 +82,14 @@ type Page struct {
 	Script string // asset that the page runs after the script of all pages; may be empty
 	About  string // absolute URL of the page's content, for reports of abuse; may be empty
 	Body   any    // data of the page's template
-	// Preview is what chats show of the page; nil: nothing.
+	// Preview is the link preview for chat apps; nil: none.
 	Preview *Preview
-	// Text writes the part of the page that stands in place of Mark. It may be nil.
+	// Text writes the content that replaces the placeholder [Mark] in the page. It may be nil.
 	Text func(io.Writer) error
 }
 
-// Mark stands in a template where [Page.Text] writes. No other text of a page contains it, because
-// templates replace zero bytes.
+// Mark is the placeholder in a template for the output of [Page.Text]. No other text of a page contains it,
+// because templates replace zero bytes.
 const Mark template.HTML = "\x00text\x00"
 
 // Report returns the link to the form for reports of abuse, or "".
@@ -107,7 +107,7 @@ func (p Page) Report() string {
 // Values of Cache-Control.
 const (
 	CacheCheck  = "public, no-cache"
-	CacheOwn    = "private, no-cache" // lets browsers bring back typed text
+	CacheOwn    = "private, no-cache" // lets browsers restore text typed into forms
 	CacheSecret = "private, no-store"
 	cacheKeep   = "public, max-age=31536000, immutable" // assets whose URL has the hash of their bytes
 )
@@ -124,8 +124,8 @@ const policyFormat = "default-src 'none'; style-src 'self'; script-src %s; img-s
 // Pages are the templates of one package.
 type Pages struct{ sheets map[string]*template.Template }
 
-// Parse reads the templates of a package, each of which defines the template main. shared has
-// definitions that all of them use; it may be empty. more are further functions for the templates.
+// Parse reads the templates of a package, each of which defines the template main. `shared` names a file with
+// definitions that all of them use; it may be empty. `more` has further template functions.
 func Parse(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
 	layout, err := template.New("layout").Funcs(words()).Funcs(more).ParseFS(files, "templates/*.html")
 	if err != nil {
@@ -185,7 +185,7 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	return send(w, r, page, text.Bytes())
 }
 
-// SetHeaders sets the headers of a page that nobody else may store.
+// SetHeaders sets the content type and security headers of a page, and forbids caching it.
 func SetHeaders(h http.Header) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", policy(""))

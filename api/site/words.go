@@ -91,8 +91,8 @@ func Money(cents int64) string {
 // Span returns a duration in milliseconds in its largest unit.
 func Span(ms int64) string { return span(ms, "a moment", "%s") }
 
-// span returns a duration in its largest unit, formatted with form. For a duration of less
-// than a minute it returns now, a text such as "just now".
+// span returns a duration in its largest unit, inserted into the format string `form`. Below a minute it
+// returns the argument `now`, a text such as "just now".
 func span(ms int64, now, form string) string {
 	length := time.Duration(ms) * time.Millisecond
 	const day = 24 * time.Hour
@@ -113,7 +113,7 @@ func span(ms int64, now, form string) string {
 	return now
 }
 
-// isCurrent reports whether a link leads to the page of a route, or to the list above it.
+// isCurrent reports whether a navigation link leads to the current page, `route`, or to the list that contains it.
 func isCurrent(route, link string) bool {
 	if link == "/dashboard" || link == "/admin" || link == "/" {
 		return route == link

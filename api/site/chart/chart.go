@@ -19,16 +19,16 @@ type Retention struct {
 	Reference                          int64 // bytes
 }
 
-// Day holds the number of something on one day.
+// Day holds a count, such as of clicks, for one day.
 type Day struct {
 	Day    int32 // days since 1970 in UTC
 	Number int64
 }
 
-// Range is a number of days, both ends inclusive.
+// Range is a span of days with their counts. It includes both ends.
 type Range struct {
 	From, To int32 // days since 1970 in UTC
-	Days     []Day // ascending; days without any may be left out
+	Days     []Day // ascending; days with a count of 0 may be left out
 }
 
 // A chart is an SVG in the page, with labels above and below it. It has classes and no styles or
@@ -80,7 +80,7 @@ func (c *canvas) end(class string, below []string, caption string) template.HTML
 	return template.HTML(c.out.String()) //nolint:gosec // numbers and escaped words only
 }
 
-// ticks returns at most n+1 round values. The first is zero, and the last is not below most.
+// ticks returns at most n+1 round values. The first is zero, and the last is at least `most`.
 func ticks(most float64, n int) []float64 {
 	if most <= 0 {
 		most = 1
@@ -111,8 +111,8 @@ func (r Retention) days(withKey bool, size float64) float64 {
 	return float64(low) + float64(high-low)*(1-min(1, size/float64(max(1, r.Reference))))
 }
 
-// Lifetimes draws how many days a paste is kept, by its size, with and without an API key.
-// It ends a quarter above the size from which the number of days no longer changes.
+// Lifetimes draws how many days a paste is kept, by its size, with and without an API key. The x axis ends at
+// 1.25 times r.Reference, the size above which the number of days is constant.
 func Lifetimes(r Retention) template.HTML {
 	scale := ticks(float64(max(r.KeyMaxDays, r.AnonymousMaxDays, r.KeyMinDays, r.AnonymousMinDays)), 4)
 	reference := float64(max(1, r.Reference))
@@ -169,7 +169,7 @@ func bars(from, to int32, days []Day) []bar {
 	return all
 }
 
-// Clicks draws the clicks of each day. low makes the chart half as high.
+// Clicks draws the clicks of each day. The flag `low` makes the chart half as high.
 func Clicks(r Range, low bool) template.HTML {
 	all := bars(r.From, r.To, r.Days)
 	most, sum := int64(0), int64(0)
@@ -205,7 +205,7 @@ func Clicks(r Range, low bool) template.HTML {
 	return c.end("ends", []string{DayText(r.From), DayText(r.To)}, "")
 }
 
-// Spark draws the clicks of each day as a small drawing for a row, without labels.
+// Spark draws the clicks of each day as a sparkline for a table row, without labels.
 func Spark(r Range) template.HTML {
 	const step, height = 5, 20
 	most, sum := int64(1), int64(0)

@@ -22,8 +22,8 @@ import (
 	"ringbin/storage"
 )
 
-// Page is a page at a path. Forms of the page are sent to the same path. Their field do names the
-// function in Do that carries them out. After it has succeeded, the browser opens Visit.Next.
+// Page is a page at a path. Forms of the page are sent to the same path. Their field "do" selects the handler
+// in the map Do. After it has succeeded, the browser opens Visit.Next.
 type Page struct {
 	Pattern string
 	Show    func(*Visit) error
@@ -31,8 +31,8 @@ type Page struct {
 	// Max returns the largest form in bytes; nil: formMax. A page with a higher limit reserves memory
 	// for its forms.
 	Max func() int64
-	// Files takes forms that have files, and PUT and DELETE of the page's script. It reads their bodies
-	// itself, because they don't fit into memory. It may be nil.
+	// Files handles forms with files, and PUT and DELETE requests from the page's script. It reads their
+	// bodies itself, because they don't fit into memory. It may be nil.
 	Files func(*Visit) error
 }
 
@@ -102,8 +102,8 @@ func (h *Handler) visit(w http.ResponseWriter, r *http.Request, p httprouter.Par
 	return v
 }
 
-// receive takes a form. If it can't be carried out and its page can't be shown again, for example
-// because there is no leader, receive answers with a page that has everything that was typed.
+// receive handles a submitted form. If the form fails and its page can't be shown again, for example because
+// there is no Raft leader, receive answers with an error page that repeats all input.
 func (h *Handler) receive(v *Visit, p Page) error {
 	if !v.At.IsOwn(v.R) {
 		return &storage.Error{Op: "forms.receive", Kind: storage.KindForbidden, Text: site.CrossSite}
@@ -135,7 +135,7 @@ func (h *Handler) receive(v *Visit, p Page) error {
 	return h.showProblem(v, err, site.Problem{Typed: v.typed, Login: login})
 }
 
-// read reads the fields of a form. A stranger's form takes no memory beyond formMax.
+// read reads the fields of a form. If the sender is not logged in (`stranger`), the limit is always formMax.
 func (h *Handler) read(v *Visit, p Page, stranger bool) (release func(), err error) {
 	limit := int64(formMax)
 	reserve := func(int64) (func(), error) { return func() {}, nil }
@@ -205,8 +205,8 @@ func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
 	return site.Redirect(v.W, http.StatusSeeOther, next)
 }
 
-// WriteError answers with the page of an error, or a script with JSON. If a form was refused before anybody
-// read it, for example by a limit of requests, the page has what was typed.
+// WriteError answers with an error page, or with JSON if the page's script sent the request. If a form was
+// refused before it was read, for example by a rate limit, the error page repeats the input.
 func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	if WantsJSON(r) {
 		status, message := Refusal(err)
@@ -219,10 +219,10 @@ func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 	v := h.visit(w, r, nil)
 	if isTyped(r) && v.At.IsOwn(r) {
-		release, _ := h.read(v, Page{}, true) // without the fields, the page is shown, too
+		release, _ := h.read(v, Page{}, true) // on failure, the page only lacks the input
 		defer release()
 	}
-	_, _ = h.o.Enter(v) // only for the name in the head, without which the page is shown, too
+	_, _ = h.o.Enter(v) // on failure, the page only lacks the user's name
 	if h.showProblem(v, err, site.Problem{Typed: v.typed}) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
@@ -256,7 +256,7 @@ type Visit struct {
 	At      site.Address
 	Caller  accounts.Caller
 	Tabs    []site.Tab
-	Waiting int64 // that of [site.Page], as Numbers
+	Waiting int64 // Waiting and Numbers are passed on to [site.Page]
 	Numbers map[string]int64
 	Next    string // path to open after a form; at first the page itself; "": the form was answered
 	Wrong   string // why the form was refused; "": it was not, or there was none
@@ -276,9 +276,9 @@ func (v *Visit) Field(name string) string { return v.fields.Get(name) }
 // Fields returns all values of a field, of which checkboxes can have several.
 func (v *Visit) Fields(name string) []string { return v.fields[name] }
 
-// Or returns what the visitor typed into a field of a refused form. Otherwise it returns another text,
-// also if a different form of the page was refused. do has the values that the form's buttons give to the
-// field do, separated by blanks.
+// Or returns the value for the field `name`: the visitor's input if this form was just refused, or else the
+// default `text`. The argument `do` identifies the form. It lists the values that the form's buttons give to
+// the field "do", separated by blanks.
 func (v *Visit) Or(do, name, text string) string {
 	if !v.refused(do) {
 		return text
@@ -286,12 +286,13 @@ func (v *Visit) Or(do, name, text string) string {
 	return v.Field(name)
 }
 
-// refused reports whether a form was refused. do is that of Or.
+// refused reports whether a form was refused, and its field "do" is among the blank-separated values in `do`.
 func (v *Visit) refused(do string) bool {
 	return v.Wrong != "" && slices.Contains(strings.Fields(do), v.Field("do"))
 }
 
-// Ticked is Or for a checkbox.
+// Ticked returns the state of a checkbox: as submitted if its form was just refused, or else the default
+// `otherwise`. See [Visit.Or] for `do`.
 func (v *Visit) Ticked(do, name string, otherwise bool) bool {
 	if !v.refused(do) {
 		return otherwise
@@ -305,8 +306,8 @@ type Option struct {
 	Chosen       bool
 }
 
-// Options is Or for a list to choose from, which begins with the first entry otherwise. all has the value
-// and the label of each entry in turn.
+// Options returns the entries of a select list; `all` alternates their values and labels. If the form was just
+// refused, the submitted entry is chosen, and otherwise the browser shows the first. See [Visit.Or] for `do`.
 func (v *Visit) Options(do, name string, all ...string) []Option {
 	var options []Option
 	for pair := range slices.Chunk(all, 2) {
@@ -315,8 +316,8 @@ func (v *Visit) Options(do, name string, all ...string) []Option {
 	return options
 }
 
-// With returns the page's own path with one parameter changed. It drops the parameter page, unless that
-// is the one.
+// With returns the page's own URL with one query parameter changed. It drops the paging parameters "page" and
+// "cursor", unless it sets one of them.
 func (v *Visit) With(name string, value any) string {
 	query := v.R.URL.Query()
 	query.Del("page")
@@ -325,7 +326,7 @@ func (v *Visit) With(name string, value any) string {
 	return v.Path(v.R.URL.Path) + "?" + query.Encode()
 }
 
-// Number returns a field as an integer. An empty field counts as otherwise.
+// Number returns a field as an integer. For an empty field it returns the default `otherwise`.
 func (v *Visit) Number(name string, otherwise int64) (int64, error) {
 	text := strings.TrimSpace(v.Field(name))
 	if text == "" {
@@ -362,7 +363,7 @@ func (v view) Spends() bool { return v.Caller.May(accounts.Spend) }
 // Show answers with a page.
 func (v *Visit) Show(name, title string, body any) error { return v.show(name, title, body, false) }
 
-// ShowSecret answers with a page that has a key. See [site.Page] for what that changes.
+// ShowSecret answers with a page that contains a key. The page is neither cached nor compressed, see [site.Page].
 func (v *Visit) ShowSecret(name, title string, body any) error {
 	return v.show(name, title, body, true)
 }
@@ -414,8 +415,8 @@ var messages = web.Messages{Codes: map[string]string{
 	storage.KindFull:            "There is no room for this",
 }}
 
-// Refusal returns the status and the message for an error of a form, for people. Of a form that was sent
-// at a bad moment it says whether the form may have changed something.
+// Refusal returns the status and the message for an error of a form, for people. After a temporary failure,
+// the message says whether the form may have changed something.
 func Refusal(err error) (status int, message string) {
 	status, message = Explain(err)
 	if storage.KindOf(err) == storage.KindUnavailable {
