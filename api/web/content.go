@@ -14,8 +14,8 @@ import (
 	"ringbin/storage"
 )
 
-// rangesMax limits the ranges of one request, since each range may open another copy of the
-// content. If a request has more ranges, it gets the whole content, as RFC 9110 allows.
+// rangesMax limits the ranges of one request, since each range may open another replica of the content. If a
+// request has more ranges, it gets the whole content, as RFC 9110 allows.
 const rangesMax = 32
 
 // Content has a known size and can be read from any offset.
@@ -25,7 +25,7 @@ type Content interface {
 	// Next reads like Read, but returns the bytes without copying them. They
 	// stay valid until the next read.
 	Next() ([]byte, error)
-	// Prepare opens a copy for the next Read. It fails if no copy can be read.
+	// Prepare opens a stored replica of the content for the next Read. It fails if no replica can be read.
 	Prepare() error
 }
 
@@ -207,8 +207,8 @@ func bound(text string) (clean string, n int64) {
 	return strconv.FormatInt(n, 10), n
 }
 
-// contentWriter suppresses the error answers of http.ServeContent, so that each API can write
-// errors in its own format. It opens a copy of the content before it sends the status.
+// contentWriter suppresses the error answers of http.ServeContent, so that each API can write errors in its
+// own format. It opens a replica of the content before it sends the status.
 type contentWriter struct {
 	http.ResponseWriter
 	source *source
@@ -256,16 +256,15 @@ func (w *contentWriter) Write(p []byte) (int, error) {
 	return w.ResponseWriter.Write(p)
 }
 
-// source moves the position in content only when bytes are read. So
-// http.ServeContent can seek to find the size without closing the copy that is
-// open. For several ranges http.ServeContent reads in a goroutine that may
-// outlive its call, hence the lock and close.
+// source wraps a Content and defers each seek until the next read. So http.ServeContent can seek to find the
+// size without closing the open replica. For several ranges, http.ServeContent reads in a goroutine that may
+// outlive its call. That is why source has a mutex and the method close.
 type source struct {
 	mu      sync.Mutex
 	content Content
 	size    int64
 	at      int64 // position of the next Read
-	under   int64 // position of content itself, which Read moves to at
+	under   int64 // actual position of content; Read first seeks it to `at`
 	closed  bool
 	failed  error // the error of a read that failed
 }
@@ -325,7 +324,7 @@ func (s *source) move() error {
 	return nil
 }
 
-// prepare opens a copy for the next Read, unless the position is at the end of the content.
+// prepare opens a replica for the next Read, unless the position is at the end of the content.
 func (s *source) prepare() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

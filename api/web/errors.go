@@ -86,7 +86,7 @@ func setOutcome(h http.Header, status int, err error) {
 // Retry-After in seconds.
 const (
 	retryAfterMin  = 1   // the smallest value, which errors that state no time use as well
-	retryAfterFull = 120 // for a full disk or quota that states no time: it gets no room by itself
+	retryAfterFull = 120 // default for a full disk or quota, which does not clear by itself
 )
 
 // RetryAfter returns how many whole seconds a client should wait before it retries.

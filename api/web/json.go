@@ -63,9 +63,9 @@ type Object struct {
 	invalid []Fault // integers out of range
 }
 
-// ReadObject reads a request's body as one JSON object, whatever its Content-Type. It returns
-// KindTooLarge if the body exceeds JSONMax, and KindInvalid if the body is incomplete or not a JSON
-// object. The error has a text if the encoding is to blame, see [fields.JSONText].
+// ReadObject reads a request's body as one JSON object, whatever its Content-Type. It returns KindTooLarge if
+// the body exceeds JSONMax, and KindInvalid if the body is incomplete or not a JSON object. The error has a
+// message for the client if the character encoding is wrong, see [fields.JSONText].
 func ReadObject(r *http.Request) (*Object, error) {
 	const op = "web.ReadObject"
 	if r.ContentLength > JSONMax {

@@ -30,7 +30,7 @@ type Linger struct {
 	places  chan struct{}
 }
 
-// NewLinger returns a Linger that stops waiting for clients when closing ends.
+// NewLinger returns a Linger that stops waiting for clients when the context `closing` is done.
 func NewLinger(closing context.Context) *Linger {
 	return &Linger{closing: closing, places: make(chan struct{}, lingersMax)}
 }
@@ -92,9 +92,8 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// answersEarly reports whether the client is still sending more than net/http
-// reads by itself before it sends an answer. HTTP/2 does not need this, since
-// there one stream can end without the connection.
+// answersEarly reports whether the unread rest of the request is larger than what net/http would drain before
+// it answers. HTTP/2 does not need this, since there one stream can end without the connection.
 func (b *Body) answersEarly(status int) bool {
 	switch {
 	case b.proto != 1 || b.done.Load():
@@ -104,8 +103,8 @@ func (b *Body) answersEarly(status int) bool {
 	case b.length >= 0:
 		return b.length-b.read.Load() > restMax
 	case status < http.StatusMultipleChoices:
-		// A form is read up to its last boundary. The few bytes after it must
-		// not cost the connection.
+		// A multipart form is read only up to its last boundary. The few bytes after it must not cause the
+		// connection to be closed.
 		_, err := io.CopyN(io.Discard, b.body, restMax)
 		b.done.Store(errors.Is(err, io.EOF))
 		return err == nil

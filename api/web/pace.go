@@ -57,9 +57,9 @@ type Response struct {
 	early  bool // the answer began while the client was still sending
 }
 
-// Track wraps the request's body and the response. The request r must be a copy of the request that
-// net/http created. net/http looks at the type of its own request's body to find out whether the
-// client still waits for 100-continue.
+// Track wraps the request's body and the response, to enforce a minimum transfer rate on both. The request r
+// must be a copy of the request that net/http created. net/http looks at the type of its own request's body to
+// find out whether the client still waits for 100-continue.
 func Track(w http.ResponseWriter, r *http.Request) *Response {
 	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r)}
 	if r.Body != nil && r.Body != http.NoBody {

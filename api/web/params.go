@@ -24,8 +24,8 @@ func ParseUint(s string, limit int64) (int64, bool) {
 	return n, err == nil && n <= limit
 }
 
-// Paging returns the limit and the cursor in a query. The limit must be from 1 to most. If the
-// query has no limit, Paging returns standard. An invalid limit gives KindInvalid.
+// Paging returns the limit and the cursor in a query. The limit must be from 1 to `most`, and defaults to
+// `standard`. An invalid limit gives KindInvalid.
 func Paging(q url.Values, standard, most int) (limit int, cursor string, err error) {
 	limit = standard
 	if q.Has("limit") {
