@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// requestHeadersMax is the longest list of headers that AllowHeaders allows, in bytes.
+// requestHeadersMax is the maximum length in bytes of the list of header names that AllowHeaders accepts.
 const requestHeadersMax = 4 << 10
 
-// AllowOrigin lets a page read an answer if its origin is one of the given ones; "*" stands for all.
-// It reports whether the page may. It never allows credentials that browsers add themselves, such as
-// cookies.
+// AllowOrigin sets the CORS headers that let a web page read the response, if the page's origin is
+// listed in origins. "*" matches every origin. It reports whether the origin is allowed. It never
+// allows credentials that browsers add themselves, such as cookies.
 func AllowOrigin(h http.Header, r *http.Request, origins []string) bool {
 	if slices.Contains(origins, "*") {
 		h.Set("Access-Control-Allow-Origin", "*")
@@ -29,8 +29,8 @@ func AllowOrigin(h http.Header, r *http.Request, origins []string) bool {
 	return true
 }
 
-// AllowHeaders answers a preflight request with the headers that the browser asks for,
-// since unknown ones have no effect.
+// AllowHeaders allows all request headers that the browser names in a CORS preflight request. That
+// is safe, because unknown headers have no effect.
 func AllowHeaders(h http.Header, r *http.Request) {
 	h.Set("Vary", "Access-Control-Request-Headers")
 	if names := strings.Join(r.Header.Values("Access-Control-Request-Headers"), ", "); isHeaderList(names) {

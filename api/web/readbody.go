@@ -17,7 +17,7 @@ import (
 const (
 	BodyStep      = 64 << 10 // bytes that are read without a reservation of memory
 	bodyDrainMax  = 16 << 20 // bytes read of a body that is refused as too large
-	packedOverMax = 64 << 10 // bytes by which a compressed body may be larger than its content, beside 1/1024 of it
+	packedOverMax = 64 << 10 // bytes by which a compressed body may exceed its content, plus 1/1024 of the content
 )
 
 // Reserve reserves memory, in bytes, and returns a function that frees it.
@@ -30,14 +30,14 @@ type Reserve func(size int64) (release func(), err error)
 //
 // ReadBody returns KindTooLarge (payload_too_large) if the body exceeds the limit, and KindInvalid
 // (incomplete_body) if the body ended early. It returns KindInvalid (invalid_encoding), with a
-// text, if the body has another encoding or is not valid gzip.
+// message for the client, if the body has another encoding or is not valid gzip.
 func ReadBody(r *http.Request, limit int64, reserve Reserve) (body []byte, release func(), err error) {
 	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return body })
 }
 
-// ReadJSON is [ReadBody] for a JSON text, which it returns in UTF-8. The limit applies to the text in
-// UTF-8, too. If the text is in an encoding that its Content-Type does not name, ReadJSON returns
-// KindInvalid (invalid_json), with a text.
+// ReadJSON is [ReadBody] for a JSON text, which it returns in UTF-8. The limit applies to the text
+// in UTF-8, too. If the text is in an encoding that its Content-Type does not name, ReadJSON
+// returns KindInvalid (invalid_json), with a message for the client.
 func ReadJSON(r *http.Request, limit int64, reserve Reserve) (body []byte, release func(), err error) {
 	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return fields.JSONText(body, r.Header.Get("Content-Type")) })
 }
@@ -98,18 +98,18 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 	}
 }
 
-// packedMax returns the size of the largest compressed body whose content has limit bytes.
+// packedMax returns the maximum size of a compressed body that decompresses to limit bytes.
 func packedMax(limit int64) int64 { return limit + limit/1024 + packedOverMax }
 
-// Unpacked returns the body of a request without its Content-Encoding, which may be gzip. packed reports
-// whether the body is compressed; the Content-Length is then not the length of the content. The caller
-// must read no more than limit bytes, because a small body can unpack to a huge one. Unpacked reads not
-// much more than limit bytes of the compressed body itself, since that may have any number of parts
-// without content.
+// Unpacked returns the body of a request, decompressed if its Content-Encoding is gzip. The result
+// packed reports whether it was compressed; the Content-Length is then not the length of the
+// content. The caller must read at most limit bytes, because a small body can decompress to a huge
+// one. Unpacked also caps the compressed input at a little over limit bytes, because a gzip stream
+// may contain any number of empty parts.
 //
-// Unpacked and the reader return KindInvalid (invalid_encoding), with a text, if the body has another
-// encoding or is not valid gzip. Other errors of the reader are those of the connection, or
-// io.ErrUnexpectedEOF.
+// Unpacked and the reader return KindInvalid (invalid_encoding), with a message for the client, if
+// the body has another encoding or is not valid gzip. Otherwise the reader fails only with an error
+// of the connection or io.ErrUnexpectedEOF.
 func Unpacked(r *http.Request, limit int64) (body io.Reader, packed bool, err error) {
 	if r.Body == nil {
 		return http.NoBody, false, nil
@@ -123,7 +123,7 @@ func Unpacked(r *http.Request, limit int64) (body io.Reader, packed bool, err er
 	}
 	file := bufio.NewReader(io.LimitReader(r.Body, packedMax(limit)))
 	if first, _ := file.Peek(len(gzipMagic)); len(first) > 0 && !strings.HasPrefix(gzipMagic, string(first)) {
-		return nil, true, badEncoding(notGzip) // gzip.NewReader reports a short body as one that broke off
+		return nil, true, badEncoding(notGzip) // gzip.NewReader would report a short non-gzip body as truncated
 	}
 	z, err := gzip.NewReader(file)
 	switch {
@@ -137,7 +137,7 @@ func Unpacked(r *http.Request, limit int64) (body io.Reader, packed bool, err er
 	return nil, true, &storage.Error{Op: "web.Unpacked", Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
 }
 
-// gzipBody reads the content of a compressed body. Its errors are for clients.
+// gzipBody reads the content of a compressed body. It turns gzip's format errors into errors for clients.
 type gzipBody struct{ z *gzip.Reader }
 
 // Read implements io.Reader.
@@ -156,7 +156,7 @@ func Limited(r io.Reader, limit int64, err error) io.Reader {
 
 type limitedReader struct {
 	r    io.Reader
-	left int64 // -1 above the limit
+	left int64 // bytes that may still be read; -1 once the limit is exceeded
 	err  error
 }
 

@@ -8,7 +8,7 @@ import (
 	"ringbin/node/limits"
 )
 
-// Record is what a handler reports to the code around it. It belongs to one
+// Record holds facts about a request that its handler reports to the middleware. It belongs to one
 // request, and only that request's goroutine writes to it.
 type Record struct {
 	Dialect string
@@ -18,8 +18,8 @@ type Record struct {
 	Render  ErrorFunc // how the API writes errors; nil until a router has the request
 
 	Known   bool // the request has a known key, of any API, or the operator's token
-	Crowded bool // the client keeps many connections open, so this one ends with the answer unless Known is true
-	Counted bool // a rate limit has counted the request: that of an accepted key, or that of the address
+	Crowded bool // the client has many open connections: close this one after the response, unless Known
+	Counted bool // the request was counted against the rate limit of its key or of its IP address
 }
 
 type recordKey struct{}
@@ -38,9 +38,9 @@ func RecordOf(r *http.Request) *Record {
 	return &Record{}
 }
 
-// CountStranger counts a request against the rate limit of its client's address. It does nothing if
-// a rate limit has counted the request already. It returns KindRateLimited above the limit. APIs
-// call it for requests whose key they have not accepted.
+// CountStranger counts an unauthenticated request against the rate limit of its client's IP
+// address. It does nothing if a rate limit has counted the request already. It returns
+// KindRateLimited above the limit. APIs call it for requests whose key they have not accepted.
 func CountStranger(r *http.Request, l *limits.Service, trusted []netip.Prefix) error {
 	rec := RecordOf(r)
 	if rec.Counted {

@@ -29,8 +29,7 @@ type OptionsFunc func(w http.ResponseWriter, r *http.Request, allow []string)
 // that begin with a parameter last. Case and trailing slashes matter, nothing is redirected, and
 // HEAD falls back to GET.
 type Router struct {
-	// TrailingSlash accepts a path with one more slash at its end than its
-	// route.
+	// TrailingSlash makes a route also match its path with one extra slash at the end.
 	TrailingSlash bool
 	// LiteralsOnly makes a literal path segment hide the parameters beside it for all methods. If
 	// /list has only GET, then DELETE /list is not allowed, and does not match /:id.
@@ -40,7 +39,7 @@ type Router struct {
 	render  ErrorFunc
 	options OptionsFunc
 	tiers   [tiers]*httprouter.Router
-	methods []string // that any route has, sorted
+	methods []string // the HTTP methods of all routes, sorted
 	routes  []Route
 }
 
@@ -130,7 +129,7 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rt.fail(w, r, ErrMethodNotAllowed)
 }
 
-// Has reports whether a route has a method and a path.
+// Has reports whether any route matches the method and the path.
 func (rt *Router) Has(method, path string) bool {
 	path = rt.trim(path)
 	h, _ := lookup(rt.trees(path), method, path)
@@ -189,8 +188,8 @@ func (rt *Router) allowed(trees []*httprouter.Router, path string) []string {
 	return append(allow, http.MethodOptions)
 }
 
-// fail writes an error. If the answer has already begun, fail cuts the
-// connection instead.
+// fail writes an error response. If the response has already begun, fail aborts the connection
+// instead.
 func (rt *Router) fail(w http.ResponseWriter, r *http.Request, err error) {
 	RecordOf(r).Err = err
 	if sent, ok := w.(*Response); ok && sent.Status() != 0 {

@@ -5,13 +5,13 @@ import (
 	"io"
 )
 
-// Unsized is content without a method for its size.
+// Unsized is like Content, but needs no Size or Next method.
 type Unsized interface {
 	io.ReadSeeker
 	Prepare() error
 }
 
-// Sized returns the Content that c has, whose size in bytes the caller knows.
+// Sized turns c into a Content of the given size in bytes.
 func Sized(c Unsized, size int64) Content { return &sized{Unsized: c, size: size} }
 
 type sized struct {
@@ -21,7 +21,7 @@ type sized struct {
 	buffer []byte
 }
 
-// copySize is the size in bytes of the buffer for content that can only be copied.
+// copySize is the buffer size in bytes for content that has no Next method and must be copied with Read.
 const copySize = 128 << 10
 
 // Size implements Content.

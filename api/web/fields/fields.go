@@ -38,7 +38,7 @@ type Field struct {
 	ContentType string // of a multipart part, as sent
 }
 
-// Kind is the type of a field's value. Only JSON has others than Text.
+// Kind is the type of a field's value. It is always Text, unless the body is JSON.
 type Kind uint8
 
 // The kinds.
@@ -58,9 +58,9 @@ func Invalid(err error) error {
 	return &storage.Error{Op: "web.fields", Kind: storage.KindInvalid, Code: "invalid_body", Text: "Invalid request body", Err: err}
 }
 
-// Fault turns an error of Next or of a Value into one for clients: Invalid, unless
-// it has a Kind already. The result never wraps io.EOF, which would look like the
-// regular end of a body.
+// Fault converts an error from Reader.Next or from reading Field.Value into an error for clients.
+// It wraps the error with [Invalid], unless the error already has a storage.Kind. The result never
+// wraps io.EOF, which would look like the regular end of a body.
 func Fault(err error) error {
 	if storage.KindOf(err) != storage.KindInternal {
 		return err
@@ -105,7 +105,7 @@ func skip(value io.Reader) error {
 	return err
 }
 
-// Test decides whether a body is a form or a file, where the Content-Type does not decide it.
+// Test holds the rules that tell a form from a raw file upload, for bodies whose Content-Type is ambiguous.
 type Test struct {
 	Names  []string                    // all names that a form may have
 	Once   bool                        // a repeated name makes the body a file

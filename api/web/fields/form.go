@@ -61,7 +61,7 @@ func (f *formFields) skipEmpty() error {
 	}
 }
 
-// char reads and decodes one byte. end is true if the byte equals sign and is not escaped.
+// char reads and decodes one byte. The result end is true if the byte is the delimiter `sign`, unescaped.
 func (f *formFields) char(sign byte) (c byte, end bool, err error) {
 	c, err = f.r.ReadByte()
 	switch {

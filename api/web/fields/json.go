@@ -48,7 +48,8 @@ func (j *jsonFields) Next() (*Field, error) {
 	}
 }
 
-// member reads the rest of a name, and its value unless that is a string. It returns nil for null.
+// member reads one object member, starting after the opening quote of its name. A string value is
+// left for the caller to read. It returns nil if the value is null.
 func (j *jsonFields) member() (*Field, error) {
 	name, err := j.name()
 	if err != nil {
@@ -95,7 +96,7 @@ func (j *jsonFields) name() (string, error) {
 
 // skipValue skips the rest of a value that is not a string. first is its first byte.
 func (j *jsonFields) skipValue(first byte) error {
-	open := 0 // lists and objects
+	open := 0 // nesting depth of lists and objects
 	for c := first; ; {
 		switch c {
 		case '{', '[':

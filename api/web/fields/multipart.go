@@ -62,7 +62,7 @@ func (f *Parts) Next() (*Field, error) {
 	}, nil
 }
 
-// unescapeName undoes what browsers and curl do to file names in a form.
+// unescapeName decodes the percent escapes that browsers and curl put into file names in a form.
 var unescapeName = strings.NewReplacer("%22", `"`, "%0D", "\r", "%0A", "\n")
 
 // hideEOF replaces an error that wraps io.EOF, because that looks like the regular

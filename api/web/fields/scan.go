@@ -15,8 +15,8 @@ const scanBuffer = 32 << 10
 
 func newScanner(r io.Reader) scanner { return scanner{bufio.NewReaderSize(r, scanBuffer)} }
 
-// run copies bytes to p, up to the first one of those in special, which are ASCII. It may copy no
-// bytes.
+// run copies input to p and stops before the first delimiter. The argument `special` lists the
+// delimiters, which must be ASCII. It may copy zero bytes.
 func (s *scanner) run(p []byte, special string) (int, error) {
 	b, err := s.r.Peek(1)
 	if len(b) == 0 {

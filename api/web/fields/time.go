@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// moment matches what Time reads. The fraction has a group of its own, because it may be
-// finer than a time.Time.
+// moment matches the formats that [Time] accepts. The fraction of a second has its own group,
+// because it may be more precise than a time.Time.
 var moment = regexp.MustCompile(
 	`^([0-9]{4}-[0-9]{2}-[0-9]{2})(?:[T ]([0-9]{2}:[0-9]{2})(?:(:[0-9]{2})(?:\.([0-9]+))?)?(?:(Z)|([+ -])([0-9]{2}):?([0-9]{2}))?)?$`)
 

@@ -15,9 +15,8 @@ import (
 	"ringbin/storage"
 )
 
-// UTF8 returns a text without its byte order mark. It turns text that the mark shows to
-// be UTF-16 into UTF-8, which takes up to 1.5 times the memory. Other text is returned
-// as it is.
+// UTF8 strips the byte order mark from text. If the mark indicates UTF-16, it converts the text to
+// UTF-8, which takes up to 1.5 times the memory. Text without a mark is returned unchanged.
 func UTF8(text []byte) []byte {
 	if !hasMark(text) {
 		return text
@@ -36,9 +35,9 @@ func hasMark(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("\ufeff")) || bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
 }
 
-// JSONText returns a reader of a JSON text in UTF-8, without a byte order mark. The encoding of the
-// text is the one that its mark shows, or the charset in contentType, or UTF-8. If the text is in
-// another one, Read returns KindInvalid (invalid_json) with a text for the client.
+// JSONText returns a reader that converts a JSON text to UTF-8 and strips its byte order mark. The source
+// encoding is taken from that mark, else from the charset in contentType, else it is UTF-8. If the text is in
+// another encoding, Read returns KindInvalid (invalid_json) with a message for the client.
 func JSONText(text io.Reader, contentType string) io.Reader {
 	decoder := encoding.UTF8Validator
 	if named := charsetOf(contentType); named != nil {
@@ -61,8 +60,8 @@ func (t jsonText) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Decode returns a text in UTF-8. The encoding of the text is UTF-8 or the charset in contentType. A text
-// in another one is returned as it is.
+// Decode converts text from the charset in contentType to UTF-8. It returns text unchanged if it is
+// valid UTF-8 already, or can't be converted.
 func Decode(text, contentType string) string {
 	if utf8.ValidString(text) {
 		return text
@@ -75,8 +74,8 @@ func Decode(text, contentType string) string {
 	return text
 }
 
-// charsetOf returns the encoding that a Content-Type names. It returns nil if there is none, if nobody
-// knows it, and for UTF-8.
+// charsetOf returns the encoding that a Content-Type names. It returns nil if the charset is
+// missing, unknown or UTF-8.
 func charsetOf(contentType string) encoding.Encoding {
 	_, params, err := mime.ParseMediaType(contentType)
 	if err != nil {
@@ -93,8 +92,9 @@ func encodingOf(label string) encoding.Encoding {
 	return named
 }
 
-// sender decodes a text by the encoding that its sender named. Some programs name one and send UTF-8. So
-// the first character beyond ASCII decides, which in other encodings hardly ever looks like UTF-8.
+// sender decodes a text with the charset that the client declared. Some clients declare another
+// charset but send UTF-8. So if the first non-ASCII character is valid UTF-8, the text is read as
+// UTF-8. In other charsets that hardly ever happens by chance.
 type sender struct {
 	transform.NopResetter
 

@@ -14,10 +14,10 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// xmlFields reads the children of an XML document's root as fields. Each child
-// holds text only. The document may be UTF-8 or UTF-16, with or without a byte
-// order mark, or in the encoding that it names. Names have no prefix. A document type is malformed, so no
-// entities exist but the five of XML.
+// xmlFields reads the children of an XML document's root as fields. Each child holds text only. The
+// document may be UTF-8 or UTF-16, with or without a byte order mark, or in the encoding that it
+// declares. Names must have no namespace prefix. A DOCTYPE is rejected, so only XML's five
+// predefined entities exist.
 type xmlFields struct {
 	decoder *xml.Decoder
 	source  *xmlSource
@@ -66,13 +66,13 @@ func decodeUTF16(r *bufio.Reader) (decoded *bufio.Reader, isUTF16 bool) {
 	return bufio.NewReaderSize(text, scanBuffer), true
 }
 
-// namedEncoding matches the declaration of a document up to the name of its encoding.
+// namedEncoding matches an XML declaration and captures the name of its encoding.
 var namedEncoding = regexp.MustCompile(`^<\?xml[^>]*\sencoding\s*=\s*["']([\w.:-]+)["']`)
 
 // declarationMax is how many bytes are searched for the name of an encoding.
 const declarationMax = 256
 
-// decodeNamed turns a document that names an encoding of 8 bits, such as ISO-8859-1, into UTF-8.
+// decodeNamed converts a document to UTF-8 if it declares an 8-bit encoding, such as ISO-8859-1.
 func decodeNamed(r *bufio.Reader) (decoded *bufio.Reader, isDecoded bool) {
 	head, _ := r.Peek(declarationMax)
 	name := namedEncoding.FindSubmatch(head)
@@ -295,11 +295,11 @@ func (s *xmlSource) cut() {
 	}
 }
 
-// referenceMax is the length of a reference between & and ;.
+// referenceMax is the maximum length of an entity or character reference, between & and ;.
 const referenceMax = 16
 
-// checkReference refuses half a surrogate pair, which the decoder would replace
-// by U+FFFD.
+// checkReference rejects a character reference to half a surrogate pair, which the decoder would
+// replace by U+FFFD.
 func (s *xmlSource) checkReference() error {
 	next, _ := s.Peek(referenceMax + 1)
 	name, _, ended := strings.Cut(string(next), ";")

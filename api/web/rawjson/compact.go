@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// DepthMax is how many containers may enclose each other.
+// DepthMax is the maximum nesting depth of objects and arrays.
 const DepthMax = 1000
 
 // Compact returns a JSON text without insignificant white space. Every token

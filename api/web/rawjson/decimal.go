@@ -72,7 +72,7 @@ func (d Decimal) Compare(other Decimal) int {
 	return bytes.Compare(d.digits, other.digits) * sign
 }
 
-// lowest returns the power of ten of the last digit.
+// lowest returns the decimal exponent of the last significant digit: -2 for 1.25.
 func (d Decimal) lowest() int64 { return d.exp - int64(len(d.digits)) }
 
 // IsInteger reports whether d has no fraction.
@@ -85,7 +85,7 @@ func (d Decimal) IsMultipleOf(unit Decimal) bool {
 	}
 	power := d.lowest() - unit.lowest()
 	if power < 0 {
-		return false // the last digit of d is no zero, so d has no factor of ten
+		return false // d's digits do not end in 0, so they are not divisible by ten
 	}
 	divisor, _ := new(big.Int).SetString(string(unit.digits), 10)
 	rest := remainder(d.digits, divisor)
@@ -110,7 +110,7 @@ func remainder(digits []byte, divisor *big.Int) *big.Int {
 	return rest
 }
 
-// String returns the same text for equal values, and only for them.
+// String returns a canonical form: two Decimals have the same string exactly if they are equal.
 func (d Decimal) String() string {
 	var b []byte
 	if d.negative {

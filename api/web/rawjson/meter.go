@@ -5,8 +5,8 @@ import "context"
 // checkEvery is how many bytes a Meter counts before it checks its context again.
 const checkEvery = 64 << 10
 
-// Meter counts the bytes that an evaluation reads. It ends the evaluation when its context ends.
-// The zero Meter never ends an evaluation.
+// Meter lets a long computation over JSON stop when its context ends. It counts the bytes read, and
+// checks the context at intervals. The zero Meter never stops a computation.
 type Meter struct {
 	ended     func() error
 	unchecked int // bytes since the last check of the context

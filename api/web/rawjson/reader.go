@@ -20,9 +20,9 @@ var (
 	ErrTooDeep = errors.New("JSON is nested too deep")
 )
 
-// Reader is [Compact] for a text that is read piece by piece. It removes insignificant white space,
-// and returns ErrInvalid or ErrTooDeep at the first byte that no record can have. The text is valid
-// only if Read has returned io.EOF. A Reader needs little memory, however long the strings are.
+// Reader is the streaming form of [Compact]. It removes insignificant white space, and returns
+// ErrInvalid or ErrTooDeep at the first byte that makes the text invalid. The text is valid only if
+// Read has returned io.EOF. A Reader needs little memory, however long the strings are.
 type Reader struct {
 	r      io.Reader
 	next   int    // one of the states below
@@ -38,7 +38,7 @@ func NewReader(r io.Reader) *Reader {
 	return &Reader{r: transform.NewReader(r, encoding.UTF8Validator)}
 }
 
-// The values of Reader.next, by what may come next in the text.
+// The parser states for Reader.next. The comment on each says what may come next in the text.
 const (
 	beforeText   = iota // the outermost container
 	beforeValue         // a value
@@ -70,7 +70,7 @@ func (c *Reader) Read(p []byte) (int, error) {
 		n, err := c.r.Read(p)
 		kept := 0
 		for _, b := range p[:n] {
-			if c.next == inString && b >= ' ' && b != '"' && b != '\\' { // most bytes of a paste: step takes longer
+			if c.next == inString && b >= ' ' && b != '"' && b != '\\' { // fast path for plain string bytes
 				p[kept] = b
 				kept++
 				continue
