@@ -9,16 +9,16 @@ import (
 	"ringbin/storage"
 )
 
-// announcements has the commits that are being announced to followers. One announcement is in
-// flight to each follower at a time, so that announcements do not pile up for a frozen follower. If
-// newer commits arrive in the meantime, only the newest of them is announced next.
+// announcements tracks the messages that send a new commit index to followers. One announcement is
+// in flight to each follower at a time, so that announcements do not pile up for a frozen follower.
+// If newer commits arrive in the meantime, only the newest of them is announced next.
 type announcements struct {
 	mu    sync.Mutex // protects newer
 	newer map[storage.NodeID]*raft.AppendEntriesRequest
 }
 
-// begin reports whether to send req now. If not, next returns req later, unless a newer request
-// replaces it.
+// begin reports whether req can be sent to the follower now. If another request is in flight, it
+// queues req for the method next, replacing any request that was queued before.
 func (p *announcements) begin(id storage.NodeID, req *raft.AppendEntriesRequest) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

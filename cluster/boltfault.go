@@ -8,10 +8,10 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// boltFault reports failed writes to the Raft log in a bbolt file. Raft itself continues after a
-// failed write. The node would then be a member whose log does not grow. After a failed sync, the
-// contents of the disk are unknown. boltFault does not report a full disk: the node deletes its
-// ballast file to make room, and the next write may succeed.
+// boltFault wraps the bbolt Raft log and reports failed writes. Raft itself would carry on, and the
+// node would stay a member whose log does not grow. Also, after a failed sync the contents of the
+// disk are unknown. A full disk is not reported: the node deletes its ballast file (reserved
+// space), and the next write may succeed.
 type boltFault struct {
 	raftDisk
 	report func(error)

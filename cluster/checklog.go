@@ -35,8 +35,8 @@ const logProblemsMax = 100
 
 // CheckLog reads a Raft directory without changing it. It checks the pages of the database, each
 // entry, and the checksum of each snapshot. It also checks that no entry is missing between the
-// newest snapshot and the end of the log. It calls check with the data of each command, and problem
-// with a description of each problem that it finds.
+// newest snapshot and the end of the log. It passes the data of each command to the callback
+// `check`, and a description of each problem to the callback `problem`.
 func CheckLog(dir string, check func(command []byte) error, problem func(string)) LogSummary {
 	c := &logCheck{dir: dir, check: check, problem: problem}
 	kind, err := kindIn(vfs.Default, dir)

@@ -14,8 +14,8 @@ import (
 
 // Rules for taking snapshots. A snapshot has all metadata, so its cost grows with what is stored. A
 // node therefore waits until the log since the last snapshot is as large as that snapshot. Then it
-// writes at most twice as much as without snapshots. The limits keep a start quick, because a node
-// reads its whole log before it takes part.
+// writes at most twice as much as without snapshots. The upper limits keep startup fast, because a
+// node reads its whole log before it takes part.
 const (
 	snapshotThreshold = 8192            // new entries; fewer are never worth a snapshot
 	snapshotDelayMax  = 8               // after this multiple of the threshold a snapshot is taken in any case
@@ -39,7 +39,7 @@ func (l newLog) due(threshold uint64) bool {
 		(l.bytes+snapshotCheap >= l.snapshot || l.bytes >= snapshotLogMax || l.entries >= snapshotDelayMax*threshold)
 }
 
-// newLog returns what the log has since the last snapshot.
+// newLog measures the part of the log that follows the last snapshot.
 func (r *Raft) newLog() (l newLog) {
 	last, snapshot := r.raft.LastIndex(), uint64(0)
 	if list, err := r.log.snapshots.List(); err == nil && len(list) > 0 {
@@ -51,14 +51,14 @@ func (r *Raft) newLog() (l newLog) {
 
 // compact takes snapshots, after which Raft drops old log entries. It returns when r closes. Raft's
 // own timer knows only a fixed number of entries, so it is not used. The first check comes soon
-// after the start. Otherwise the log of a node that restarts every minute would grow for ever. The
-// nodes take turns, because all of them may have started together.
+// after the start. Otherwise the log of a node that restarts every minute would grow for ever. That
+// check is staggered across the nodes, because they may all have started together.
 func (r *Raft) compact() {
 	threshold := cmp.Or(r.opts.Tuning.SnapshotThreshold, snapshotThreshold)
 	interval := cmp.Or(r.opts.Tuning.SnapshotInterval, snapshotInterval)
 	turn := func() time.Duration { return r.stretch(compactPause) * time.Duration(1+r.electionTurn("")) }
 	for wait := turn(); r.pause(wait); {
-		wait = interval + rand.N(interval) //nolint:gosec // spreads the nodes, and is no secret
+		wait = interval + rand.N(interval) //nolint:gosec // jitter needs no secure randomness
 		if !r.newLog().due(threshold) {
 			continue
 		}

@@ -25,8 +25,8 @@ type confirmations struct {
 	closed bool
 }
 
-// enter adds a caller to wg and returns true. Once the node is closing, enter returns false and
-// adds nothing, because Close may already wait for wg.
+// enter increments wg and returns true. Once the node is closing, it leaves wg alone and returns
+// false, because Raft.Close may already be waiting for wg.
 func (c *confirmations) enter(wg *sync.WaitGroup) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

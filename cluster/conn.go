@@ -134,8 +134,8 @@ var (
 	readBuffers  = sync.Pool{New: func() any { return new([readBufferBytes]byte) }}
 )
 
-// startBuffering makes Write keep its data until flush sends it. It returns false if Write does so
-// already.
+// startBuffering makes Write buffer its data until flush is called. It returns false if buffering
+// is already on.
 func (r *rawConn) startBuffering() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -14,11 +14,11 @@ import (
 
 // Times for replacing a lost leader.
 const (
-	// silenceMax is how long a leader may be silent. Raft itself checks at random moments, and
-	// notices the silence up to two heartbeat timeouts later. The next follower then refuses its
-	// vote until it has noticed, too.
+	// silenceMax is how long a leader may be silent before a follower starts an election. Raft
+	// alone is slower: it checks at random moments, and notices the silence up to two heartbeat
+	// timeouts later. Other followers then refuse their votes until they have noticed it, too.
 	silenceMax       = heartbeatTimeout + 100*time.Millisecond
-	probesMax        = 5                      // attempts to connect, until the port is closed
+	probesMax        = 5                      // connection attempts to see whether the leader's port is closed
 	probePause       = 20 * time.Millisecond  // between probes
 	electionStagger  = 60 * time.Millisecond  // between followers, to avoid split votes
 	probeTimeout     = 250 * time.Millisecond // ends a probe of a machine that is down
@@ -79,9 +79,9 @@ func (r *Raft) watchLeader() {
 	}
 }
 
-// replaceLeader starts an election once the leader id has been silent for the given time. The
-// followers start their elections one after the other. Each of them refuses votes until it
-// considers the leader lost itself.
+// replaceLeader starts an election once the leader, named by id, has been silent for the given
+// time. The followers start their elections one after the other. Each of them refuses votes until
+// it considers the leader lost itself.
 func (r *Raft) replaceLeader(id storage.NodeID, silence time.Duration) {
 	wait := silence + r.stretch(electionStagger)*time.Duration(r.electionTurn(id)) - r.silence()
 	if !r.pause(wait) || !r.follows(id) || r.silence() < silence {
@@ -112,8 +112,8 @@ func (r *Raft) electAtStart() {
 	}
 }
 
-// elect shortens Raft's timeouts until there is a leader. So Raft requests votes at once, and soon
-// again if no node wins.
+// elect shortens Raft's timeouts until there is a leader. This makes Raft request votes at once,
+// and retry soon if no node wins.
 func (r *Raft) elect() {
 	normal := r.raft.ReloadableConfig()
 	short := normal
@@ -159,8 +159,8 @@ func (r *Raft) hasEnded(id storage.NodeID) bool {
 	return false
 }
 
-// electionTurn returns this node's position, from 0, among the sorted voters without the lost
-// leader id. The nodes start their elections in this order, to avoid split votes.
+// electionTurn returns this node's zero-based position among the sorted voters, not counting the
+// lost leader, which id names. The nodes start their elections in this order, to avoid split votes.
 func (r *Raft) electionTurn(id storage.NodeID) int {
 	voters := slices.DeleteFunc(r.Voters(), func(v storage.NodeID) bool { return v == id })
 	slices.Sort(voters)

@@ -17,16 +17,16 @@ import (
 
 // Limits for sending entries to followers.
 const (
-	// appendBytesMax is the size of one request, unless a single entry is larger. An append that
-	// waits for its follower keeps up to appendEntriesMax entries in memory.
+	// appendBytesMax is the maximum size of one AppendEntries request, unless a single entry is
+	// larger. An append that waits for its follower keeps up to appendEntriesMax entries in memory.
 	appendBytesMax = 1 << 20
 
 	// heartbeatRPCTimeout is the timeout of a heartbeat. After that time the follower has started
 	// an election.
 	heartbeatRPCTimeout = 2 * heartbeatTimeout
 
-	// heartbeatsPool is how many connections to a follower are kept for heartbeats. Raft sends one at
-	// a time, and this node others while it confirms its term for strong reads.
+	// heartbeatsPool is how many connections to a follower are kept for heartbeats. Raft sends one
+	// heartbeat at a time. ConfirmTerm sends additional ones for strong reads.
 	heartbeatsPool = 2
 
 	// Pauses between appends to a follower that answers heartbeats but does not accept entries. The
@@ -35,8 +35,8 @@ const (
 	retryPauseLast  = 250 * time.Millisecond
 )
 
-// followers is Raft's transport. It exists because Raft pauses after a failed append, twice as long
-// each time, up to 10 s. A follower that came back would get nothing until the pause ends. So
+// followers is the transport that Raft uses. It bypasses Raft's backoff after a failed append,
+// which doubles up to 10 s. A follower that came back would get nothing until the backoff ends. So
 // followers does not return a failed append to Raft. It waits until there is contact with the
 // follower again, and then resends the append at once. Contact means that the follower answers a
 // heartbeat or opens a connection.
@@ -99,7 +99,7 @@ type leaderStream struct {
 	opening sync.WaitGroup
 }
 
-// opening is a connection that is being opened. Its fields are set when done is closed.
+// opening is a dial in progress. Its fields conn and err are valid once the channel done is closed.
 type opening struct {
 	done chan struct{}
 	conn net.Conn
@@ -201,9 +201,9 @@ func (f *followers) CloseStreams() {
 	f.NetworkTransport.CloseStreams()
 }
 
-// RequestPreVote implements raft.WithPreVote. If the other node would vote for this one, it also
-// dials ahead. A new leader has to hear from a majority within leaseTimeout. On a slow network the
-// TLS handshake alone takes half of that, and leader after leader would step down.
+// RequestPreVote implements raft.WithPreVote. If the pre-vote is granted, it also opens the connections that
+// this node will need as leader. A new leader must reach a majority within leaseTimeout. On a slow network
+// the TLS handshake alone takes half of that, so without early dialing each new leader would step down.
 func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	err := f.NetworkTransport.RequestPreVote(id, target, args, resp)
 	if err == nil && resp.Granted {
@@ -248,9 +248,9 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 }
 
-// AppendEntriesPipeline implements raft.Transport. One entry is in flight at a time, so pipelining
-// would gain nothing. To a follower that lags behind, Raft's pipeline sends only one request for
-// each new entry.
+// AppendEntriesPipeline implements raft.Transport. It turns pipelining off. Pipelining would gain
+// nothing, because only one entry is in flight at a time. It would also slow a lagging follower, to
+// which Raft's pipeline sends only one request for each new entry.
 func (*followers) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
@@ -271,9 +271,9 @@ func fitting(entries []*raft.Log) int {
 	return len(entries)
 }
 
-// InstallSnapshot implements raft.Transport. It can't resend a snapshot after a failure, because it
-// can read data only once. Instead it waits until there is contact with the follower again, and
-// then returns the error. Raft then sends the newest snapshot.
+// InstallSnapshot implements raft.Transport. It can't resend a snapshot after a failure, because
+// the reader `data` can be read only once. Instead it waits until there is contact with the
+// follower again, and then returns the error. Raft then sends the newest snapshot.
 //
 // The connection does not end with this node's term. A snapshot has only committed entries, so the
 // follower can use it under any leader. Otherwise a leader that steps down for a moment would send
@@ -301,8 +301,8 @@ func (f *followers) retry(id storage.NodeID, term uint64, try func() error) erro
 	}
 }
 
-// await waits until there has been contact with a node since the given time, and at least for
-// pause. It returns false as soon as this node stops sending entries to id.
+// await waits until the node has been in contact since the given time, and the duration `pause` has
+// passed. It returns false as soon as this node stops sending entries to id.
 func (f *followers) await(id storage.NodeID, term uint64, since time.Time, pause time.Duration) bool {
 	ticks, stop := f.watch()
 	defer stop()
@@ -345,8 +345,8 @@ func (c *contacts) recordIndex(id storage.NodeID, index uint64) {
 	c.lastContact[id], c.lastIndex[id] = time.Now(), index
 }
 
-// latest returns the node with the highest log index. It considers only those of the given nodes
-// that this node had contact with at time t or later. It returns "" if there is no such node.
+// latest returns the node with the highest acknowledged log index, among the given nodes that were
+// in contact at time t or later. It returns "" if there is no such node.
 func (c *contacts) latest(nodes []storage.NodeID, t time.Time) (best storage.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

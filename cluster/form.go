@@ -23,14 +23,14 @@ const progressEvery = 5 * time.Second
 // or members. It also bounds the number of founders.
 const candidatesMax = 64
 
-// Candidate is the id and address of a node in a hello. The node may found a cluster, or be a
-// member already.
+// Candidate is the id and address with which a node introduces itself. The node is either a
+// possible founder of a new cluster, or already a member.
 type Candidate struct {
 	ID  storage.NodeID `cbor:"1,keyasint"`
 	RPC string         `cbor:"2,keyasint"` // host:port
 }
 
-// HelloRequest is a hello, with which a node introduces itself to another one.
+// HelloRequest is the message ("hello") with which a node introduces itself to another one.
 type HelloRequest struct {
 	From Candidate  `cbor:"1,keyasint"`
 	Run  ProcessRun `cbor:"2,keyasint,omitzero"`
@@ -80,8 +80,8 @@ type FormOptions struct {
 	Expect int      // number of founders of a new cluster; 0: only join one
 	Join   []string // RPC addresses of other founders or of members
 	Hello  func(ctx context.Context, addr string, q HelloRequest) (HelloReply, error)
-	// Promised is the set of founders that this node promised before a restart to form a cluster
-	// with. It is empty if the node has promised none.
+	// Promised is the set of founders in the promise that this node stored before a restart, see
+	// [Formation]. It is empty if the node has made no promise.
 	Promised []storage.NodeID
 	// Promise stores a promise durably. Other nodes see the promise only after that.
 	Promise   func([]storage.NodeID) error
@@ -90,8 +90,8 @@ type FormOptions struct {
 	Every     time.Duration // pause between two rounds of hellos
 }
 
-// FormResult says how a blank node continues: it bootstraps with these founders, or joins an
-// existing cluster. Exactly one field is set.
+// FormResult says what a blank node (one without a cluster) does next: bootstrap a new cluster with
+// the given founders, or join an existing one. Exactly one field is set.
 type FormResult struct {
 	Bootstrap []Candidate
 	Member    *JoinTarget
@@ -126,7 +126,7 @@ func NewFormation(o FormOptions) *Formation {
 	return &Formation{o: o, self: o.Self, promise: o.Promised, clusterID: o.ClusterID}
 }
 
-// IDOf returns the id of the cluster that these nodes found. It is a hash of their sorted ids.
+// IDOf returns the cluster id for a set of founders. It is a hash of their sorted ids.
 func IDOf(founders []storage.NodeID) string {
 	ids := slices.Clone(founders)
 	slices.Sort(ids)
@@ -167,10 +167,10 @@ func (f *Formation) SetMember(clusterID string) {
 	f.clusterID = clusterID
 }
 
-// Run asks the join addresses in rounds until this node can bootstrap or join. The error is
-// KindUnavailable if ctx has ended, KindInvalid if the options or the cluster secret are wrong, and
-// KindConflict if this node has promised to found another cluster. Errors of FormOptions.Promise
-// are returned unchanged.
+// Run sends rounds of hellos to the join addresses until this node can bootstrap or join. The error
+// is KindUnavailable if ctx has ended, KindInvalid if the options or the cluster secret are wrong,
+// and KindConflict if this node has promised to found another cluster. Errors of
+// FormOptions.Promise are returned unchanged.
 func (f *Formation) Run(ctx context.Context) (FormResult, error) {
 	if len(f.o.Join) == 0 {
 		return f.foundAlone()
@@ -244,8 +244,8 @@ func (f *Formation) round(ctx context.Context) (FormResult, bool, error) {
 	return FormResult{}, false, nil
 }
 
-// handleMembers decides how to continue when members have replied. If this node promised exactly
-// the founders of their cluster, all of those have promised, too, and this node bootstraps as well.
+// handleMembers decides how to continue when members of an existing cluster have replied. If this node promised to
+// found that very cluster, it bootstraps as well: the cluster's existence proves that all founders made the promise.
 func (f *Formation) handleMembers(found roundResult, promise []storage.NodeID) (FormResult, bool, error) {
 	m := found.members[0]
 	if len(promise) > 0 {

@@ -19,7 +19,7 @@ var errClosing = errors.New("raft is closing")
 // them. When it shuts down, it drops the requests that still wait in its queues. So Close waits for
 // the answers before it shuts Raft down.
 type futures struct {
-	mu      sync.Mutex // protects closing, and keeps asked.Add before asked.Wait
+	mu      sync.Mutex // protects closing, so that asked.Add never follows asked.Wait
 	closing bool
 	asked   sync.WaitGroup
 }

@@ -218,7 +218,7 @@ func (g *Gossip) missing() []GossipPeer {
 	return slices.DeleteFunc(slices.Clone(g.o.Known()), func(p GossipPeer) bool { return g.Alive(p.ID) })
 }
 
-// addresses resolves the host names of peers on every call. It does so itself, because memberlist
+// addresses resolves the host names of peers on every call. This is not left to memberlist, which
 // would ask a DNS server first and bypass /etc/hosts.
 func (g *Gossip) addresses(ctx context.Context, peers []GossipPeer) []string {
 	lookup := g.o.Lookup
@@ -298,7 +298,7 @@ func (g *Gossip) update(n *memberlist.Node, alive bool) {
 	g.mu.Lock()
 	if alive {
 		g.alive[id] = m
-	} else if old := g.alive[id]; old.addr == m.addr && old.name == m.name { // not its next incarnation
+	} else if old := g.alive[id]; old.addr == m.addr && old.name == m.name { // keep a newer incarnation
 		delete(g.alive, id)
 	}
 	g.mu.Unlock()

@@ -17,7 +17,7 @@ type hcSink struct {
 	repeats *repeats
 }
 
-// newHCLog returns a logger for a library. All messages from it name the library as their part.
+// newHCLog returns a logger for a library. Each message carries the library's name in the attribute "part".
 func newHCLog(l *slog.Logger, name string) hclog.Logger {
 	log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: name, Level: hclog.Off, Output: io.Discard})
 	log.RegisterSink(&hcSink{logger: l, repeats: newRepeats()})

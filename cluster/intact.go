@@ -70,10 +70,10 @@ func (s checkedStable) GetUint64(key []byte) (uint64, error) {
 // values.
 var voteKeys = []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"}
 
-// verifyStores reads this node's term and vote, and its Raft log from start to end. It returns an
-// error if an entry is missing, unreadable or out of order. It also returns an error if the
-// callback intact rejects the data of a command. If intact is nil, commands are not checked. It
-// returns the number of bytes in the entries after the index snapshot.
+// verifyStores reads this node's term and vote, and its Raft log from start to end. It returns an error if an
+// entry is missing, unreadable or out of order. It also returns an error if the callback intact rejects the
+// data of a command. If intact is nil, commands are not checked. It returns the total size in bytes of the
+// entries that follow the log index in the argument `snapshot`.
 func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot uint64, intact func([]byte) error) (stored int64, err error) {
 	if err := errors.Join(voteFaults(stable)...); err != nil {
 		return 0, err
@@ -97,9 +97,9 @@ func voteFaults(stable raft.StableStore) (faults []error) {
 	return faults
 }
 
-// readEntries reads a Raft log from start to end, and returns the first and the last index. It calls
-// each with each entry and its fault: the entry can't be read, it is out of order, or intact rejects
-// the data of a command. An error of each ends the reading.
+// readEntries reads a Raft log from start to end, and returns the first and the last index. It passes every entry to
+// the callback `each`, along with the entry's fault, if any. An entry is faulty if it is unreadable or out of order, or
+// if the callback `intact` rejects its command. Reading stops when `each` returns an error.
 func readEntries(logs raft.LogStore, intact func([]byte) error, each func(e *raft.Log, fault error) error) (first, last uint64, err error) {
 	if first, err = logs.FirstIndex(); err != nil {
 		return 0, 0, fmt.Errorf("first index: %w", err)

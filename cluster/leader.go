@@ -69,9 +69,9 @@ func (r *Raft) Term() uint64 { return r.raft.CurrentTerm() }
 // CommitIndex returns the newest index that this node knows to be committed.
 func (r *Raft) CommitIndex() uint64 { return r.raft.CommitIndex() }
 
-// LastContact returns when this node last had contact with a leader. If this node led after that, it
-// returns when a majority last confirmed the leadership. A process that was frozen still believes
-// that it leads when it wakes up, but its LastContact is old.
+// LastContact returns when this node last had contact with a leader or, if that is later, when a
+// majority last confirmed this node as leader. A process that was frozen still believes that it
+// leads when it wakes up, but its LastContact is old.
 func (r *Raft) LastContact() time.Time {
 	heard := r.raft.LastContact()
 	if verified := r.verified.Load(); verified != nil && verified.After(heard) {
@@ -83,8 +83,8 @@ func (r *Raft) LastContact() time.Time {
 // verifyEvery is the pause between two checks by verifyLeadership.
 const verifyEvery = 500 * time.Millisecond
 
-// verifyLeadership checks every 500 ms that this node still leads, so that
-// LastContact also holds for a leader. It returns when r closes.
+// verifyLeadership checks every 500 ms that this node still leads, so that LastContact stays
+// current on a leader, too. It returns when r closes.
 func (r *Raft) verifyLeadership() {
 	changes, stop := r.Watch()
 	defer stop()

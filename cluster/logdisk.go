@@ -41,12 +41,12 @@ func (m *measuredDisk) IsMonotonic() bool {
 	return ok && log.IsMonotonic()
 }
 
-// logFailingMax is how long writes to the log may fail before requests should not wait for them. In
-// that time a node with a full disk deletes its ballast file, which makes room.
+// logFailingMax is how long writes to the Raft log may fail before requests stop waiting for them.
+// This gives a node with a full disk time to delete its ballast file (reserved space).
 const logFailingMax = 2 * time.Second
 
-// LogFails reports whether this node's log has taken no entries for some seconds, for example
-// because the disk is full. The node then applies no commands, even if others commit them.
+// LogFails reports whether writes to this node's Raft log have been failing for longer than logFailingMax,
+// for example because the disk is full. The node then applies no commands, even if others commit them.
 func (r *Raft) LogFails() bool {
 	since := r.log.disk.failing.Load()
 	return since != nil && time.Since(*since) > logFailingMax

@@ -96,10 +96,10 @@ func (r *Raft) change(ctx context.Context, op string, ask func() raft.Future) er
 	return nil
 }
 
-// TransferLeadership transfers the leadership to the voter with the highest log index, among those
-// with recent contact. Raft's own choice may be a voter that does not respond. Raft would wait for
-// it for up to 5 s, and accept no entries in that time. If nodes are given, it considers only these.
-// The error is KindUnavailable (not_leader) if no such voter responds or this node does not lead.
+// TransferLeadership transfers the leadership to the voter with the highest log index, among those with
+// recent contact. Raft's own choice may be a voter that does not respond. Raft would wait for it for up to 5
+// s, and accept no entries in that time. If the argument `among` is not empty, only those nodes are
+// candidates. The error is KindUnavailable (not_leader) if no such voter responds or this node does not lead.
 func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) error {
 	const op = "cluster.TransferLeadership"
 	voters := slices.DeleteFunc(r.Voters(), func(id storage.NodeID) bool {
@@ -109,8 +109,8 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	if to == "" {
 		return notLeader(op, errors.New("no other voter answers"))
 	}
-	// Raft waits for the goroutine that sends entries to the new leader. So an append in that
-	// goroutine must not wait until the new leader is reachable again.
+	// Raft waits for the goroutine that sends entries to the new leader. So stop that goroutine from waiting
+	// for an unreachable follower: while r.transfers is above 0, a failed append returns at once.
 	r.transfers.Add(1)
 	defer r.transfers.Add(-1)
 	r.watchers.Tick()

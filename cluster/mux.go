@@ -125,12 +125,12 @@ func (m *Mux) handshake(raw *admission.Conn) {
 	raw.Release()
 }
 
-// logRefused logs a warning about a refused connection, at most once a minute for each origin.
+// logRefused logs a warning about a refused connection, at most once a minute for each source network.
 func (m *Mux) logRefused(raw *admission.Conn, err error) {
 	from := raw.RemoteAddr().String()
 	// Members break off connections that take too long, for example on a busy machine.
 	brokenOff := m.hosts.Has(from) && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET))
-	if brokenOff || !raw.Received() { // the latter is a balancer's health check, or a port scan
+	if brokenOff || !raw.Received() { // no data: a load balancer's health check, or a port scan
 		m.logger.Debug("connection refused", "from", from, "err", err)
 		return
 	}

@@ -188,8 +188,8 @@ func (l *Log) beginWith(id storage.NodeID, index, term uint64, state raft.FSMSna
 	return nil
 }
 
-// noTransport is for Raft's old encoding of addresses, which calls a transport. Addresses are node
-// ids here, and nothing is sent.
+// noTransport is a stub for the snapshot store, which needs a transport only to encode addresses in
+// Raft's legacy format. Addresses are node ids here, and nothing is sent.
 type noTransport struct{ raft.Transport }
 
 // EncodePeer implements raft.Transport.

@@ -15,7 +15,7 @@ import (
 )
 
 // Settings of the Pebble log. A database can't be converted back to an older format. So raise
-// pebbleLogFormat one release after the first release that can read the new format.
+// pebbleLogFormat only when the previous release can already read the new format.
 const (
 	pebbleLogFormat   = pebble.FormatTableFormatV6
 	pebbleLogMemTable = 16 << 20
@@ -46,8 +46,8 @@ type pebbleLog struct {
 	db   *pebble.DB
 	sync *pebble.WriteOptions
 	// writeLock is held during each write. Raft writes from two goroutines only, so sharing a sync
-	// between writes would gain nothing. The lock is a channel because of tests with virtual time,
-	// which stands still while a goroutine waits for a mutex.
+	// between writes would gain nothing. The lock is a channel, because the virtual clock of tests
+	// stands still while a goroutine waits for a mutex.
 	writeLock chan struct{}
 }
 

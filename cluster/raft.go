@@ -24,9 +24,9 @@ const (
 	electionTimeout  = 500 * time.Millisecond
 	leaseTimeout     = 250 * time.Millisecond
 	rpcTimeout       = 5 * time.Second
-	// commitTimeout is the time after which Raft itself sends followers a new commit index, if no
-	// entry and no announcement has done so. Raft's default of 50 ms caused 15 % of the work of
-	// idle nodes.
+	// commitTimeout is how long Raft waits before it sends followers a new commit index on its own.
+	// Usually the next entry or AnnounceCommit delivers the index sooner. Raft's default of 50 ms
+	// caused 15 % of the work of idle nodes.
 	commitTimeout = 250 * time.Millisecond
 	poolMax       = 3 // idle connections to each member
 
@@ -84,7 +84,7 @@ type Raft struct {
 	raft      *raft.Raft
 	opened    chan struct{} // closed once raft is set; Raft's goroutines start before that
 	log       *Log
-	logInUse  sync.RWMutex // protects logClosed: others may ask for the status of a node that is closing
+	logInUse  sync.RWMutex // protects logClosed, because status queries may run during Close
 	logClosed bool
 	transport *followers
 
@@ -141,9 +141,9 @@ func (r *Raft) config(hlog hclog.Logger) *raft.Config {
 	c.TrailingLogs = cmp.Or(r.opts.Tuning.TrailingLogs, trailingLogs)
 	c.SnapshotThreshold = math.MaxUint64 // compact decides when to take snapshots
 	c.MaxAppendEntries = appendEntriesMax
-	// Raft gets no queue for commands. The proposer has one entry in flight, so a queue would gain
-	// nothing. Without a queue, an entry that Raft can't accept at once is certainly not applied,
-	// and no entry stays in the queue without an answer.
+	// Turn off Raft's queue for commands. It would gain nothing, because the proposer has only one
+	// entry in flight. Without the queue, an entry that Raft can't accept at once is certainly not
+	// applied, and no entry is left queued without an answer.
 	c.BatchApplyCh = false
 	c.NoSnapshotRestoreOnStart = true // the FSM keeps its own state
 	c.NoLegacyTelemetry = true
@@ -214,8 +214,8 @@ func applyTimeout(ctx context.Context) time.Duration {
 	return rpcTimeout
 }
 
-// outcome returns not_leader for errors after which certainly nothing was applied, and
-// outcome_unknown for all others.
+// outcome classifies an error from Raft: not_leader if the entry was certainly not applied,
+// otherwise outcome_unknown.
 func outcome(op string, err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrNotVoter),
@@ -231,9 +231,9 @@ func notLeader(op string, err error) error {
 }
 
 // ReadIndex returns the index of the newest command that this node knows to be committed, or 0 if
-// its log has none. It skips the entry that Raft itself adds for a new leader, and configurations.
-// These never reach an FSM, so waiting until the FSM has applied them could last for ever. Before
-// the caller uses the index for a read, it must call [Raft.ConfirmTerm].
+// its log has none. It skips configuration entries and the no-op entry of a new leader. These never
+// reach the FSM, so a wait for the FSM to apply them could last for ever. Before the caller uses
+// the index for a read, it must call [Raft.ConfirmTerm].
 func (r *Raft) ReadIndex() (uint64, error) {
 	const op = "cluster.ReadIndex"
 	first, err := r.log.disk.FirstIndex()

@@ -30,8 +30,8 @@ type round[T any] struct {
 	err   error
 }
 
-// NewSharedRound returns a SharedRound that calls ask, each time with a
-// timeout. It counts its goroutine in wg.
+// NewSharedRound returns a SharedRound that calls ask, each time with a timeout. The goroutine that
+// calls ask is added to wg.
 func NewSharedRound[T any](wg *sync.WaitGroup, timeout time.Duration, ask func(ctx context.Context) (T, error)) *SharedRound[T] {
 	return &SharedRound[T]{ask: ask, timeout: timeout, wg: wg}
 }

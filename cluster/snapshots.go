@@ -33,9 +33,8 @@ const (
 	snapshotMetaMax = 1 << 20
 )
 
-// snapshotFiles stores Raft's snapshots as files on any file system. A snapshot
-// gets its name once it is complete and durable. Files that a crash left
-// unfinished end in .tmp.
+// snapshotFiles stores Raft's snapshots as files on any file system. A snapshot file gets its final
+// name once it is complete and durable. Files that a crash left unfinished end in .tmp.
 type snapshotFiles struct {
 	fs     vfs.FS
 	dir    string

@@ -68,7 +68,7 @@ type raftDisk interface {
 	io.Closer
 }
 
-// LogOptions say where a node's Raft log is, and what checks it.
+// LogOptions configure OpenLog: the location of the Raft log, and callbacks for checks and writes.
 type LogOptions struct {
 	FS     vfs.FS  // default: the operating system's
 	Dir    string  // directory of log, stable store and snapshots
@@ -181,9 +181,9 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 	return nil
 }
 
-// openBolt opens the log and the stable store in one bbolt file, and the
-// snapshots beside it. The free list is kept in memory only. Writing the whole
-// list at each commit would cost more than the entries.
+// openBolt opens the log and the stable store in one bbolt file, and the snapshots beside it.
+// bbolt's list of free pages is kept in memory only. Writing the whole list at each commit would
+// cost more than the entries.
 func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path:                    filepath.Join(o.Dir, raftFile),

@@ -7,15 +7,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stuckInstalls is the number of installs after which a node counts as stuck, if all are of one
-// snapshot and the node makes no progress in between.
+// stuckInstalls is how often a node may install the same snapshot, without progress in between,
+// until it counts as stuck.
 const stuckInstalls = 5
 
 // installWatch detects that this node, as a follower, installs snapshots in an endless loop. That
-// happens if the end of the node's Raft log has entries that were never committed, and more of them
-// than Raft drops with a snapshot. So the leader's next entries never match, and the leader sends
-// its snapshot again. [inFlightMax] and trailingLogs together prevent this (invariant I19). If it
-// happens nevertheless, installWatch reports it.
+// happens if the node's Raft log ends in more uncommitted entries than Raft drops when it installs
+// a snapshot. So the leader's next entries never match, and the leader sends its snapshot again.
+// [inFlightMax] and trailingLogs together prevent this (invariant I19). If it happens nevertheless,
+// installWatch reports it.
 //
 // Raft calls all methods from one goroutine.
 type installWatch struct {

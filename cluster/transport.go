@@ -26,8 +26,8 @@ type streamLayer struct {
 	net.Listener
 	o   Options
 	ctx context.Context //nolint:containedctx // raft.StreamLayer has no context parameter
-	// began is called when another node has opened a connection. ended is called when that
-	// connection has ended. They must not block.
+	// The callback `began` is called when another node opens a connection, and `ended` when that
+	// connection closes. They must not block.
 	began, ended func(storage.NodeID)
 
 	// Raft does not wait for the goroutine that accepts connections. That goroutine must not call
@@ -79,14 +79,14 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-// probeOften makes TCP notice within 5 s that the other machine is gone. Raft answers no vote request
-// while it receives a snapshot. If the leader's machine loses power meanwhile, TCP would wait for
-// minutes, and no new leader could be elected.
+// probeOften sets TCP keep-alives that detect a dead peer machine within 5 s. Raft answers no vote
+// request while it receives a snapshot. If the leader's machine loses power meanwhile, the default
+// settings would wait for minutes, and no new leader could be elected.
 func probeOften(c net.Conn) {
 	if admitted, ok := c.(*admission.Conn); ok {
 		c = admitted.Conn
 	}
-	if tcp, ok := c.(*net.TCPConn); ok { // simulated connections are others
+	if tcp, ok := c.(*net.TCPConn); ok { // simulated connections are not TCP
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3})
 	}
 }
@@ -96,15 +96,15 @@ var errNotConnected = errors.New("no connection")
 
 // Dial opens a connection to a node, whose certificate must contain its id.
 //
-// The TCP connection has a short timeout. A machine that is cut off does not answer, and TCP would
-// retry only after 1, 3 and 7 s. Raft dials again sooner. The TLS handshake may take the whole
-// rpcTimeout. The kernel accepts connections for a frozen process, and the process finishes the
-// handshake when it wakes up.
+// The TCP connect has a short timeout. TCP would retry an unreachable machine only after 1, 3 and 7
+// s, whereas Raft dials again sooner. The TLS handshake may take the whole rpcTimeout. This helps a
+// frozen process: its kernel accepts the connection, and it finishes the handshake when it wakes
+// up.
 func (s *streamLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	return s.dial(s.ctx, address)
 }
 
-// dial opens a connection that is closed when the context life ends.
+// dial opens a connection that is closed when the context argument `life` ends.
 func (s *streamLayer) dial(life context.Context, address raft.ServerAddress) (net.Conn, error) {
 	id := storage.NodeID(address)
 	addr, ok := s.o.Resolve(id)
@@ -135,11 +135,11 @@ func (s *streamLayer) connect(life context.Context, id storage.NodeID, addr stri
 	return &requestConn{Conn: conn, detach: context.AfterFunc(life, func() { _ = raw.Close() })}, nil
 }
 
-// requestConn is a connection for Raft's requests, one at a time. Write extends the deadline of a
-// request by its size, so that a follower on a slow link has time to receive a large entry.
+// requestConn is a connection for Raft's requests, one at a time. Write extends a request's deadline in
+// proportion to the bytes written, so that a follower on a slow link has time to receive a large entry.
 type requestConn struct {
 	*Conn
-	detach   func() bool // stops the closing of the connection at the end of its context
+	detach   func() bool // cancels the callback that closes the connection when its context ends
 	deadline time.Time
 }
 
@@ -160,9 +160,9 @@ func (c *requestConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// Close implements net.Conn. It does not send TLS's closing message, which can take seconds on a
-// slow link. Raft closes a connection while it holds the lock that heartbeats to all nodes need. No
-// data is lost, because each request has been answered.
+// Close implements net.Conn. It skips the TLS close_notify alert, which can take seconds on a slow
+// link. That would delay heartbeats to all nodes, because Raft holds a lock that they need while it
+// closes a connection. No data is lost, because each request has been answered.
 func (c *requestConn) Close() error {
 	c.detach()
 	return c.raw.Close() //nolint:wrapcheck // raft ignores the error

@@ -31,7 +31,7 @@ const (
 	secretsMax  = 16 // lines of a secret file
 )
 
-// Beginnings of the tokens that are derived from the secret.
+// Prefixes of the tokens that are derived from the cluster secret.
 const (
 	AdminTokenPrefix  = "rb_admin_"
 	BackupTokenPrefix = "rb_backup_"
@@ -55,8 +55,8 @@ type SealInfo string
 const (
 	SealAccessKeys SealInfo = "ringbin/jsonbin/access-key/v1" // the access keys of JSONBin
 	SealNotes      SealInfo = "ringbin/pastewizard/burn/v1"   // the keys of PasteWizard's notes that burn after reading
-	SealS3Keys     SealInfo = "ringbin/s3/secret/v1"          // the secrets of keys of S3
-	SealTargets    SealInfo = "ringbin/s3/event-token/v1"     // the tokens of targets of events
+	SealS3Keys     SealInfo = "ringbin/s3/secret/v1"          // the secrets of S3 access keys
+	SealTargets    SealInfo = "ringbin/s3/event-token/v1"     // the tokens of S3 event targets
 )
 
 // Trust holds the keys that are derived from the cluster secret. These are the gossip key, the
@@ -172,8 +172,8 @@ func (t *Trust) GossipKeys() [][]byte {
 	return keys
 }
 
-// Marks returns a mark of each cluster secret, in hexadecimal. A node stores them to notice later that
-// it was given another secret. A mark does not reveal the secret.
+// Marks returns a hexadecimal fingerprint of each cluster secret. A node stores them to detect
+// later that it was given another secret. A fingerprint does not reveal the secret.
 func (t *Trust) Marks() []string {
 	marks := make([]string, len(t.epochs))
 	for i, e := range t.epochs {
@@ -182,8 +182,8 @@ func (t *Trust) Marks() []string {
 	return marks
 }
 
-// UnlockKeys returns the keys for signing that a reader has entered a password, so that other nodes
-// accept the reader. The first key signs, all verify.
+// UnlockKeys returns the keys that sign the proof that a reader has entered a note's password.
+// Other nodes then accept that reader, too. The first key signs, all verify.
 func (t *Trust) UnlockKeys() [][]byte {
 	keys := make([][]byte, len(t.epochs))
 	for i, e := range t.epochs {
@@ -192,8 +192,8 @@ func (t *Trust) UnlockKeys() [][]byte {
 	return keys
 }
 
-// SealKey encrypts stored secrets that must be shown again. It is derived from the cluster secret
-// with the number Epoch.
+// SealKey encrypts stored secrets that must be readable again later. Epoch is the number of the
+// cluster secret from which the key is derived.
 type SealKey struct {
 	Epoch uint32
 	Key   []byte // 32 bytes
@@ -316,9 +316,9 @@ func (i *Identity) ClientTLS(peer storage.NodeID, alpn string) *tls.Config {
 	return c
 }
 
-// HasOtherSecret reports whether a connection failed because the certificate of the other side follows
-// from another cluster secret. If the connection was to a certain node, the certificate named that node:
-// a strange node at its address causes another error.
+// HasOtherSecret reports whether a connection failed because the peer's certificate was derived
+// from another cluster secret. If a specific node was dialed, true also means that the certificate
+// named that node. A different node at the same address causes another error.
 func HasOtherSecret(err error) bool {
 	_, ok := errors.AsType[x509.UnknownAuthorityError](err)
 	return ok
@@ -346,8 +346,8 @@ func NodeAt(ctx context.Context, addr string) (storage.NodeID, error) {
 	return id, nil
 }
 
-// WrongSecret returns the error of a node whose cluster secret differs from that of the nodes at these
-// addresses.
+// WrongSecret returns the error that says that the nodes at addrs use another cluster secret than
+// this node.
 func WrongSecret(op string, addrs []string) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindInvalid, Field: "cluster-secret-file",

@@ -15,7 +15,7 @@ const (
 	// FirstByteTimeout is the time within which a new connection must send its first byte. A member
 	// sends at once.
 	FirstByteTimeout = time.Second
-	// Timeout is the maximum time for which a connection may hold a place.
+	// Timeout is how long a connection may hold a place (a slot of the Limiter) without proving its membership.
 	Timeout = 5 * time.Second
 
 	// StrangersMax is the maximum number of open connections from unknown addresses. A new node
@@ -25,8 +25,8 @@ const (
 	// one IPv6 network with a 64-bit prefix. A few new nodes may share an address. Once one of them
 	// is a member, the address is known.
 	PerStrangerMax = 32
-	// MembersMax is the maximum number of open connections from members' addresses. Each upload of
-	// a burst may open one.
+	// MembersMax is the maximum number of open connections from members' addresses. It is high,
+	// because in a burst of uploads each one may open a connection.
 	MembersMax = 1024
 )
 
@@ -119,8 +119,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, err //nolint:wrapcheck // a connection returns errors unchanged
 }
 
-// Release frees the place. Call it when the other side has proven that it is a member. The limits
-// then no longer apply to the connection.
+// Release frees the connection's place in the Limiter. Call it when the other side has proven that
+// it is a member. The limits then no longer apply to the connection.
 func (c *Conn) Release() {
 	c.keepOpen()
 	c.leave()
@@ -149,7 +149,7 @@ type places struct {
 	conns          map[netip.Prefix][]*Conn
 }
 
-// add gives c a place. It returns the connection that loses its place for c, or nil.
+// add gives c a place. It returns the connection that was evicted to make room, or nil.
 func (p *places) add(c *Conn) *Conn {
 	var displaced *Conn
 	if own := p.conns[c.origin]; len(own) >= p.perOrigin {

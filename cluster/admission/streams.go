@@ -13,9 +13,9 @@ import (
 // before it checks the sender's key. The state of a node takes some 300 bytes.
 const streamBytesMax = 1 << 20
 
-// Streams is a transport for memberlist that limits incoming streams with a Limiter. memberlist
-// itself reads from any number of streams, and waits 10 s for each. It has no point at which a
-// stream proves its membership. So each stream holds its place until memberlist closes it.
+// Streams is a transport for memberlist that limits incoming streams with a Limiter. memberlist itself reads
+// from any number of streams, and waits 10 s for each. It does not report when a stream's sender has proven
+// its membership. So each stream holds its place until memberlist closes it.
 type Streams struct {
 	memberlist.NodeAwareTransport
 	limiter *Limiter
@@ -37,8 +37,8 @@ func LimitStreams(t memberlist.NodeAwareTransport, hosts *Hosts) *Streams {
 // StreamCh implements memberlist.Transport.
 func (s *Streams) StreamCh() <-chan net.Conn { return s.passed }
 
-// Shutdown implements memberlist.Transport. It closes all streams. It keeps receiving streams until
-// the wrapped transport is closed, because that may wait until its last stream is received.
+// Shutdown implements memberlist.Transport. It closes all streams. It closes the wrapped transport first and
+// keeps receiving streams in that time, because that transport may block until its last stream is received.
 func (s *Streams) Shutdown() error {
 	err := s.NodeAwareTransport.Shutdown()
 	s.cancel()

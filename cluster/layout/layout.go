@@ -28,8 +28,8 @@ func VoterTarget(nodes int) int {
 	return votersMax
 }
 
-// CountMoves counts the copies of partitions that a node has in ring b but not in ring a. A node
-// that has lost its blobs has a new incarnation, and counts as another node.
+// CountMoves counts the partition copies that must move to another node when ring b replaces ring
+// a. A node that has lost its blobs has a new incarnation, and counts as another node.
 func CountMoves(a, b *storage.Ring) int {
 	moved := 0
 	for p := range storage.Partitions {
@@ -98,7 +98,7 @@ func rank(p int, id storage.NodeID) uint64 {
 	return v ^ v>>33
 }
 
-// zones has the failure domains of the nodes with capacity.
+// zones groups the nodes that have capacity by zone (failure domain).
 type zones struct {
 	of  []int   // zone of each node
 	in  [][]int // nodes of each zone
@@ -122,8 +122,8 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 		z.of[i] = at
 		z.in[at] = append(z.in[at], i)
 	}
-	// A zone with few nodes may have fewer copies than the cap allows. So the cap rises until all
-	// copies fit.
+	// Find the lowest cap at which all copies fit. A zone can't hold more copies than it has nodes,
+	// so it may stay below the cap.
 	for z.cap = 1; ; z.cap++ {
 		room := 0
 		for _, in := range z.in {

@@ -21,8 +21,8 @@ import (
 // its CID in binary, followed by its bytes. The CID contains the number of bytes. The response has
 // one verdict for each blob, in the same order.
 
-// crcsHeader is the header with the CRCs of a bundle's blobs: 4 bytes for each in base64. If it is
-// missing, as in bundles from older versions, the owner hashes the blobs.
+// crcsHeader is the HTTP header with the CRCs of a bundle's blobs: 4 bytes per blob, concatenated and
+// base64-encoded. If it is missing, as in bundles from older versions, the owner hashes the blobs.
 const crcsHeader = "Ringbin-Crcs"
 
 // bundleVerdict is the result for one blob in the response. It is a wireError, or a receipt that
@@ -35,8 +35,8 @@ type bundleVerdict struct {
 // bundleWireBytes is the maximum size in bytes of a bundle's body.
 const bundleWireBytes = storage.BundleBytesMax + storage.BundleNamesMax
 
-// PutBlobs sends a bundle to an owner, and returns the owner's reply for each blob, in the order of
-// blobs. The error is about the whole call. If it is KindUnknown, the bundle may have arrived.
+// PutBlobs sends a bundle to an owner, and returns the owner's reply for each blob, in the order of blobs. A
+// non-nil error means that the call as a whole failed. After KindUnknown, the bundle may have arrived.
 func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error) {
 	const op = "peer.PutBlobs"
 	body, size := bundleBody(blobs)
@@ -124,9 +124,9 @@ func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 	return reply(w, wire)
 }
 
-// unbundle parses the body of a bundle. It returns the blobs that match their CIDs, and a verdict
-// for each blob of the bundle. For a blob that does not match, the verdict already has the error.
-// crcs has the CRCs of the first blobs. The others are hashed.
+// unbundle parses the body of a bundle. It returns the blobs that match their CIDs, and a verdict for each
+// blob of the bundle. For a blob that does not match, the verdict already has the error. Each blob is checked
+// against its CRC in crcs. If crcs runs out, the remaining blobs are hashed instead.
 func unbundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, error) {
 	const op = "peer.unbundle"
 	var blobs []storage.VerifiedBlob
@@ -163,7 +163,7 @@ func unbundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, error) {
 	return blobs, verdicts, nil
 }
 
-// bundleBuffers has buffers for the bodies of bundles, which are used until the blobs are stored.
+// bundleBuffers pools the buffers for bundle bodies. A buffer is in use until its blobs are stored.
 var bundleBuffers sync.Pool
 
 func bundleBuffer(n int) *[]byte {

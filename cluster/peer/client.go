@@ -33,7 +33,7 @@ type Client struct {
 	byID, byAddr *http.Client
 }
 
-// errUnsent is wrapped by errors of dialing, after which certainly nothing was sent.
+// errUnsent marks dial errors, after which the request was certainly not sent.
 var errUnsent = errors.New("not reached")
 
 // NewClient returns a client with no connections yet.
@@ -81,9 +81,9 @@ func (c *Client) CloseIdle() {
 // resolve host names again.
 func (c *Client) CloseIdleByAddr() { c.byAddr.CloseIdleConnections() }
 
-// CloseIdleByID closes the idle connections that were opened by node id. Callers call it after the
-// given node was removed. It closes the connections to all nodes, because net/http can't select
-// one.
+// CloseIdleByID closes the idle connections that were opened by node id. Call it after the given
+// node was removed from the cluster. It closes the connections to all nodes, because net/http can't
+// select one.
 func (c *Client) CloseIdleByID(storage.NodeID) { c.byID.CloseIdleConnections() }
 
 func address(host, path string) string { return "https://" + host + path }

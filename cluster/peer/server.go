@@ -133,7 +133,7 @@ func (s *Server) call(slots chan struct{}, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			if p := recover(); p != nil {
-				if p == http.ErrAbortHandler { //nolint:errorlint // a sentinel that is compared so by net/http itself
+				if p == http.ErrAbortHandler { //nolint:errorlint // net/http compares this sentinel with ==, too
 					panic(p)
 				}
 				stack := debug.Stack()
@@ -218,8 +218,8 @@ func (s *Server) putBlob(w http.ResponseWriter, r *http.Request) error {
 	return reply(w, receipt)
 }
 
-// progressReader extends the read deadline as long as a body makes progress. A read returns at most
-// one TLS record. So the deadline is set only every deadlineEvery, not for each read.
+// progressReader extends the read deadline as long as a body makes progress. A read returns at most one TLS
+// record. Reads are therefore frequent, so the deadline is renewed only once per deadlineEvery.
 type progressReader struct {
 	r   io.Reader
 	c   *http.ResponseController
@@ -236,7 +236,7 @@ func (b *progressReader) Read(p []byte) (int, error) {
 	return b.r.Read(p) //nolint:wrapcheck // a reader returns errors unchanged
 }
 
-// aboutBlob handles a question about a blob that this node may not have.
+// aboutBlob returns the handler for a query about one blob. The reply also says whether this node has the blob.
 func aboutBlob[T any](f func(context.Context, storage.CID) (T, bool, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		cid, err := pathCID(r)

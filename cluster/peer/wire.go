@@ -146,8 +146,8 @@ type JoinRequest struct {
 	// Level is the highest cluster feature level that the node's program supports. Older programs
 	// send 0.
 	Level uint64 `cbor:"20,keyasint,omitempty"`
-	// Leaders of older versions know only Name, not the fields below. They remove a silent member
-	// with the same name. So a joining node sends a Name that no other node has.
+	// WantedName is the node's real name. Leaders of older versions ignore it and the fields below, and
+	// remove an unresponsive member that has the same Name. So a joining node sends a unique value in Name.
 	WantedName string `cbor:"10,keyasint,omitempty"`
 	NameGiven  bool   `cbor:"11,keyasint,omitempty"` // the operator chose WantedName
 	Replace    string `cbor:"12,keyasint,omitempty"` // name or id of the member whose place the node takes
@@ -191,15 +191,15 @@ type Status struct {
 	CheckIndex  uint64         `cbor:"19,keyasint"` // the Raft index at which all nodes last compared their states
 	CheckHash   [32]byte       `cbor:"20,keyasint"`
 
-	// Move counts the copies that the node must still fetch for a ring change. Pulled counts the
-	// copies that it has fetched since its start, for ring changes and repair.
+	// The Move fields count the copies that the node must still fetch for a ring change. The Pulled
+	// fields count the copies that it has fetched since its start, for ring changes and repair.
 	MoveBlobs   int64 `cbor:"40,keyasint,omitempty"`
 	MoveBytes   int64 `cbor:"41,keyasint,omitempty"`
 	PulledBlobs int64 `cbor:"42,keyasint,omitempty"`
 	PulledBytes int64 `cbor:"43,keyasint,omitempty"`
 
 	// This node's safety margins, for the health check of the whole cluster.
-	BallastOut bool   `cbor:"57,keyasint,omitempty"` // its ballast file is deleted, to free disk space
+	BallastOut bool   `cbor:"57,keyasint,omitempty"` // it has deleted its ballast file (reserved space) to make room
 	DiskSlow   int64  `cbor:"58,keyasint,omitempty"` // slow operations of its disk in the last minute
 	LogEntries uint64 `cbor:"59,keyasint,omitempty"` // entries in its Raft log
 	LogFailing bool   `cbor:"60,keyasint,omitempty"` // its log of API requests is incomplete
@@ -210,11 +210,11 @@ type Status struct {
 	Level uint64 `cbor:"70,keyasint,omitempty"`
 
 	// Times in Unix milliseconds. 0: none, or not known.
-	CertificateEnds int64 `cbor:"71,keyasint,omitempty"` // end of the public port's certificate
+	CertificateEnds int64 `cbor:"71,keyasint,omitempty"` // when the public port's certificate expires
 	BackupRead      int64 `cbor:"72,keyasint,omitempty"` // when a backup last read all metadata through the node, since its start
 
-	CertificateFile  string `cbor:"80,keyasint,omitempty"` // with the public port's certificate
-	CertificateFault string `cbor:"81,keyasint,omitempty"` // why the certificate could not be read again; "": it could
+	CertificateFile  string `cbor:"80,keyasint,omitempty"` // path of the public port's certificate
+	CertificateFault string `cbor:"81,keyasint,omitempty"` // why reloading the certificate failed; "": no failure
 
 	Removed bool `cbor:"56,keyasint,omitempty"` // the node that asks for the status was removed from the cluster
 
