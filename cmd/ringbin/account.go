@@ -23,7 +23,7 @@ func adminCommand() *cobra.Command {
 	return group("admin", "The operator's token, and what only the operator does", token, adminRemove(), adminReports())
 }
 
-// tokenCommand returns a command that prints a token, which of derives from the cluster secret.
+// tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
 func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 	var o clientOptions
 	cmd := &cobra.Command{
@@ -192,7 +192,7 @@ func keyCommand() *cobra.Command {
 	return group("key", "API keys", keyCreate(), keyList(), keyRevoke())
 }
 
-// secretGood is the length in characters below which keyCreate warns of a secret.
+// secretGood is the recommended minimum length of an S3 secret, in characters. keyCreate warns of shorter ones.
 const secretGood = 20
 
 // keyCreate returns the command that creates an API key. The request needs another key

@@ -28,8 +28,8 @@ func backupCommand() *cobra.Command {
 	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupVerify(), backupRestore(), backupKey(), token)
 }
 
-// accessFlags adds the options that open a backup. Nodes and commands have the same ones, so the
-// configuration file of a node serves both.
+// accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA.
+// Nodes and commands have the same ones, so the configuration file of a node serves both.
 func accessFlags(f *pflag.FlagSet, a *offline.Access) {
 	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
@@ -37,7 +37,7 @@ func accessFlags(f *pflag.FlagSet, a *offline.Access) {
 	f.StringVar(&a.CAFile, "backup-ca-file", "", "certificate (PEM) to trust for the backup's store, besides those of the system")
 }
 
-// scheduleFlags adds the options of a node that makes backups.
+// scheduleFlags adds the options for a node's scheduled backups.
 func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	f.StringVar(&s.To, "backup-to", "", "while this node leads, it makes backups to this directory or s3:https://HOST/BUCKET/PREFIX")
 	quantity.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
@@ -45,7 +45,7 @@ func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	accessFlags(f, &s.Access)
 }
 
-// aboutPlaces ends the help of the commands that take the address of a backup.
+// aboutPlaces is the last paragraph in the help of commands that take a backup location.
 const aboutPlaces = `
 
 DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.`
@@ -174,7 +174,8 @@ run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 			return err
 		}
 		if len(r.Missing) == 0 {
-			// The backup is good without this, too. Nodes of an older version refuse it.
+			// Report the finished backup to the cluster. A failure does not harm the backup; older
+			// nodes refuse the call.
 			if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil {
 				b.Logger.Error("the cluster does not know of this backup", "err", err)
 			}

@@ -19,10 +19,10 @@ import (
 const (
 	parallelDefault = 8
 	parallelMax     = 64
-	// largeFile is the size from which a file has the line for itself. Side by side on a slow
-	// line, such files would wait in buffers until their requests time out.
+	// largeFile is the size from which a file is transferred alone. If several such files shared a
+	// slow link, they would wait in buffers until their requests time out.
 	largeFile = 1 << 20
-	// resultsAhead is the number of results that may wait for an earlier file.
+	// resultsAhead is how many results may be queued behind an unfinished file, since results are reported in order.
 	resultsAhead = 1024
 )
 
@@ -30,7 +30,7 @@ const (
 type batchFile interface {
 	// label names the file in messages.
 	label() string
-	// alone reports whether no other file may be under way at the same time.
+	// alone reports whether this file must not be transferred in parallel with others.
 	alone() bool
 }
 
@@ -44,13 +44,13 @@ type batch[F batchFile, R any] struct {
 	done func(f F, result R) error              // is called in the order of the files
 }
 
-// bindParallel adds the option for the number of files that are under way at a time.
+// bindParallel adds the option --parallel: how many files are transferred concurrently.
 func bindParallel(cmd *cobra.Command) *int {
 	return cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("how many small files are under way at a time, 1 to %d", parallelMax))
 }
 
-// run works on all files. It prints each failure, and then returns an error with their number and
-// the exit code of the first. For a single file it returns the failure itself.
+// run works on all files. It prints each failure. It then returns an error that counts the failures and has
+// the exit code of the first one. If there is only one file, it returns that file's error instead.
 func (b batch[F, R]) run(c *client.Client, files []F) error {
 	if b.parallel < 1 || b.parallel > parallelMax {
 		return exitcode.Usagef("parallel: %d is not from 1 to %d", b.parallel, parallelMax)
@@ -89,7 +89,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 	return context.Cause(b.cmd.Context())
 }
 
-// outcome is what became of a file, once ready is closed.
+// outcome is the result for one file. It is valid once the channel ready is closed.
 type outcome[F, R any] struct {
 	file   F
 	result R
@@ -97,8 +97,8 @@ type outcome[F, R any] struct {
 	ready  chan struct{}
 }
 
-// start begins the work on the files until stop is set. It closes the channel when all goroutines
-// have ended.
+// start processes the files in the background, and begins no more of them once stop is set. The
+// returned channel yields their outcomes in order, and is closed when all goroutines have ended.
 func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
 	ctx := b.cmd.Context()
 	outcomes := make(chan *outcome[F, R], resultsAhead)
@@ -135,7 +135,7 @@ func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-cha
 	return outcomes
 }
 
-// endsBatch reports whether the files that follow would meet the same error.
+// endsBatch reports whether err should stop the batch, because the remaining files would fail the same way.
 func endsBatch(ctx context.Context, err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		if e.Code() == "content_unavailable" {
@@ -149,7 +149,7 @@ func endsBatch(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || withNextStep(err) != err //nolint:errorlint // whether it was replaced
 }
 
-// countFiles returns a number of files in words.
+// countFiles formats a count as "1 file" or "3 files".
 func countFiles(n int) string {
 	if n == 1 {
 		return "1 file"

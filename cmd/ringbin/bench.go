@@ -22,7 +22,7 @@ func benchCommand() *cobra.Command {
 			"It does not use what \"ringbin login\" stored, since it sends load and spends money.",
 	}
 	target := bindClient(cmd)
-	cmd.Annotations = nil // a login must not send load to a cluster that others use
+	cmd.Annotations = nil // ignore the stored login: others may use that cluster
 	f := cmd.Flags()
 	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the order of url")
 	quantity.TimeVar(f, &o.Duration, "duration", o.Duration, "time for each kind and size")
@@ -54,7 +54,7 @@ func benchCommand() *cobra.Command {
 		if report == nil {
 			return err
 		}
-		return errors.Join(err, show(cmd, report, report.WriteText)) // after an error, the report has the results up to it
+		return errors.Join(err, show(cmd, report, report.WriteText)) // after an error, the report is partial
 	}
 	cmd.AddCommand(&cobra.Command{
 		Use: "floor-server", Short: "A server that answers from memory", Args: cobra.NoArgs, Hidden: true,

@@ -14,7 +14,8 @@ func bucketCommand() *cobra.Command {
 	return group("bucket", "Buckets of S3", bucketList())
 }
 
-// bucketList returns the command that lists buckets with their sizes. Clients of S3 do everything else with buckets.
+// bucketList returns the command that lists buckets with their sizes. All other bucket operations
+// are left to S3 clients.
 func bucketList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the account's buckets, with the bytes of old versions apart", Args: cobra.NoArgs}
 	o := bindClient(cmd)

@@ -39,7 +39,7 @@ func sumFile(cmd *cobra.Command, name string) (storage.CID, error) {
 	return sum(cmd.Context(), r)
 }
 
-// sum returns the CID of all that r has.
+// sum reads r to its end and returns the CID of the content.
 func sum(ctx context.Context, r io.Reader) (storage.CID, error) {
 	h := storage.NewHasher()
 	if err := copyInput(ctx, h, r); err != nil {

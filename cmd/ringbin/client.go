@@ -34,8 +34,8 @@ const secretMax = 64 << 10
 // clientOptions are the options of every command that sends requests to a cluster.
 type clientOptions struct {
 	cmd  *cobra.Command
-	once sync.Once // of the notice that the command goes on trying
-	bars *progress // nil until the command asks for it
+	once sync.Once // prints the notice about retrying only once
+	bars *progress // created by the first call of the method progress
 
 	urls    []string
 	caFile  string
@@ -90,8 +90,8 @@ func bindOperator(cmd *cobra.Command) *clientOptions {
 	return o
 }
 
-// run makes a function the action of the command. The function gets a client from connect, which is
-// o.account or o.operator.
+// run sets the command's RunE. It gets a client from the argument `connect`, which is o.account or
+// o.operator, and passes it to the argument `action`.
 func (o *clientOptions) run(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
 	o.cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := connect()
@@ -105,7 +105,7 @@ func (o *clientOptions) run(connect func() (*client.Client, error), action func(
 // client returns a client with the API key, if there is one.
 func (o *clientOptions) client() (*client.Client, error) { return o.clientOf(o.urls) }
 
-// progress returns the progress of the command, which the client's notices do not disturb.
+// progress returns the command's progress display. The client prints its notices above the progress bars.
 func (o *clientOptions) progress() *progress {
 	if o.bars == nil {
 		o.bars = newProgress(o.cmd)
@@ -113,7 +113,7 @@ func (o *clientOptions) progress() *progress {
 	return o.bars
 }
 
-// clientOf is like client for other nodes than those of --url.
+// clientOf returns a client for the given URLs instead of those of --url, with the API key if there is one.
 func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 	key, err := o.apiKey()
 	if err != nil {
@@ -146,7 +146,7 @@ func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 	return c, nil
 }
 
-// tellWaiting reports why a command goes on trying, and what the user can do.
+// tellWaiting prints why a command keeps retrying, and what the user can do.
 func tellWaiting(w io.Writer, urls []string, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
 		_, _ = fmt.Fprintf(w, "ringbin: %s answers: %s. Trying for another %s\n", e.Node, oneLine(e), quantity.TimeText(left))
@@ -176,8 +176,8 @@ func (o *clientOptions) keyForPastes() (string, error) {
 	return secretOr(o.pasteKey, "paste-key-file", o.pasteKeyFile)
 }
 
-// secretOr returns a secret or, if it is empty, the content of a file without white space around
-// it. option is the name of the option for the file.
+// secretOr returns the argument `secret` if it is not empty, otherwise the trimmed content of the
+// file. The argument `option` is the flag that named the file, for error messages.
 func secretOr(secret, option, file string) (string, error) {
 	if secret != "" || file == "" {
 		return secret, nil
@@ -240,8 +240,8 @@ func (o *clientOptions) trust() (*cluster.Trust, error) {
 	return t, nil
 }
 
-// withOtherSecret explains why a node refuses the token that follows from a cluster secret. It
-// returns other errors as they are.
+// withOtherSecret replaces a 401 for a token derived from a cluster secret with an error that says
+// that the secret is wrong. It returns other errors unchanged.
 func withOtherSecret(cmd *cobra.Command, err error) error {
 	value := func(option string) string {
 		s, _ := cmd.Flags().GetString(option) // "" for a command without the option
@@ -259,8 +259,8 @@ func withOtherSecret(cmd *cobra.Command, err error) error {
 		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
-// withNextStep returns an error of a connection with its cause in plain words and with what to do.
-// It returns other errors as they are.
+// withNextStep replaces a TLS or HTTP/HTTPS mismatch error with one that explains the cause and
+// what to do. It returns other errors unchanged.
 func withNextStep(err error) error {
 	var at string // the URL of the node without the path
 	if e, ok := errors.AsType[*url.Error](err); ok {

@@ -72,7 +72,7 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 }
 
-// event is an entry in the record of what happened in the cluster, as the API returns it.
+// event is an entry of the cluster's event history, as the API returns it.
 type event struct {
 	At      time.Time `json:"at"`
 	Kind    string    `json:"kind"`

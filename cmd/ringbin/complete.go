@@ -17,13 +17,13 @@ import (
 	"ringbin/testcluster/benchmark"
 )
 
-// completeWithin is how long the completion of a value may ask the cluster for names.
+// completeWithin is the timeout for fetching names from the cluster during shell completion.
 const completeWithin = 2 * time.Second
 
 // apis are the names of the HTTP APIs for which there are keys.
 var apis = []string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin, accounts.APIPasteWizard, accounts.APIS3}
 
-// flagValues are the values of options that have few of them. The shell completes them.
+// flagValues lists the values for shell completion of the options that have a fixed set of values.
 var flagValues = map[string][]string{
 	"output":     {"text", "json"},
 	"log-level":  {"debug", "info", "warn", "error"},
@@ -42,7 +42,7 @@ var (
 	dirFlags  = []string{"data-dir", "dir", "profile"}
 )
 
-// completeFlags tells the shell which values the flags of a command have.
+// completeFlags registers shell completion for the values of a command's flags.
 func completeFlags(cmd *cobra.Command) {
 	complete := func(f *pflag.Flag) {
 		values := cobra.NoFileCompletions
@@ -54,7 +54,7 @@ func completeFlags(cmd *cobra.Command) {
 		case slices.Contains(dirFlags, f.Name):
 			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 		}
-		_ = cmd.RegisterFlagCompletionFunc(f.Name, values) // fails only for a flag that is not there, or twice
+		_ = cmd.RegisterFlagCompletionFunc(f.Name, values) // fails only for an unknown or already registered flag
 	}
 	cmd.NonInheritedFlags().VisitAll(complete)
 	if cmd.ValidArgsFunction == nil && !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIR") {
@@ -62,11 +62,11 @@ func completeFlags(cmd *cobra.Command) {
 	}
 }
 
-// names returns the values of an argument, each with a description.
+// names fetches the shell completions for an argument from the cluster, each with a description.
 type names func(ctx context.Context, c *client.Client) ([]cobra.Completion, error)
 
-// complete returns a function that completes the first argument with names from the cluster, or
-// all arguments if all is true. connect is o.account or o.operator.
+// complete returns a shell completion function that offers names from the cluster. It completes
+// only the first argument, unless `all` is true. The argument `connect` is o.account or o.operator.
 func (o *clientOptions) complete(connect func() (*client.Client, error), all bool, n names) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 && !all {
@@ -94,7 +94,7 @@ func (o *clientOptions) complete(connect func() (*client.Client, error), all boo
 	}
 }
 
-// contextOf returns the context of a command, which is nil while the shell completes.
+// contextOf returns the command's context, or context.Background during shell completion, when it has none.
 func contextOf(cmd *cobra.Command) context.Context {
 	if ctx := cmd.Context(); ctx != nil {
 		return ctx

@@ -27,8 +27,8 @@ const envPrefix = "RINGBIN_"
 // notInFile are options that the configuration file can't set.
 var notInFile = []string{"config", "help", "output", "version"}
 
-// alternatives are sets of options that stand for the same thing. A value for one of them hides all
-// of them in less important sources. So --key-file is used although RINGBIN_KEY is set.
+// alternatives are sets of options that stand for the same thing. If one of them is set, sources of
+// lower precedence can set none of them. For example, --key-file wins over RINGBIN_KEY.
 var alternatives = [][]string{
 	{"key", "key-file"},
 	{"paste-key", "paste-key-file"},
@@ -38,21 +38,21 @@ var alternatives = [][]string{
 	{"quiet", "verbose"},
 }
 
-// annotationGiven marks options that are taken from the command line alone.
+// annotationGiven marks options that can be set only on the command line.
 const annotationGiven = "given"
 
-// onlyGiven marks an option that has the name of another command's option but means something else.
-// So RINGBIN_NAME, the name of a node, is not taken for that of a paste.
+// onlyGiven makes an option ignore environment variables and files. Use it when another command has an option
+// of the same name with another meaning. For example, RINGBIN_NAME names a node, and must not name a paste.
 func onlyGiven(f *pflag.FlagSet, option string) {
 	f.Lookup(option).Annotations = map[string][]string{annotationGiven: {"yes"}}
 }
 
-// annotationSecret marks options that hold a secret and can't be given on the command line, where
-// other users of the machine see it. Its value names the option for a file.
+// annotationSecret marks options that hold a secret and can't be given on the command line, where other users of the
+// machine could see it. The annotation's value is the option that reads the secret from a file instead.
 const annotationSecret = "ringbin_secret"
 
-// secretVar adds an option for a secret that comes from a variable or the configuration file.
-// file is the option that names a file with the secret.
+// secretVar adds a hidden option for a secret, which only an environment variable or the configuration file
+// may set. The argument `file` names the alternative option that reads the secret from a file.
 func secretVar(f *pflag.FlagSet, p *string, name, file, usage string) {
 	f.StringVar(p, name, "", usage)
 	flag := f.Lookup(name)
@@ -71,10 +71,10 @@ func refuseSecrets(cmd *cobra.Command) error {
 	return err
 }
 
-// mergeOptions sets the options that were not given as flags: first from RINGBIN_* variables, then
-// from the configuration file, and at last from the file of "ringbin login". Flags, variables and
-// keys in the files have the same names. A key in the configuration file that no command knows is
-// an error. With the configuration file of a node, the command asks that node.
+// mergeOptions sets the options that were not given as flags: first from RINGBIN_* variables, then from the
+// configuration file, and at last from the file of "ringbin login". Flags, variables and keys in the files
+// have the same names. A key in the configuration file that no command knows is an error. If the
+// configuration file belongs to a node, the command sends its requests to that node by default.
 func mergeOptions(cmd *cobra.Command) error {
 	if err := refuseSecrets(cmd); err != nil {
 		return err
@@ -93,8 +93,8 @@ func mergeOptions(cmd *cobra.Command) error {
 	if err := apply(cmd, file, os.LookupEnv); err != nil {
 		return err
 	}
-	// The file of a node has the operator's secret, which is for that node and no other. It has no
-	// keys of users, who may have a login.
+	// Order matters. A node's configuration file has no user keys, so user commands prefer the stored login. Operator
+	// commands prefer the file's node, because the operator's secret in the file is meant for that node only.
 	if takesKey(cmd) && cmd.Flags().Lookup("admin-token") == nil {
 		return errors.Join(applyLogin(cmd), applyNode(cmd, file))
 	}
@@ -153,8 +153,8 @@ func takesKey(cmd *cobra.Command) bool {
 	return cmd.Flags().Lookup("key") != nil || cmd.Flags().Lookup("paste-key") != nil
 }
 
-// applyNode makes a command ask the node whose configuration file it got, unless a URL was given.
-// The operator's requests go to the admin port, and those of users to the public one.
+// applyNode points a command at the node that the configuration file describes, unless a URL was
+// given. The operator's requests go to the admin port, and those of users to the public one.
 func applyNode(cmd *cobra.Command, file map[string]any) error {
 	if file["data-dir"] == nil {
 		return nil
@@ -177,12 +177,12 @@ func applyNode(cmd *cobra.Command, file map[string]any) error {
 	return applySource(cmd, map[string]any{"url": url, "admin-url": url}, func(option string) string { return "config: " + option })
 }
 
-// reachable returns the address at which this machine reaches a port that may listen on all
-// interfaces.
+// reachable turns a listen address into one that this machine can dial: a wildcard host becomes
+// 127.0.0.1.
 func reachable(listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
-		return listen // the node reports it, and so does the request
+		return listen // malformed: the node and the request both report that
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
 		host = "127.0.0.1"
@@ -212,8 +212,8 @@ func apply(cmd *cobra.Command, file map[string]any, env func(string) (string, bo
 	return applySource(cmd, file, func(option string) string { return "config: " + option })
 }
 
-// applySource sets the options that no more important source has given. named returns how messages
-// call an option of this source.
+// applySource sets options from one source, except those that a source of higher precedence has
+// set. The function `named` returns an option's name in this source, for error messages.
 func applySource(cmd *cobra.Command, values map[string]any, named func(option string) string) error {
 	given := map[string]bool{}
 	cmd.Flags().Visit(func(f *pflag.Flag) {

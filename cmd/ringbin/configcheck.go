@@ -28,7 +28,7 @@ that the options fit together, and that the secret, the certificate and other fi
 be read. The command opens no port and no data directory, so the node may be running.
 
 FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
-		// The options must not come from the file that is in question.
+		// Do not load this command's own options from the file that it checks.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			return exitcode.With(exitcode.Usage, errors.Join(apply(cmd, nil, os.LookupEnv), checkOutput(cmd)))
 		},
@@ -60,9 +60,9 @@ FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
 	return group("config", "The configuration file", check)
 }
 
-// checkOptions returns the faults of a configuration file, and whether it is that of a node.
+// checkOptions validates a configuration file. The result ofNode reports whether the file configures a node.
 func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err error) {
-	root := newRoot(streams{in: cmd.InOrStdin(), out: io.Discard, err: io.Discard}) // its options may be set
+	root := newRoot(streams{in: cmd.InOrStdin(), out: io.Discard, err: io.Discard}) // a scratch command tree
 	faults := []error{unknownKeys(root, file)}
 	for _, key := range slices.Sorted(maps.Keys(file)) {
 		users := commandsWith(root, key)
@@ -71,7 +71,7 @@ func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err err
 		}
 		ofNode = ofNode || key == "data-dir" || len(users) == 1 && users[0].Name() == "serve"
 		var fault error
-		for _, user := range users { // a name may have values of different types
+		for _, user := range users { // commands may use one option name with different types
 			if fault = applySource(user, map[string]any{key: file[key]}, func(option string) string { return option }); fault == nil {
 				break
 			}

@@ -59,8 +59,8 @@ const hello = "Hello, ring of nodes! This text is long enough to lie on three di
 // beside the nodes' data.
 type devState struct {
 	Nodes int `json:"nodes"`
-	// HTTPPort is the public port of the first node in the last run. It is 0 if that run was of the
-	// first released version.
+	// HTTPPort is the public port of the first node in the previous run. It is 0 if the first
+	// release of ringbin wrote the file.
 	HTTPPort int `json:"http_base_port,omitempty"`
 
 	Secret  string `json:"secret"`
@@ -74,12 +74,12 @@ type devState struct {
 	// S3ID and S3Secret are the two parts of the account's S3 key.
 	S3ID     string `json:"s3_id,omitempty"`
 	S3Secret string `json:"s3_secret,omitempty"`
-	// OpenKeys is set once anybody can request a Paste69 key. A later run leaves the
-	// setting as the user has it.
+	// OpenKeys records that a run has allowed anybody to request a Paste69 key. Later runs then
+	// leave that setting alone, since the user may have changed it.
 	OpenKeys bool `json:"open_keys,omitempty"`
 }
 
-// keys returns pointers to the account's keys, by API, so that ready can create the
+// keys returns pointers to the account's keys, by API, so that the method ready can create the
 // missing ones.
 func (s *devState) keys() map[string]*string {
 	return map[string]*string{
@@ -150,7 +150,7 @@ type devCluster struct {
 	state   devState
 	token   string        // of the operator
 	nodes   []*devProcess // nil for a node that does not run
-	changed chan struct{} // has a value after a node has reached a stage or has ended
+	changed chan struct{} // signaled when a node reaches a startup stage or exits
 	errOut  io.Writer
 }
 
@@ -177,7 +177,7 @@ func (d *devCluster) begin(ctx context.Context) error {
 	return d.ready(ctx)
 }
 
-// isMember reports whether the directory of a node that does not run belongs to a cluster.
+// isMember reports whether the data directory of node i belongs to a cluster. The node must not be running.
 func (d *devCluster) isMember(i int) (bool, error) {
 	dir, err := datadir.Open(vfs.Default, d.dir(i))
 	if err != nil {
@@ -200,7 +200,7 @@ func (d *devCluster) members() ([]int, error) {
 			members = append(members, i)
 		}
 	}
-	if d.state.Account == "" { // the nodes of the first run have not been ready yet
+	if d.state.Account == "" { // no earlier run got as far as a ready cluster
 		return all, nil
 	}
 	if len(members) == 0 {
@@ -211,8 +211,8 @@ func (d *devCluster) members() ([]int, error) {
 	return members, nil
 }
 
-// open starts a node. found is the number of blank nodes that make a new cluster; 0: the node joins
-// the cluster.
+// open starts node i. The argument `found` is the number of nodes that found a new cluster
+// together. If it is 0, the node joins the existing cluster.
 func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
 	c := devNode{
 		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
@@ -228,8 +228,8 @@ func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
 	return err
 }
 
-// await returns once some nodes have reached a stage, or have turned out to be no members. It returns the
-// error of one that ends for another reason.
+// await waits until each of the given nodes has reached the startup stage, or has exited because it
+// is no longer a member. If a node exits for another reason, await returns that node's error.
 func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error {
 	for {
 		var late []string
@@ -255,8 +255,8 @@ func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error 
 	}
 }
 
-// reap forgets the process of a node that has ended, and returns why it did. If the node is gone from the
-// cluster, reap prepares its directory for a new node, and the error is about that.
+// reap forgets the exited process of node i, and returns the reason for the exit as err. If the node was removed from
+// the cluster, gone is true and reap resets its directory for a new node. Then err is the error of that reset.
 func (d *devCluster) reap(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
@@ -267,8 +267,8 @@ func (d *devCluster) reap(i int) (gone bool, err error) {
 	return true, err
 }
 
-// renew starts a node that is no member as a new one. Its name may still belong to a member whose
-// directory was deleted. renew removes that member.
+// renew starts node i, which is not a member, and lets it join as a new node. If a member whose
+// directory was deleted still has the node's name, renew removes that member first.
 func (d *devCluster) renew(ctx context.Context, i int) error {
 	if len(d.running()) == 0 {
 		return fmt.Errorf("%s has no data, and no member runs that it could join: start the others first, or \"ringbin dev\" again", nodeName(i))
@@ -369,11 +369,11 @@ func (d *devCluster) saveJSON(name string, v any) error {
 	return os.Rename(path+".tmp", path)
 }
 
-// portChoices returns the first ports of the blocks to try, after a run that had the one of last. The first choice are
-// the ports of the manual, and the second those of the last run. Ports that the user has chosen for it come first.
+// portChoices returns the base ports to try, in order. The argument `last` is the base port of the previous run. The
+// default port, which the manual uses, comes first, then `last`. If the user chose `last`, it comes first.
 func portChoices(last int) []int {
 	choices := []int{devHTTPPort, last}
-	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // no search ends there
+	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // the user chose it
 		slices.Reverse(choices)
 	}
 	for port := devHTTPPort + devPortsStep; port <= devPortsEnd; port += devPortsStep {
@@ -384,7 +384,7 @@ func portChoices(last int) []int {
 
 // choosePorts finds ports for the nodes.
 func (d *devCluster) choosePorts(ctx context.Context) error {
-	if d.o.httpPort != 0 { // the user wants these ports: a node reports one that is taken
+	if d.o.httpPort != 0 { // chosen by the user; if a port is taken, its node reports that
 		return nil
 	}
 	for _, d.o.httpPort = range portChoices(d.state.HTTPPort) {
@@ -419,7 +419,7 @@ func (d *devCluster) addr(i, offset int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.o.httpPort+portsPerNode*i+offset))
 }
 
-// allReady waits until the members are ready, and makes new nodes of the others.
+// allReady waits until the members are ready, then lets the remaining nodes join as new nodes.
 func (d *devCluster) allReady(ctx context.Context) error {
 	err := d.await(ctx, stageReady, d.running())
 	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
@@ -433,9 +433,9 @@ func (d *devCluster) allReady(ctx context.Context) error {
 	return err
 }
 
-// ready waits until all nodes are ready, and creates the account and its keys if
-// they are missing. It lets anybody request a Paste69 key, since no mail server sends
-// one.
+// ready waits until all nodes are ready, and creates the account and its keys if they are missing.
+// It lets anybody request a Paste69 key, because a development cluster has no mail server to email
+// keys.
 func (d *devCluster) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, devReady)
 	defer cancel()
@@ -513,7 +513,7 @@ func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect st
 	return nil
 }
 
-// devUses is the table of which API is for what.
+// devUses is the printed table that suggests an API for each use case.
 const devUses = `
 Which API is for what:
 
@@ -586,7 +586,7 @@ Ctrl-C stops it; the next start goes on with the same data.
 	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
 }
 
-// supervise carries out orders until ctx ends. A node that ends, for whatever reason, ends alone.
+// supervise executes stop and start orders until ctx ends. If a node exits for any reason, the others keep running.
 func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
 	for {
 		d.reportEnded()

@@ -21,12 +21,13 @@ import (
 	"ringbin/cmd/ringbin/exitcode"
 )
 
-// "ringbin dev stop" and "start" send their order to "ringbin dev", which stays the parent of all nodes. They
-// use a port on loopback, because the path of a Unix socket may have only 100 bytes.
+// "ringbin dev stop" and "ringbin dev start" send a request, called an order, to the running
+// "ringbin dev", which stays the parent process of all nodes. They use a port on loopback, because
+// the path of a Unix socket may have only 100 bytes.
 const (
 	devControlFile = "control.json"
 	orderMax       = 4096            // bytes of an order, and of its result
-	orderWithin    = 5 * time.Second // to send one
+	orderWithin    = 5 * time.Second // timeout for sending an order
 )
 
 // devControl is the content of devControlFile, which only this user can read.
@@ -69,7 +70,7 @@ func devStart() *cobra.Command {
 func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 	var dir, exported string
 	cmd.Flags().StringVar(&dir, "data-dir", "./dev", "directory that \"ringbin dev\" was given")
-	// RINGBIN_DATA_DIR would reach "ringbin serve", too, so the export lines need another name.
+	// "ringbin dev" exports RINGBIN_DEV_DIR, because RINGBIN_DATA_DIR would also affect "ringbin serve".
 	cmd.Flags().StringVar(&exported, "dev-dir", "", "the same, unless data-dir is given; the export lines of \"ringbin dev\" set it")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) > devNodesMax {
@@ -127,7 +128,8 @@ func sendOrder(ctx context.Context, dir string, o devOrder) (r devResult, err er
 	return r, nil
 }
 
-// listenForOrders passes the orders of other shells to a channel, one at a time, until stop is called.
+// listenForOrders accepts orders from "ringbin dev stop" and "ringbin dev start" on a loopback
+// port. It sends them to the channel one at a time, until stop is called.
 func (d *devCluster) listenForOrders(ctx context.Context, orders chan<- devOrder) (stop func(), err error) {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
@@ -146,7 +148,7 @@ func (d *devCluster) listenForOrders(ctx context.Context, orders chan<- devOrder
 		}
 	})
 	return func() {
-		_ = os.Remove(filepath.Join(d.o.dir, devControlFile)) // one that stays leads to a closed port
+		_ = os.Remove(filepath.Join(d.o.dir, devControlFile)) // a leftover file only points to a closed port
 		cancel()
 		_ = l.Close() // it ends Accept
 		accepting.Wait()
@@ -168,7 +170,7 @@ func takeOrder(ctx context.Context, conn net.Conn, token string, orders chan<- d
 	}
 }
 
-// carryOut stops or starts the nodes of an order. Nodes that already are as it asks stay so.
+// carryOut stops or starts the nodes of an order. It skips nodes that are already in the requested state.
 func (d *devCluster) carryOut(ctx context.Context, o devOrder) devResult {
 	err := d.change(ctx, o)
 	r := devResult{Nodes: len(d.nodes), Running: []string{}, Code: exitcode.Of(err)}

@@ -33,7 +33,8 @@ const (
 	stageReady = 2 // it serves reads and writes
 )
 
-// devNode is the configuration of a child. It has the secret, so it is not on the command line.
+// devNode is the configuration of a child. It contains the cluster secret, so it is sent through
+// standard input, not on the command line.
 type devNode struct {
 	Dir, Name                string
 	HTTP, RPC, Gossip, Admin string
@@ -45,7 +46,7 @@ type devNode struct {
 func devServe() *cobra.Command {
 	return &cobra.Command{
 		Use: "serve NAME", Short: "Run one node of \"ringbin dev\"", Hidden: true, Args: cobra.ExactArgs(1),
-		PersistentPreRun: func(*cobra.Command, []string) {}, // the user's variables and files are not for this node
+		PersistentPreRun: func(*cobra.Command, []string) {}, // ignore the user's environment and configuration files
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			in := bufio.NewReader(cmd.InOrStdin())
 			var c devNode
@@ -54,7 +55,7 @@ func devServe() *cobra.Command {
 			}
 			ctx, stop := context.WithCancel(cmd.Context())
 			defer stop()
-			// The process ends with the first of these two goroutines.
+			// The process exits as soon as either of these two goroutines ends.
 			ended := make(chan error, 2)
 			go func() { ended <- c.serve(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr()) }()
 			go func() {
@@ -102,12 +103,12 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 	}
 }
 
-// devProcess is a child, as the parent sees it.
+// devProcess is the parent's handle for the child process that runs one node.
 type devProcess struct {
 	cmd     *exec.Cmd
 	input   io.Writer
 	stage   atomic.Int64
-	changed chan<- struct{} // gets a value after each stage and after the end, unless it is full
+	changed chan<- struct{} // signaled without blocking after each stage and on exit
 	ended   chan struct{}   // closed once the process has ended; err is set before
 	err     error           // has the message and the exit code of the child
 }
@@ -170,7 +171,7 @@ func (p *devProcess) wait(log io.Reader, errOut io.Writer) error {
 	return err
 }
 
-// Write counts the stages that the child reports.
+// Write receives the child's standard output. Each byte means that the child has reached its next startup stage.
 func (p *devProcess) Write(b []byte) (int, error) {
 	p.stage.Add(int64(len(b)))
 	p.notify()

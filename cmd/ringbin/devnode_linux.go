@@ -2,8 +2,9 @@ package main
 
 import "syscall"
 
-// childAttributes keeps Ctrl-C from the nodes of "ringbin dev", which closes one after the other. The kernel
-// kills them when their parent dies: a node that was frozen would not notice the end of its input.
+// childAttributes puts a node in its own process group, so that Ctrl-C reaches only "ringbin dev",
+// which then closes the nodes one by one. It also makes the kernel kill the node when its parent
+// dies, because a frozen node would not notice that its standard input has closed.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

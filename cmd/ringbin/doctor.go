@@ -19,13 +19,13 @@ import (
 	"ringbin/node/health"
 )
 
-// Limits of the checks that the command doctor makes.
+// Limits of the checks of "ringbin doctor".
 const (
 	examineWithin = 10 * time.Second
-	clockOffMax   = 2 * time.Second // tolerated difference, in addition to the time of the answer and its rounding to seconds
+	clockOffMax   = 2 * time.Second // tolerated clock skew, on top of latency and rounding to seconds
 )
 
-// examined is the result of the command doctor for one node or for this machine.
+// examined is the result of "ringbin doctor" for one node or for this machine.
 type examined struct {
 	Where    string      `json:"where"`
 	Status   string      `json:"status"` // ok, degraded, unavailable, unreachable
@@ -144,7 +144,8 @@ func examine(ctx context.Context, u string) examined {
 	return e
 }
 
-// wrongLink returns what is wrong if a link in the answer of a URL leads to another site, or "".
+// wrongLink describes the problem if the link that a node returned points to another site than the
+// URL that was requested. Otherwise it returns "".
 func wrongLink(asked, link string) string {
 	site := func(text string) string {
 		u, err := url.Parse(text)
@@ -155,7 +156,7 @@ func wrongLink(asked, link string) string {
 		return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 	}
 	from, to := site(asked), site(link)
-	// A node with behind-tls gives https to a request that went around the proxy, as an operator's may.
+	// A node with --behind-tls returns https links even if the request bypassed the proxy, as an operator's may.
 	if to == "" || to == from || to == strings.Replace(from, "http://", "https://", 1) {
 		return ""
 	}
@@ -167,7 +168,7 @@ type healthAnswer struct {
 	node.Health
 
 	off  time.Duration // by how much the node's clock is ahead of this machine's; small differences count as 0
-	link string        // the node's link to this answer; empty from admin ports and older versions
+	link string        // the Content-Location header; empty from admin ports and older versions
 }
 
 // askHealth asks the node at a URL for its health.

@@ -62,8 +62,8 @@ download that broke off.`,
 	return cmd
 }
 
-// baseName returns the name of the target in a folder: the last part of its own name or of its
-// link, or its CID.
+// baseName returns the file name under which the target is saved in a folder. That is the last
+// element of its stored name or of its link, or else its CID.
 func (t target) baseName() string {
 	switch {
 	case t.files != nil:
@@ -87,7 +87,7 @@ func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error
 		}
 	}
 	body := bufio.NewReader(io.LimitReader(resp.Body, d.cid.Size()+1))
-	if head, _ := body.Peek(len(encrypted.Prefix)); !d.named && encrypted.Is(head) { // an error of Peek returns below
+	if head, _ := body.Peek(len(encrypted.Prefix)); !d.named && encrypted.Is(head) { // later reads report an error
 		return d.decrypt(body, w)
 	}
 	h := storage.NewHasher()
@@ -140,7 +140,7 @@ func getFile(ctx context.Context, t target, name string, counted *task) error {
 		return saveFile(ctx, t.client, t.download, root, t.baseName(), counted)
 	case err == nil && !old.Mode().IsRegular():
 		return getDevice(ctx, t.client, t.download, name)
-	case err == nil: // the file that a link leads to, not the link
+	case err == nil: // write to the target of a symbolic link, not over the link
 		if name, err = filepath.EvalSymlinks(name); err != nil {
 			return err
 		}
@@ -158,8 +158,8 @@ func getDevice(ctx context.Context, c *client.Client, d download, name string) e
 	return errors.Join(fetch(ctx, c, d, f), f.Close())
 }
 
-// fileTree is where files are saved. Names that a server has sent are only used with an
-// [os.Root], which they can't leave.
+// fileTree is where files are saved. File names from a server are used only with an [os.Root], so
+// they can't escape the target folder.
 type fileTree interface {
 	Lstat(name string) (fs.FileInfo, error)
 	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
@@ -178,8 +178,8 @@ func (anywhere) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, err
 	return os.OpenFile(name, flag, perm)
 }
 
-// saveFile downloads into a temporary file beside the file name, and renames it once its content
-// is verified. After an incomplete or wrong download it tries the next node.
+// saveFile downloads into a temporary file in the destination's directory, and renames it to `name`
+// once its content is verified. After an incomplete or wrong download it tries the next node.
 func saveFile(ctx context.Context, c *client.Client, d download, tree fileTree, name string, counted *task) (err error) {
 	hidden := filepath.Join(filepath.Dir(name), ".ringbin-"+rand.Text())
 	// The user's umask decides the permissions of a new file. An old file keeps its own.
@@ -222,5 +222,5 @@ func fetchInto(ctx context.Context, c *client.Client, d download, f *os.File, wr
 	written.restart()
 	out := &resultWriter{Writer: f}
 	err := fetch(ctx, c, d, io.MultiWriter(out, written))
-	return cmp.Or(out.err, err) // a full disk is no fault of the download
+	return cmp.Or(out.err, err) // report a write error, such as a full disk, first
 }

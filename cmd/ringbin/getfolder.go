@@ -51,7 +51,7 @@ func getFolder(o *clientOptions, t target, dir string, parallel int) error {
 	return err
 }
 
-// differInCase returns two names of different content that differ only in case, or "".
+// differInCase returns two file names that differ only in case and have different content, or "" if there are none.
 func differInCase(files []metadata) (a, b string) {
 	seen := map[string]metadata{}
 	for _, m := range files {
@@ -64,10 +64,10 @@ func differInCase(files []metadata) (a, b string) {
 	return "", ""
 }
 
-// caseProbe is a file that ignoresCase makes for a moment.
+// caseProbe is the name of the temporary file that ignoresCase creates.
 const caseProbe = ".ringbin-case"
 
-// ignoresCase reports whether a folder finds its files under another case, as on macOS and Windows.
+// ignoresCase reports whether file names in a folder are case-insensitive, as on macOS and Windows.
 func ignoresCase(root *os.Root) bool {
 	if root.WriteFile(caseProbe, nil, 0o600) != nil {
 		return false // the downloads will fail with the cause
@@ -81,13 +81,13 @@ func ignoresCase(root *os.Root) bool {
 type folderDownload struct {
 	o       *clientOptions
 	root    *os.Root
-	prefix  string // of the names, which the folder replaces
+	prefix  string // stripped from the stored names to get paths below root
 	counted *task
 }
 
 // get writes one file, unless an equal one is there.
 func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error) {
-	if m.Filename == d.prefix { // the folder itself, which was empty once
+	if m.Filename == d.prefix { // the entry for the folder itself, uploaded when it was empty
 		return false, nil
 	}
 	rest, below := strings.CutPrefix(m.Filename, d.prefix)

@@ -21,7 +21,7 @@ import (
 //go:embed examples.txtar
 var examples []byte
 
-// addGroup adds commands that stand below a heading of their own in the help.
+// addGroup adds commands to root, and lists them under their own heading in the help.
 func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, cmd := range commands {
@@ -30,9 +30,9 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// finish adds help topics, examples and completion of values to the tree of commands, from the tables of
-// this package. A generator of the manual finds all texts in the finished tree and in
-// [exitcode.Table]: each flag has its heading in the annotation annotationGroup.
+// finish adds help topics, examples and shell completion to the command tree, from this package's
+// tables. The finished tree and [exitcode.Table] hold all texts that are needed to generate the
+// manual. A flag's heading is in its annotation annotationGroup.
 func finish(root *cobra.Command) {
 	root.AddCommand(exitCodesTopic(), configurationTopic())
 	width := widthOf(root.OutOrStdout())
@@ -95,7 +95,7 @@ Sizes may have a unit: 64MiB is 64 x 2^20 bytes, 64MB is 64 x 10^6. So may times
 // annotationGroup names the heading that a flag has in the help.
 const annotationGroup = "ringbin_group"
 
-// inGroup adds flags that stand below a heading of their own in the help.
+// inGroup adds the flags that the callback `add` defines to f, and lists them under their own heading in the help.
 func inGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
 	group := pflag.NewFlagSet("", pflag.ContinueOnError)
 	group.SortFlags = false
@@ -123,8 +123,8 @@ func widthOf(stream any) int {
 	return width
 }
 
-// printUsage prints how a command is used. It is cobra's text with headings among the commands and
-// the flags.
+// printUsage prints how a command is used. It prints cobra's usual text, but groups commands and
+// flags under headings.
 func printUsage(cmd *cobra.Command, width int) {
 	w := cmd.OutOrStderr()
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }

@@ -53,7 +53,7 @@ func readInput(cmd *cobra.Command, name string, p *progress) (*input, error) {
 	return in, nil
 }
 
-// hashing returns a writer that shows how far the hashing of a large file is.
+// hashing returns a writer that shows the progress of hashing a large file.
 func hashing(name string, p *progress) io.Writer {
 	info, err := os.Stat(name)
 	if err != nil || info.Size() < largeFile {
@@ -62,7 +62,7 @@ func hashing(name string, p *progress) io.Writer {
 	return &attempt{task: p.task("hashing "+inputLabel(name), info.Size())}
 }
 
-// inputLabel returns what a progress bar calls an argument.
+// inputLabel returns the progress bar's label for a file argument.
 func inputLabel(name string) string {
 	if name == stdinName {
 		return "standard input"
@@ -73,7 +73,7 @@ func inputLabel(name string) string {
 // encryptMax is the size of the largest file that a command encrypts or decrypts, in bytes. It does so in memory.
 const encryptMax = 1 << 30
 
-// encrypted returns the input as an encrypted paste with a name, and its key.
+// encrypted encrypts the input and the given file name as a paste. It returns the result as a new input, and the key.
 func (in *input) encrypted(ctx context.Context, name string) (out *input, key string, err error) {
 	if in.cid.Size() > encryptMax {
 		return nil, "", exitcode.Usagef("encrypt: %s is larger than %s", in.name, humanize.IBytes(encryptMax))
@@ -151,8 +151,8 @@ func copyInput(ctx context.Context, w io.Writer, r io.Reader) error {
 	})
 }
 
-// interruptible calls read, and returns early if ctx ends. Nothing can interrupt a read of a terminal or a
-// pipe. It ends with the process, which follows soon.
+// interruptible calls the function `read`, and returns early if ctx ends. A read from a terminal or a pipe
+// can't be interrupted, so its goroutine then stays blocked until the process exits, shortly afterwards.
 func interruptible(ctx context.Context, read func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- read() }()

@@ -20,7 +20,7 @@ type credential struct {
 	Kind        string     `json:"kind"`
 	Name        string     `json:"name"`
 	Scopes      []string   `json:"scopes"`
-	Buckets     []string   `json:"buckets,omitempty"` // of keys of S3: the places that they are for
+	Buckets     []string   `json:"buckets,omitempty"` // the buckets or prefixes that an S3 key is limited to
 	TokenID     *int64     `json:"token_id"`
 	Created     time.Time  `json:"created"`
 	Expires     *time.Time `json:"expires"`      // nil: never
@@ -109,7 +109,7 @@ func or(text *string, missing string) string {
 	return *text
 }
 
-// revocation is the answer to a revocation.
+// revocation is the API's response to revoking a key.
 type revocation struct {
 	ID      string `json:"id"`
 	Revoked bool   `json:"revoked"`

@@ -113,7 +113,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 // member counts as gone, provided that it had handed over all its partitions.
 func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
-	c.Waiting = nil // at the end silence is a good sign
+	c.Waiting = nil // print no retry notice: a member that has left stops answering
 	empty := false
 	for {
 		var s node.ClusterStatus

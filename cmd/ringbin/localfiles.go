@@ -18,7 +18,7 @@ import (
 
 var errBadName = exitcode.Usagef(`a name must be a relative path without "..", in UTF-8, of at most %d bytes`, meta.FilenameMax)
 
-// localFile is a file that put uploads.
+// localFile is a file that "ringbin put" uploads.
 type localFile struct {
 	path     string // on this machine
 	name     string // in the cluster; "": none. With a slash at the end it is an empty folder
@@ -39,16 +39,17 @@ func (f localFile) read(cmd *cobra.Command, p *progress) (*input, error) {
 	return readInput(cmd, f.path, p)
 }
 
-// localFiles are the files that the arguments of put name.
+// localFiles are the files that the arguments of "ringbin put" refer to.
 type localFiles struct {
 	cmd     *cobra.Command
 	files   []localFile
 	bytes   int64
 	folders bool              // an argument is a folder
-	paths   map[string]string // of the files, by their names
+	paths   map[string]string // local paths, by name in the cluster
 }
 
-// findFiles finds the files of the arguments, in their order. name replaces the name of an argument.
+// findFiles collects the files that args refer to, in order. If `name` is not empty, it replaces an
+// argument's own name in the cluster.
 func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 	l := &localFiles{cmd: cmd, paths: map[string]string{}}
 	name = strings.TrimSuffix(name, "/")
@@ -91,7 +92,7 @@ func (l *localFiles) add(f localFile) {
 	if f.inFolder && f.err == nil && !meta.ValidFilename(f.name) {
 		f.err = errors.Join(errBadName, errors.New("rename it"))
 	}
-	// Of two files with one name, whichever arrives last would have it.
+	// Detect duplicate names: of two files with the same name, only the one uploaded last would keep it.
 	switch first, taken := l.paths[f.name]; {
 	case f.name == "" || f.err != nil || strings.HasSuffix(f.name, "/"):
 	case !taken:
@@ -113,8 +114,8 @@ func sameFile(a, b string) bool {
 	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
 }
 
-// addFolder adds all below a folder. It follows no symbolic link: everybody who has a CID can read
-// its content, so nothing outside the folder may slip in.
+// addFolder adds all files below a folder. It follows no symbolic links, so that no file outside
+// the folder is uploaded by accident: anyone who has a CID can read its content.
 func (l *localFiles) addFolder(dir, name string) {
 	before := len(l.files)
 	entries, err := os.ReadDir(dir)

@@ -55,7 +55,7 @@ func applyLogin(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("%w; correct the file, or delete it with \"ringbin logout\"", err)
 	}
-	var urls []string // none: the latest login fits
+	var urls []string // if empty, the latest login is used
 	if cmd.Flags().Changed("url") {
 		if urls, err = cmd.Flags().GetStringSlice("url"); err != nil {
 			return err
@@ -86,7 +86,7 @@ Operators give --cluster-secret-file or --admin-token-file, with or without a ke
 	o := bindOperator(cmd)
 	o.bindKey()
 	o.bindPasteKey()
-	cmd.Annotations = nil // the old login must not get into the new one
+	cmd.Annotations = nil // do not take options from the stored login
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			o.urls = strings.Split(strings.Join(args, ","), ",")
@@ -96,7 +96,7 @@ Operators give --cluster-secret-file or --admin-token-file, with or without a ke
 	return cmd
 }
 
-// logIn checks a new login and stores it before the former ones.
+// logIn verifies a new login and stores it as the first entry of the login file.
 func (o *clientOptions) logIn() error {
 	path, err := loginPath()
 	if err != nil {
@@ -143,8 +143,8 @@ func (o *clientOptions) logIn() error {
 	})
 }
 
-// login collects the values to store. It asks for a key if there is no other secret. If again is
-// true, these URLs have a login already, and the answer may be empty.
+// login collects the values to store. It prompts for a key if no secret was given. If the argument
+// `again` is true, these URLs already have a login, and the user may enter nothing.
 func (o *clientOptions) login(again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
 	for _, u := range o.urls {
@@ -181,7 +181,7 @@ func (o *clientOptions) login(again bool) (login, error) {
 	return l, nil
 }
 
-// askKey reads a key from the terminal, which does not show it, or from standard input.
+// askKey reads a key from the terminal, without echo, or from standard input.
 func askKey(cmd *cobra.Command, optional bool) (string, error) {
 	var text string
 	read := func() error {
@@ -202,7 +202,7 @@ func askKey(cmd *cobra.Command, optional bool) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		defer func() { _ = term.Restore(int(f.Fd()), shown) }() // after an interrupt the terminal hides input
+		defer func() { _ = term.Restore(int(f.Fd()), shown) }() // an interrupt would leave echo off
 		read = func() error {
 			b, err := term.ReadPassword(int(f.Fd()))
 			text = string(b)

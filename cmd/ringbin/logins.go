@@ -16,8 +16,8 @@ import (
 // storedLogin has the options for one cluster, by their names.
 type storedLogin map[string]any
 
-// logins is the file of "ringbin login", the latest login first. That one stands at the top of the
-// file, where older versions read it. The others are tables named formerLogins.
+// logins is the content of the file that "ringbin login" writes, the latest login first. The latest login is stored as
+// top-level TOML keys, where older versions read it. The others are TOML tables under the key formerLogins.
 type logins []storedLogin
 
 const formerLogins = "former"
@@ -81,8 +81,8 @@ func (l storedLogin) has(url string) bool {
 	return slices.Contains(l.urls(), strings.TrimRight(url, "/"))
 }
 
-// with returns the stored login with what the user gave now. It also names the kinds of keys that
-// were kept, and those that were replaced by others. Keys are shown only once, so none may go unnoticed.
+// with merges a new login into the stored one. It also lists the kinds of keys that were kept and
+// those that were replaced. The user must learn of these, because the server shows a key only once.
 func (l storedLogin) with(given login) (merged storedLogin, kept, replaced []string) {
 	merged = storedLogin{}
 	maps.Copy(merged, l)

@@ -83,7 +83,8 @@ one line for each upload, without its name. --names adds the names there, too.`,
 	return cmd
 }
 
-// uploadsOf returns the uploads that ls lists for its arguments. With eachName, an upload is there once for each of its names.
+// uploadsOf returns the uploads that "ringbin ls" lists for args. If eachName is true, an upload
+// appears once for each of its names.
 func uploadsOf(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
 	if len(args) > 0 {
 		t, err := named(ctx, c, args[0])
@@ -112,7 +113,7 @@ func uploadsOf(ctx context.Context, c *client.Client, args []string, eachName bo
 	return all, nil
 }
 
-// pasteInfo is what the API of pastes returns about one.
+// pasteInfo is a paste as the Paste69 API returns it.
 type pasteInfo struct {
 	ID       string     `json:"id"`
 	URL      string     `json:"url"`
@@ -154,7 +155,7 @@ func listPastes(o *clientOptions) error {
 			return err
 		}
 		for _, p := range page.Items {
-			if !seen[p.ID] { // a new paste pushes others to the next page
+			if !seen[p.ID] { // a paste created during paging makes others appear twice
 				all, seen[p.ID] = append(all, p), true
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"ringbin/storage"
 )
 
-// version is set by builds that are given another one than release.
+// version overrides `release` as the program's version if the build sets it.
 var version string
 
 func main() {
@@ -39,7 +39,7 @@ func run(s streams, args []string) int {
 	if cmd == root { // there is no such command
 		err = exitcode.With(exitcode.Usage, err)
 	}
-	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // nodes end with a signal, and report what failed then
+	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // a signal is their normal end, so keep their error
 		err = exitcode.With(exitcode.Interrupted, errors.New("interrupted"))
 	}
 	err = withNextStep(withOtherSecret(cmd, err))

@@ -11,7 +11,7 @@ import (
 	"ringbin/cmd/ringbin/exitcode"
 )
 
-// synonyms are the commands of other programs, each with what does its job here.
+// synonyms maps command names that users know from other programs to the equivalent ringbin commands.
 var synonyms = map[string]string{
 	"status": "cluster status, doctor", "health": "doctor",
 	"upload": "put", "add": "put", "download": "get", "cat": "get",
@@ -66,7 +66,8 @@ func explainArguments(cmd *cobra.Command) {
 // underscores do not count.
 func similarOption(typed string, known map[string]bool) string {
 	plain := func(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
-	// Cobra compares only the names of commands. Short names get less leeway, or all would be similar.
+	// Cobra suggests only command names, so wrap each option in a dummy command. Short names get a
+	// smaller edit distance, or they would all be similar.
 	typed = plain(typed)
 	names, options := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}, map[string]string{}
 	for _, option := range slices.Sorted(maps.Keys(known)) {
@@ -82,8 +83,8 @@ func similarOption(typed string, known map[string]bool) string {
 	return ""
 }
 
-// mistypedVariables returns a warning for each variable that resembles one of an option. Other
-// variables with the prefix are none of this program's business: Kubernetes sets some, for example.
+// mistypedVariables returns a warning for each RINGBIN_* environment variable that looks like a misspelled
+// option. It ignores other RINGBIN_* variables, because other software, such as Kubernetes, sets some.
 func mistypedVariables(root *cobra.Command, environment []string) (warnings []string) {
 	known := optionsOf(root)
 	for _, variable := range environment {

@@ -20,16 +20,17 @@ import (
 	"ringbin/cmd/ringbin/quantity"
 )
 
-// Defaults of "account fetch", which are gentle to a service of somebody else.
+// Defaults of "ringbin account fetch". They keep the load on a third-party service low.
 const (
 	fetchPerMinute = 30
 	fetchTimeout   = 10 * time.Minute
 )
 
-// leftOutShown is how many items that were left out a report lists as text.
+// leftOutShown is the maximum number of skipped items that the text form of a report lists.
 const leftOutShown = 20
 
-// bindMove adds the options that all moves have. Their progress goes to the error output.
+// bindMove adds the options that the account commands export, fetch and import share. It returns a
+// function that builds their move.Options, with progress going to standard error.
 func bindMove(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) move.Options {
 	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "the most requests in a minute, retries included; 0: any number")
 	return func(dir string, c *client.Client) move.Options {
@@ -39,8 +40,8 @@ func bindMove(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.C
 	}
 }
 
-// showMove prints the report of a move that has ended with err. A move that left something out fails, so
-// that no script deletes the source after it.
+// showMove prints the report of an export, fetch or import that ended with err. It also returns an
+// error if items were skipped, so that a script does not go on to delete the source.
 func showMove(cmd *cobra.Command, r move.Report, err error) error {
 	if err != nil && len(r.Kinds)+len(r.Remarks) == 0 {
 		return err
@@ -114,7 +115,7 @@ func accountFetch() *cobra.Command {
 		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
 			"A run that was interrupted goes on where it was. The exit status is 1 if something was left out.",
 	}
-	// The source gets none of the keys and URLs that are stored for the user's own cluster.
+	// Do not use bindClient: the keys and URLs of the user's own cluster must not be used for the other service.
 	o, options, f := &clientOptions{cmd: cmd}, bindMove(cmd, fetchPerMinute), cmd.Flags()
 	f.StringVar(&from, "from", "", "URL of the service (required)")
 	secretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
@@ -155,7 +156,7 @@ func accountFetch() *cobra.Command {
 	return cmd
 }
 
-// sourceURL returns the URL of a service without the path of its API, which people copy along.
+// sourceURL returns the base URL of a service. It strips the API path (/v3, /api/v1), which users often include.
 func sourceURL(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery+u.Fragment != "" {
