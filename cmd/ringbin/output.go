@@ -59,8 +59,7 @@ func wantsJSON(cmd *cobra.Command) bool {
 	return err == nil && o == "json"
 }
 
-// show prints a result as JSON with --output json, and otherwise calls words to
-// print it as text.
+// show prints the result v as JSON with --output json. Otherwise it calls the function `words` to print text.
 func show(cmd *cobra.Command, v any, words func(w io.Writer)) error {
 	if wantsJSON(cmd) {
 		enc := json.NewEncoder(cmd.OutOrStdout())
@@ -77,8 +76,8 @@ func show(cmd *cobra.Command, v any, words func(w io.Writer)) error {
 	return nil
 }
 
-// resultWriter keeps the first error. The result of a command may be a secret that is shown only
-// once, so the command must not succeed if nobody got it.
+// resultWriter remembers the first write error. The result of a command may be a secret that is
+// shown only once, so the command must fail if printing it failed.
 type resultWriter struct {
 	io.Writer
 

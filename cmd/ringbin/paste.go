@@ -26,8 +26,8 @@ type pasted struct {
 	Delete string `json:"delete_url"`
 }
 
-// readPasted reads the links from the answer of the node at a URL. Nodes of the first released
-// version answer with JSON, in which links may lack the host.
+// readPasted reads the links of a new paste from a response. `node` is the URL of the node that
+// sent it. Nodes of the first release answer with JSON, in which links may lack the host.
 func readPasted(resp *http.Response, node string) (pasted, error) {
 	text, err := io.ReadAll(io.LimitReader(resp.Body, pastedMax))
 	if err != nil {
@@ -53,7 +53,7 @@ func readPasted(resp *http.Response, node string) (pasted, error) {
 var errNoPasteKey = exitcode.With(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
 	"The operator makes one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
 
-// pasteRefused returns the error of a paste with the next step.
+// pasteRefused adds advice for the user to the error of a paste that lacks a key or is too large.
 func pasteRefused(err error, key string) error {
 	e, _ := errors.AsType[*client.Error](err)
 	switch {
@@ -65,7 +65,7 @@ func pasteRefused(err error, key string) error {
 	return err
 }
 
-// pasteQuery returns the options of a new paste.
+// pasteQuery returns the options of a new paste as a query string.
 func pasteQuery(name, expires string, private bool) string {
 	wishes := url.Values{}
 	for option, v := range map[string]string{"filename": name, "expires_in": expires} {

@@ -14,9 +14,9 @@ import (
 
 const (
 	labelMax     = 24                     // characters before a bar
-	barPause     = 200 * time.Millisecond // without a bar after a printed line, since more lines may follow
-	speedSettles = time.Second            // at the start, when bytes only fill the buffers of the connection
-	speedWindow  = 10 * time.Second       // over which the speed is averaged
+	barPause     = 200 * time.Millisecond // the bar stays hidden this long after a line, as more may follow
+	speedSettles = time.Second            // no speed is measured at first, while bytes only fill buffers
+	speedWindow  = 10 * time.Second       // the speed is averaged over this time
 )
 
 // progress shows one bar on a terminal, for the task that has last moved bytes. Several
@@ -39,7 +39,7 @@ func newProgress(cmd *cobra.Command) *progress {
 	return &progress{}
 }
 
-// task is work on a number of bytes.
+// task is a piece of work whose progress is counted in bytes.
 type task struct {
 	p           *progress
 	label       string
@@ -69,7 +69,7 @@ func (t *task) add(done, total int64) {
 		}
 		p.removeBar()
 		p.shown, p.bars = t, mpb.New(mpb.WithOutput(p.terminal))
-		p.bar = p.bars.AddBar(0, // without a total it does not end by itself, so that a retry can use it
+		p.bar = p.bars.AddBar(0, // a bar created with total 0 never completes, so a retry can reuse it
 			mpb.PrependDecorators(decor.Name(t.label+" "), decor.CountersKibiByte("% .1f / % .1f")),
 			mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return t.speed.text(time.Now(), s.Current, s.Total) })),
 		)
@@ -89,7 +89,7 @@ func (p *progress) removeBar() {
 // hide removes the bar until more bytes move.
 func (p *progress) hide() { p.above(func() {}) }
 
-// above calls write while no bar is in the way.
+// above removes the bar and calls `write`, so that the bar does not garble the output.
 func (p *progress) above(write func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +115,7 @@ func (a *attempt) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// restart takes back what was counted.
+// restart subtracts this attempt's bytes from the task's progress.
 func (a *attempt) restart() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -123,8 +123,8 @@ func (a *attempt) restart() {
 	a.bytes = 0
 }
 
-// speedometer divides bytes by the time that has passed. The time that single reads take says
-// nothing: a file is read much faster than a line takes it.
+// speedometer measures speed as bytes per elapsed time. Timing single reads would be misleading:
+// a file is read much faster than the network sends it.
 type speedometer struct {
 	began   time.Time
 	samples []sample // of the last speedWindow

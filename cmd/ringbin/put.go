@@ -31,7 +31,7 @@ type stored struct {
 	Size       int64     `json:"size"`
 	CostCents  int64     `json:"cost_cents"`
 	Expiration time.Time `json:"expiration"`
-	URL        string    `json:"url"` // on the node that took it
+	URL        string    `json:"url"` // of the content, on the node that accepted the upload
 }
 
 func putCommand() *cobra.Command {
@@ -82,12 +82,12 @@ type uploader struct {
 	progress *progress
 	sending  *task
 
-	files, renamed, nameless int // uploaded; that took the name of other content; whose name was not kept
+	files, renamed, nameless int // all uploads; those that took another's name; those that lost theirs
 	bytes, cents             int64
 }
 
-// expectFrom is the size from which an upload waits for the node's consent before it sends its
-// body. For smaller ones the wait takes longer than the body.
+// expectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
+// body. For smaller uploads the wait takes longer than sending the body.
 const expectFrom = 64 << 10
 
 // put uploads a file. It sends the CID in the headers, so that the node can forward the bytes at
@@ -127,7 +127,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	return s, nil
 }
 
-// print counts an uploaded file and prints it. A file of a folder has its name beside its CID.
+// print adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the name.
 func (u *uploader) print(f localFile, s stored) (err error) {
 	u.files, u.bytes, u.cents = u.files+1, u.bytes+s.Size, u.cents+s.CostCents
 	if s.Former != "" {
@@ -178,8 +178,8 @@ func (u *uploader) summary(folders bool) error {
 	return nil
 }
 
-// send sends a request with an input as its body. Of a file that has grown since it was hashed,
-// such as a log, it sends the part that was hashed.
+// send sends a request with the input `in` as its body. If the file has grown since it was
+// hashed, as a log may, only the hashed part is sent.
 func send(cmd *cobra.Command, c *client.Client, in *input, r client.Request, t *task) (*http.Response, error) {
 	sent := &attempt{task: t}
 	r.Body = func() (io.ReadCloser, int64, error) {

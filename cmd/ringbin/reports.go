@@ -72,8 +72,7 @@ func firstLine(text string) string {
 	return line
 }
 
-// reportsShow returns the command that prints the abuse reports of one item and the
-// beginning of its content.
+// reportsShow returns the command that prints an item's abuse reports and the beginning of its content.
 func reportsShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show LINK", Short: "Print the reports of a thing, and how its content begins", Args: cobra.ExactArgs(1),

@@ -26,7 +26,7 @@ type removal struct {
 type removalJob struct {
 	removal
 
-	host      *client.Client // of a paste's link
+	host      *client.Client // the host in a paste's link; nil for content
 	deleteKey string
 }
 
@@ -77,13 +77,13 @@ or the link that deletes it.`,
 	return cmd
 }
 
-// removals returns all that the arguments name, each thing once. So a mistyped argument is found
-// before anything is removed.
+// removals resolves all arguments to jobs, without duplicates. It runs first, so a mistyped
+// argument is found before anything is removed.
 func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJob, err error) {
 	type thing struct {
 		removal
 
-		host string // a paste that has moved has its id on two hosts
+		host string // a paste that was moved has the same id on two hosts
 	}
 	seen := map[thing]bool{}
 	add := func(j removalJob) {
@@ -106,7 +106,7 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 			for _, m := range t.files {
 				add(removalJob{removal: removal{CID: m.CID, Filename: m.Filename}})
 			}
-		case t.named: // also of a link: its host may be one for content only
+		case t.named: // a link's host is not used here: it may serve content only
 			add(removalJob{removal: removal{CID: t.cid.String()}})
 		default:
 			j := removalJob{host: t.client}
@@ -137,7 +137,7 @@ func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) 
 	}
 	request := client.Request{Method: http.MethodDelete, Path: "/delete/" + j.Paste, Once: true}
 	if j.deleteKey != "" {
-		request.Header = map[string]string{"X-Delete-Key": j.deleteKey} // not in the path, which messages show
+		request.Header = map[string]string{"X-Delete-Key": j.deleteKey} // not in the path: error messages show that
 	}
 	resp, err := j.host.Do(cmd.Context(), request)
 	if err != nil {

@@ -85,7 +85,7 @@ func logger(w io.Writer, format, level string) (*slog.Logger, error) {
 	return nil, exitcode.Usagef("log-format: %q is neither text nor json", format)
 }
 
-// nodeLogger returns a logger whose lines about requests are written together.
+// nodeLogger returns a logger that buffers the lines about requests and writes them in batches.
 func nodeLogger(lines *loglines.Lines, format, level string) (*slog.Logger, error) {
 	log, err := logger(lines, format, level)
 	if err != nil {

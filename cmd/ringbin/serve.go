@@ -45,7 +45,7 @@ const (
 
 func serveCommand() *cobra.Command { return nodeCommand(serve) }
 
-// nodeCommand returns a command that reads the options of a node and passes them to use.
+// nodeCommand returns a command that reads a node's options and passes them to the function `use`.
 func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
 	var cfg node.Config
 	var format, level, raftLog, secret string
@@ -215,8 +215,8 @@ func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
 }
 
-// isTrial reports whether a node is started with no option but its data directory. Then somebody
-// tries ringbin, and the node reserves no disk space. A ballast that is there already stays.
+// isTrial reports whether a node is started with no option but its data directory. Somebody is then just trying
+// ringbin, so the node reserves no disk space. It is false if the reserve (ballast file) already exists.
 func isTrial(cmd *cobra.Command, dataDir string) bool {
 	trial := true
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -286,7 +286,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	}
 }
 
-// ended closes a node that does not go on, and returns the error of the process. err is the reason.
+// ended closes a node that has stopped for the reason err. It returns the error with which the process exits.
 func ended(n *node.Node, log *slog.Logger, err error) error {
 	if errors.Is(err, node.ErrLeft) {
 		log.Info("left the cluster: this node's data directory can be wiped")
@@ -304,8 +304,8 @@ func ended(n *node.Node, log *slog.Logger, err error) error {
 // errStillOpen means that a node did not close in time.
 var errStillOpen = errors.New("the node did not close in time: the process ends without waiting for it")
 
-// closeNode closes a node. Current requests have the time drain to finish. closeNode
-// returns at the latest closeRest after that, because its callers end the process.
+// closeNode closes a node and gives running requests the duration `drain` to finish. It waits at
+// most closeRest longer, because its callers end the process anyway.
 func closeNode(n *node.Node, drain time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), drain)
 	defer cancel()

@@ -85,8 +85,7 @@ func nest(in map[string]any, name string, value any) error {
 	}
 }
 
-// listSettings are the settings whose values are lists, by the last part of their
-// names.
+// listSettings are the settings whose values are lists. Each entry is the last part of a dotted name.
 var listSettings = []string{"cors_origins", "fetch_ports", "fetch_deny"}
 
 // settingValue converts a value to JSON. Numbers, true and false keep their type,
@@ -128,11 +127,11 @@ func settingValue(name, value string) (any, error) {
 	return n, nil
 }
 
-// sizeSettings are the settings in bytes whose names do not end in _bytes, by the last part of their
-// names.
+// sizeSettings are the settings that count bytes although their names do not end in _bytes. Each
+// entry is the last part of a dotted name.
 var sizeSettings = []string{"max_upload", "max_upload_key", "retention_reference"}
 
-// wholeUnits reads a time as a whole number of units.
+// wholeUnits parses a duration and returns it as a multiple of `unit`. A remainder is an error.
 func wholeUnits(text string, unit time.Duration) (int64, error) {
 	d, err := quantity.Time(text)
 	if err == nil && d%unit != 0 {
@@ -175,7 +174,7 @@ func settings(cmd *cobra.Command, c *client.Client, names []string) error {
 	})
 }
 
-// settingAt returns the member of nested objects with a dotted name.
+// settingAt looks up a dotted name, such as a.b, in nested objects.
 func settingAt(v map[string]any, name string) (any, bool) {
 	first, rest, deeper := strings.Cut(name, ".")
 	value, ok := v[first]

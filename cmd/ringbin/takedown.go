@@ -23,7 +23,7 @@ type takedown struct {
 	Index   uint64    `json:"index"`
 }
 
-// shown is the item that a link shows, as the API returns it.
+// shown is the API's description of the item that a link points to.
 type shown struct {
 	Link    string     `json:"link"`
 	Kind    string     `json:"kind"`
@@ -48,8 +48,8 @@ func (s shown) String() string {
 	return s.Link + ", with content " + s.CID
 }
 
-// adminRemove returns the command that takes down the item that a link shows. No node
-// serves or accepts the item after that.
+// adminRemove returns the command that takes down the item behind a link. No node serves or
+// accepts the item after that.
 func adminRemove() *cobra.Command {
 	var undo, list bool
 	var reason string

@@ -28,16 +28,16 @@ type target struct {
 
 	client *client.Client
 	link   *url.URL   // nil: the argument is no link
-	files  []metadata // that the argument names; nil for a CID or a link
+	files  []metadata // the named files; nil for a CID or a link
 	folder bool
-	prefix string // with which the names of a folder's files begin
+	prefix string // common prefix of the file names in the folder
 }
 
 // download is content that can be fetched.
 type download struct {
 	path string
 	cid  storage.CID
-	// named reports whether the CID is known. Otherwise the node names it in its answer.
+	// named reports whether the CID is known in advance. Otherwise the node sends it in its response.
 	named bool
 	// key decrypts a paste; "": the link has none.
 	key string
@@ -47,8 +47,8 @@ func downloadOf(cid storage.CID) download {
 	return download{path: "/api/content/" + cid.String(), cid: cid, named: true}
 }
 
-// target returns what an argument names. An argument that can be a CID is one. A file with such
-// a name is written ./NAME.
+// target resolves an argument. An argument that parses as a CID is treated as a CID. To mean a
+// file with such a name, the user writes ./NAME.
 func (o *clientOptions) target(arg string) (target, error) {
 	if strings.HasPrefix(arg, "http://") || strings.HasPrefix(arg, "https://") {
 		return o.linked(arg)
@@ -61,7 +61,7 @@ func (o *clientOptions) target(arg string) (target, error) {
 	if err == nil {
 		return target{download: downloadOf(cid), client: c}, nil
 	}
-	// As a name, the key of an encrypted paste would go to the node in a URL.
+	// Refuse a link without a scheme: treated as a file name, it would leak the paste's encryption key to the node.
 	if link, key, _ := strings.Cut(arg, "#"); encrypted.IsKey(key) && !strings.HasPrefix(arg, "./") {
 		return target{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
 	}
@@ -75,10 +75,10 @@ func (o *clientOptions) target(arg string) (target, error) {
 	return t, missing
 }
 
-// likeCID matches what was probably meant as a CID. Those of content below 1 GiB begin with AAA.
+// likeCID matches text that was probably meant as a CID. CIDs of content below 1 GiB begin with AAA.
 var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
 
-// linked returns what a link names. Its client asks the host of the link.
+// linked resolves a link. The target's client sends its requests to the host in the link.
 func (o *clientOptions) linked(link string) (target, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
@@ -100,13 +100,13 @@ func (o *clientOptions) linked(link string) (target, error) {
 		return t, err
 	}
 	known := slices.ContainsFunc(o.urls, func(s string) bool { return strings.TrimRight(s, "/") == at })
-	if t.client.Key = ""; known && !t.named { // keys are only for the nodes that they were given for
+	if t.client.Key = ""; known && !t.named { // send the key only to the configured nodes
 		t.client.Key, err = o.keyForPastes()
 	}
 	return t, err
 }
 
-// paste returns the id of the paste that a link names, and its key if the link is one that deletes.
+// paste returns the paste id in the target's link. For a deletion link it also returns the delete key.
 func (t target) paste() (id, deleteKey string, err error) {
 	parts := strings.Split(strings.Trim(t.link.Path, "/"), "/")
 	if len(parts) > 1 && slices.Contains([]string{"p", "raw", "download", "share", "delete"}, parts[0]) {
@@ -124,8 +124,8 @@ func (t target) paste() (id, deleteKey string, err error) {
 	return url.PathEscape(id), deleteKey, nil
 }
 
-// named returns the file of the account with a name, or else the files in the folder with that
-// name. With a slash at the end it is always the folder.
+// named resolves a name to one of the account's files, or else to the files in the folder with
+// that name. A name that ends in a slash always means the folder.
 func named(ctx context.Context, c *client.Client, arg string) (target, error) {
 	t, name := target{client: c}, path.Clean(arg)
 	if arg == "" || name != "." && !meta.ValidFilename(name) {
@@ -160,7 +160,7 @@ func named(ctx context.Context, c *client.Client, arg string) (target, error) {
 
 func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
 
-// withoutNames explains the answer of a node that has no list of files.
+// withoutNames explains the 404 of an older node that does not support file names. Other errors are unchanged.
 func withoutNames(err error, arg string) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
 		return exitcode.With(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))

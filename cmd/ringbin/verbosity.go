@@ -13,7 +13,7 @@ func bindVerbosity(root *cobra.Command) {
 	f.BoolP("verbose", "v", false, "print each request to a node with its answer; a node logs at the level debug")
 }
 
-// isSet reports whether a command has an option that is true.
+// isSet reports whether a boolean option exists and is true.
 func isSet(cmd *cobra.Command, option string) bool {
 	set, err := cmd.Flags().GetBool(option)
 	return err == nil && set
@@ -24,14 +24,14 @@ func warn(cmd *cobra.Command, format string, args ...any) {
 	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: "+format+"\n", args...) // an error here can't be reported anywhere
 }
 
-// notice is like warn for lines that -q and --output json leave out.
+// notice prints a line like warn does, but prints nothing with -q or --output json.
 func notice(cmd *cobra.Command, format string, args ...any) {
 	if !isSet(cmd, "quiet") && !wantsJSON(cmd) {
 		warn(cmd, format, args...)
 	}
 }
 
-// logLevel returns the level of a node's log: that of the option log-level, or else of -v or -q.
+// logLevel returns a node's log level. An explicit --log-level takes precedence over -v and -q.
 func logLevel(cmd *cobra.Command, level string) string {
 	switch {
 	case cmd.Flags().Changed("log-level"):

@@ -10,10 +10,10 @@ import (
 )
 
 // release is the version of this source. Packages, archives and metrics take it from the program.
-// TestOneVersion holds the manual to it.
+// TestOneVersion checks that the manual names the same version.
 const release = "1.0.0"
 
-// programVersion returns the version that the build was given, or else release.
+// programVersion returns the version that was set at build time, or else the constant `release`.
 func programVersion() string { return cmp.Or(version, release) }
 
 // manualLine returns a sentence that names the folder of the manual.
@@ -28,8 +28,8 @@ func manualLine() string {
 	return "The manual is in the folder docs of the source, and in /usr/share/doc/ringbin/docs with a package"
 }
 
-// manualBeside returns the folder of the manual that belongs to a program, or "". The program is in
-// the folder bin of an installation or of a clone.
+// manualBeside returns the folder of the manual for the executable at the path `program`, or "".
+// It expects the executable in the bin folder of an installation or a Git clone.
 func manualBeside(program string) string {
 	prefix := filepath.Dir(filepath.Dir(program))
 	for _, dir := range []string{filepath.Join(prefix, "share", "doc", "ringbin", "docs"), filepath.Join(prefix, "docs")} {

@@ -25,11 +25,11 @@ const (
 	Refused     = 5
 	Unavailable = 6
 	Corrupt     = 7
-	Removed     = 8 // the systemd unit names it too
+	Removed     = 8 // the systemd unit also has this number
 	Interrupted = 130
 )
 
-// Row is one exit code in words.
+// Row describes one exit code.
 type Row struct {
 	Code    int
 	Meaning string
@@ -60,7 +60,7 @@ type codedError struct {
 // Unwrap returns the error without its code.
 func (e codedError) Unwrap() error { return e.error }
 
-// With gives an error the exit code that Of returns for it. It returns nil for nil.
+// With attaches an exit code to an error, which [Of] then returns. With returns nil if err is nil.
 func With(code int, err error) error {
 	if err == nil {
 		return nil

@@ -17,9 +17,8 @@ const (
 	linesMax   = 64 << 10 // bytes
 )
 
-// Lines is a writer that collects the log lines about the requests of linesPause and writes them
-// together. A busy node logs thousands of requests a second, and one system call for each line was
-// 4 % of the cost of small downloads.
+// Lines is a writer that buffers request log lines for up to linesPause and writes them together. A busy node
+// logs thousands of requests a second, and one system call for each line was 4 % of the cost of small downloads.
 type Lines struct {
 	mu    sync.Mutex
 	to    io.Writer
@@ -27,10 +26,11 @@ type Lines struct {
 	later *time.Timer // set while lines wait
 }
 
-// New returns the lines of a log that is written to the given writer.
+// New returns a Lines that writes to `to`.
 func New(to io.Writer) *Lines { return &Lines{to: to} }
 
-// Prompt returns a handler that flushes the lines after each record that matters. h must write to l.
+// Prompt wraps h so that l is flushed after each warning, error or record that is not about a
+// request. h must write to l.
 func (l *Lines) Prompt(h slog.Handler) slog.Handler { return promptLines{h, l} }
 
 // Write implements io.Writer. It keeps p until the next Flush, which is soon.
@@ -62,12 +62,12 @@ func (l *Lines) flush() {
 	if len(l.lines) == 0 {
 		return
 	}
-	_, _ = l.to.Write(l.lines) // nobody could be told of an error
+	_, _ = l.to.Write(l.lines) // there is nowhere to report an error
 	l.lines = l.lines[:0]
 }
 
 // promptLines flushes the lines after each warning, and after each line that is not about a request.
-// So what led to the end of a process is in its log.
+// So if the process dies, the lines that explain why are already in the log.
 type promptLines struct {
 	slog.Handler
 

@@ -1,4 +1,4 @@
-// Package move moves accounts between hosts. Every move passes a directory of ordinary files:
+// Package move moves accounts between hosts. Every move goes through a directory of ordinary files:
 // [Export] fills it from a ringbin, [Fetch] from a hosted service, and [Import] writes it into an
 // account. Each of the three can be repeated, and reports what it left out.
 package move
@@ -27,13 +27,13 @@ import (
 	"ringbin/storage"
 )
 
-// The files of a directory, beside the content.
+// Bookkeeping files that a move's directory has besides the content.
 const (
 	headerFile  = "account.json"
 	indexFile   = "items.jsonl"
 	ledgerFile  = "ledger.json"
 	leftOutFile = "left-out.json"
-	partFolder  = ".unfinished" // files get their names only when they are whole
+	partFolder  = ".unfinished" // files are written here, and renamed when they are complete
 )
 
 // format is the version of the directory's layout. It rises if older programs would misread it.
@@ -45,7 +45,7 @@ const (
 	lineMax    = 1 << 20 // bytes of an entry
 )
 
-// The kinds that move through the APIs of HashBin and S3.
+// Kinds of items that are moved through the HashBin and S3 APIs.
 const (
 	kindFile   moving.Kind = "file"
 	kindBucket moving.Kind = "bucket"
@@ -55,7 +55,7 @@ const (
 // kinds lists all kinds in the order of reports and imports.
 var kinds = slices.Concat([]moving.Kind{kindFile}, moving.Kinds, []moving.Kind{kindBucket, kindObject})
 
-// header says whose directory this is.
+// header identifies the account and the service that a directory was filled from.
 type header struct {
 	Format       int       `json:"format"`
 	Service      string    `json:"service"`
@@ -75,7 +75,7 @@ type entry struct {
 
 	Path string `json:"path,omitempty"` // of the content, with slashes; "": there is none
 	Size int64  `json:"size,omitempty"`
-	Pass int    `json:"pass,omitempty"` // in which the source last had it
+	Pass int    `json:"pass,omitempty"` // the last pass that found the item at the source
 
 	ContentType string `json:"content_type,omitempty"` // of a file
 
@@ -88,7 +88,7 @@ type entry struct {
 	Headers    map[string]string `json:"headers,omitempty"`
 }
 
-// identity tells the entries of a directory apart.
+// identity is the unique key of an entry in a directory.
 type identity struct {
 	kind       moving.Kind
 	bucket, id string
@@ -98,7 +98,7 @@ type identity struct {
 }
 
 func (e entry) identity() identity {
-	if e.Kind == kindObject { // its number changes when older versions are deleted
+	if e.Kind == kindObject { // Version is left out: it changes when older versions are deleted
 		return identity{kind: e.Kind, bucket: e.Bucket, id: e.ID, oldVersion: e.OldVersion}
 	}
 	if e.Kind == kindFile && e.Name != "" { // equal bytes may have several names
@@ -107,7 +107,7 @@ func (e entry) identity() identity {
 	return identity{kind: e.Kind, id: e.ID, version: e.Version}
 }
 
-// directory is an open directory of a move. No path in its index leads out of it.
+// directory is an open directory of a move. Paths in its index can't escape from the directory.
 type directory struct {
 	root   *os.Root
 	header header
@@ -115,7 +115,7 @@ type directory struct {
 	mu      sync.Mutex // protects the fields below
 	entries map[identity]entry
 	names   *names
-	journal *os.File // the index while it grows; a later line replaces an earlier one
+	journal *os.File // the index file, open for appending; an item's last line counts
 }
 
 // open reads a directory.
@@ -188,7 +188,8 @@ func (d *directory) readIndex(index io.Reader) error {
 
 var errTooMany = fmt.Errorf("a move has at most %d items: move large buckets with rclone", entriesMax)
 
-// create opens a directory for a pass over the source h. It must be new, empty, or one of that source.
+// create opens a directory for a pass over the source that h describes. The directory must be
+// new, empty, or filled from the same source.
 func create(dir string, h header) (*directory, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -238,8 +239,8 @@ func reopen(dir string, h *header) (*directory, error) {
 	return d, nil
 }
 
-// reserveAll takes the paths of all that is in the directory. The index lacks those of empty folders, and of
-// files that the source no longer has. Such a file may be the last copy, so no new item may replace it.
+// reserveAll marks every existing path in the directory as taken. The index does not list empty folders, or
+// files that the source no longer has. Such a file may be the last copy, so no new item may overwrite it.
 func (d *directory) reserveAll() error {
 	return fs.WalkDir(d.root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
@@ -287,7 +288,7 @@ func (d *directory) finish(prune bool, left []LeftOut) error {
 	return err
 }
 
-// syncFolder makes the names in a folder durable, on the file systems that can.
+// syncFolder fsyncs a folder, if the file system supports that.
 func (d *directory) syncFolder(name string) {
 	if f, err := d.root.Open(name); err == nil {
 		_, _ = f.Sync(), f.Close()
@@ -339,7 +340,7 @@ func (d *directory) writeJSON(name string, v any) error {
 	})
 }
 
-// write creates or replaces a file, whole or not at all.
+// write creates or replaces a file atomically.
 func (d *directory) write(name string, fill func(io.Writer) error) error {
 	part := path.Join(partFolder, rand.Text())
 	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -378,12 +379,12 @@ func (d *directory) add(e entry) error {
 	if err := encoder(d.journal).Encode(e); err != nil || !e.Burn {
 		return err
 	}
-	d.syncFolder(path.Dir(e.Path)) // the source no longer has a note that burned
+	d.syncFolder(path.Dir(e.Path)) // the source has deleted this burn-after-read note
 	return d.journal.Sync()
 }
 
-// save writes the content of an entry to a file, and adds the entry. The file is kept only if right
-// accepts its CID. right may be nil.
+// save writes an entry's content to a file, and adds the entry to the index. The file is kept
+// only if the function `right` accepts its CID. `right` may be nil.
 func (d *directory) save(e entry, content io.Reader, right func(storage.CID) bool) error {
 	d.mu.Lock()
 	if e.Path = d.entries[e.identity()].Path; e.Path == "" {
@@ -426,8 +427,8 @@ func (d *directory) saveFolder(e entry) error {
 	return d.add(e)
 }
 
-// verify returns an error unless the file of an entry has the bytes that the entry names. It also writes
-// the bytes to the writers in also.
+// verify returns an error unless an entry's file matches the entry's CID. It also copies the
+// bytes to the writers in the argument `also`.
 func (d *directory) verify(e entry, also ...io.Writer) error {
 	if e.Path == "" && e.CID.Size() == 0 {
 		return nil
@@ -447,7 +448,7 @@ func (d *directory) verify(e entry, also ...io.Writer) error {
 	return nil
 }
 
-// body returns the body of a request: head, and size bytes of an entry's file from offset on.
+// body returns a request body: the bytes in `head`, followed by `size` bytes of e's file, starting at `offset`.
 func (d *directory) body(head []byte, e entry, offset, size int64) func() (io.ReadCloser, int64, error) {
 	if size == 0 {
 		return bodyOf(head)

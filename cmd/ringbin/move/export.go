@@ -41,7 +41,7 @@ func Export(ctx context.Context, o Options) (Report, error) {
 	})
 }
 
-// withoutUser returns a URL without the name and password that it may have for a proxy.
+// withoutUser removes the user name and password from a URL. A URL may have them for a proxy.
 func withoutUser(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {
@@ -66,7 +66,7 @@ func (r *run) exportLedger(ctx context.Context, c *client.Client) error {
 	return r.dir.writeJSON(ledgerFile, entries)
 }
 
-// listFiles returns the uploads of an account, each one time for each of its names.
+// listFiles returns an account's uploads. An upload with several names appears once for each name.
 func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 	for _, route := range []string{"/api/content", "/api/files"} {
 		uploads, err := list[struct {
@@ -131,24 +131,25 @@ func (r *run) exportItems(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// takeFolder takes an empty file or object whose name ends in a slash. Clients make these for empty folders.
+// takeFolder saves an empty file or object whose name ends in a slash as a folder. Clients create
+// such items to represent empty folders.
 func (r *run) takeFolder(e entry) error {
 	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.saveFolder(e) })
 }
 
-// takeByCID takes an item whose CID the source has listed.
+// takeByCID downloads an item, unless the directory has it already, and checks it against the listed CID.
 func (r *run) takeByCID(ctx context.Context, c *client.Client, e entry, path string) error {
 	return r.take(e, func(was entry) bool { return was.CID == e.CID }, func() error {
 		return r.download(ctx, c, client.Request{Path: path}, e, func(cid storage.CID) bool { return cid == e.CID })
 	})
 }
 
-// download saves the answer to a request as the content of an entry, if right accepts its CID.
+// download saves the response to a request as e's content, if the function `right` accepts its CID.
 func (r *run) download(ctx context.Context, c *client.Client, request client.Request, e entry, right func(storage.CID) bool) error {
 	return send(ctx, c, request, func(_ *http.Response, body io.Reader) error { return r.dir.save(e, body, right) })
 }
 
-// wish returns the path that the content of an entry should have.
+// wish returns the preferred path for an entry's content in the directory.
 func (e entry) wish() string {
 	switch {
 	case e.Kind == kindFile:

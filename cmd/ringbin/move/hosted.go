@@ -29,11 +29,11 @@ const (
 	PasteWizard = "pastewizard"
 )
 
-// listingsMax is how often a list of Paste69 is read while it keeps changing between its pages.
+// listingsMax limits the attempts to read a Paste69 list that keeps changing between two pages.
 const listingsMax = 3
 
 // Fetch writes an account on a hosted service into a directory, through the service's public API.
-// ids are the items that the API can't list: the pastes of PasteWizard, or the XL bins of JSONBin.
+// ids are the items that the API can't list: PasteWizard's pastes, or JSONBin's extra-large (XL) bins.
 // The report is valid after an error, too.
 func Fetch(ctx context.Context, o Options, service string, ids []string) (Report, error) {
 	r := newRun(o)
@@ -75,8 +75,8 @@ func ParseIDs(text []byte) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// thisPass reports whether the pass has saved an entry before it was interrupted. Items that can change
-// are read once in each pass, so that an interrupted pass gets to its end.
+// thisPass reports whether the entry `was` has been saved in the current pass, before an interruption.
+// Items that can change are read only once in each pass, so that a resumed pass can finish.
 func (r *run) thisPass(was entry) bool { return was.Pass == r.dir.header.Pass }
 
 // listed69 is a paste or link in a list of Paste69.
@@ -88,8 +88,8 @@ type listed69 struct {
 	Expires                  time.Time `json:"expires_at"`
 }
 
-// listPaste69 returns all pages of a list. The pages have numbers, so an item that ends between two
-// requests makes the list skip another one. listPaste69 notices that by the total, and reads the list again.
+// listPaste69 reads all pages of a list. Pages are numbered, so if an item disappears between two requests,
+// another item is skipped. listPaste69 detects that from the total count, and reads the list again.
 func listPaste69(ctx context.Context, c *client.Client, route string) ([]listed69, error) {
 	for range listingsMax {
 		var all []listed69
@@ -186,8 +186,8 @@ func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
 	})
 }
 
-// fetchNote saves a paste of PasteWizard. The API shows neither a password nor that there is one. So
-// fetchNote asks for the paste's page as a stranger, and makes the paste private if that is refused.
+// fetchNote saves a PasteWizard paste. The API does not reveal whether a paste has a password. So
+// fetchNote requests the paste's page anonymously, and marks the paste as private if that is refused.
 func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	stranger := c.Clone()
 	stranger.Key = ""
@@ -296,7 +296,7 @@ func listBins(ctx context.Context, c *client.Client, collection string) (all []e
 	return nil, errTooMany
 }
 
-// fetchRecord saves a schema doc or XL bin, whose description comes with its record.
+// fetchRecord saves a schema doc or an extra-large (XL) bin. One response has both its metadata and its content.
 func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item moving.Item) error {
 	e := entry{Item: item}
 	return r.take(e, r.thisPass, func() error {
@@ -319,8 +319,8 @@ func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, i
 	})
 }
 
-// fetchBin saves a bin with its versions. It saves the base last, so a base of this pass shows that the
-// bin needs no further request.
+// fetchBin saves a bin with its versions. It saves the base (version 0) last. So if the base was
+// saved in this pass, the bin needs no further request.
 func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error {
 	route, versions := "/v3/b/"+url.PathEscape(base.ID), r.savedVersions(base)
 	if was, found := r.dir.earlier(base); !found || !r.thisPass(was) {
@@ -353,8 +353,8 @@ func (r *run) missBin(e entry, versions int64, reason error) error {
 	return nil
 }
 
-// savedVersions returns the number of the newest version of a bin that the directory has from the same pass
-// as the base.
+// savedVersions returns the number of a bin's newest saved version. It ignores versions that were
+// saved in an earlier pass than the base (version 0).
 func (r *run) savedVersions(e entry) int64 {
 	base, _ := r.dir.earlier(e)
 	for {

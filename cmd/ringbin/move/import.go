@@ -31,7 +31,7 @@ const (
 type ImportOptions struct {
 	Options
 
-	OperatorToken string // "": the items with ids are left out
+	OperatorToken string // "": items that must keep their ids, such as pastes, are left out
 	DryRun        bool   // only check the quota and the balance
 }
 
@@ -51,9 +51,9 @@ type importer struct {
 	held   map[storage.CID]entry // the uploads that the account had when the import began
 }
 
-// Import writes a directory into the account of a key. It adds what the account lacks, and replaces nothing.
-// Files are paid for from the account's balance; the ledger in the directory moves no money. Import stores
-// nothing if the quota or the balance is too small. The report is valid after an error, too.
+// Import copies a directory into the client's account. It adds what the account lacks, and replaces
+// nothing. Files are paid for from the account's balance; the exported ledger moves no money. Import
+// stores nothing if the quota or the balance is too small. The report is valid after an error, too.
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
 	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}}
 	err := im.importAll(ctx, o.DryRun)
@@ -92,14 +92,15 @@ func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
 	return im.withS3(ctx, c, []string{"read", "write"}, work)
 }
 
-// leaveOut records that entries do not move.
+// leaveOut reports entries as not imported, with the reason.
 func (im *importer) leaveOut(entries []entry, reason string) {
 	for _, e := range entries {
 		_ = im.record(e, false, leaveOutf("%s", reason)) // such an error ends no run
 	}
 }
 
-// plan groups the entries into tasks, and finds what the account has of them. It leaves out those that can't move.
+// plan groups the entries into tasks, and looks up which of them the account already has. It
+// leaves out entries that can't be imported.
 func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
 	itemOf := func(e entry) identity {
 		e.Version, e.OldVersion = 0, ""
@@ -125,7 +126,7 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 			im.leaveOut([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
 		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
 			tasks[last].entries = append(tasks[last].entries, e)
-		case e.Kind == kindFile && e.Name == "" && im.lasts(e): // also if it has a name here
+		case e.Kind == kindFile && e.Name == "" && im.lasts(e): // even if the account's copy has a name
 			tasks = append(tasks, task{[]entry{e}, []entry{im.held[e.CID]}})
 		default:
 			tasks = append(tasks, task{[]entry{e}, had[itemOf(e)]})
@@ -140,7 +141,8 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 	}), nil
 }
 
-// listAccount returns what the account has of the kinds and in the buckets of some sorted entries.
+// listAccount lists the account's existing items, but only for the kinds and buckets that occur
+// in `entries`. The entries must be sorted.
 func listAccount(ctx context.Context, c, s3 *client.Client, entries []entry) (all []entry, err error) {
 	own := map[string]bool{} // names of buckets
 	for i, e := range entries {
@@ -175,14 +177,14 @@ func ofKind(tasks []task, kind moving.Kind) []task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
 }
 
-// lasts reports whether the account keeps the content of a file as long as the old host. Less than a day
-// does not count, because an upload adds only whole days.
+// lasts reports whether the account already has a file's content and keeps it as long as the old
+// host would. A shortfall of less than a day is ignored, because an upload adds only whole days.
 func (im *importer) lasts(e entry) bool {
 	held, found := im.held[e.CID]
 	return found && e.Expires.Sub(held.Expires) < 24*time.Hour
 }
 
-// months returns the retention with which a file is kept at least as long as on the old host.
+// months returns the retention, in months, that keeps a file at least as long as the old host would.
 func (im *importer) months(e entry) int {
 	const month = monthDays * 24 * time.Hour
 	if im.lasts(e) { // it only gets another name, and more months would be charged again
@@ -210,7 +212,7 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 			if cost > 0 {
 				load = &paid
 			}
-			free.Items += e.quotaItems() // names are free, also those of a file that is paid for
+			free.Items += e.quotaItems() // names count as free items, even those of a paid file
 			if e.Kind == kindFile && uploaded[e.CID] {
 				continue
 			}
@@ -220,7 +222,7 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 				cents += meta.PriceCents(e.CID.Size(), days, im.limits.Price)
 				continue
 			}
-			if cost > 0 { // the upload itself, which has room for its first name
+			if cost > 0 { // the upload is one paid item, which covers its first name
 				free.Items, paid.Items = free.Items-1, paid.Items+1
 			}
 			if e.CID.Size() > storage.InlineMax {
@@ -244,14 +246,14 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 		dollars(cents), dollars(has), im.limits.Account, cents-has))
 }
 
-// quotaItems returns how many items of a quota an entry uses. Long texts count as one for each KiB.
+// quotaItems returns how many items an entry counts for in a quota. Long texts count as one item per KiB.
 func (e entry) quotaItems() int64 {
 	length := 0
 	switch {
 	case e.Kind == moving.Collection || e.Kind == kindBucket:
 		return 0
 	case e.Kind == kindFile:
-		length = 2 * len(e.Name) // the state has each name twice
+		length = 2 * len(e.Name) // the metadata stores each name twice
 	case e.Kind == moving.Link:
 		length = len(e.Target) + len(e.Name)
 	case e.Kind == kindObject:
@@ -265,8 +267,8 @@ func (e entry) quotaItems() int64 {
 
 func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
-// inOrder calls put for the versions of a task, with the version that the account has in that place, or nil.
-// After a version that is left out, the later ones would get wrong numbers. So they are left out, too.
+// inOrder calls `put` for each version in a task. `had` is the account's version at the same position,
+// or nil. If a version is left out, so are all later ones, because they would get wrong numbers.
 func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, err error)) error {
 	for i, e := range t.entries {
 		var had *entry
@@ -290,7 +292,7 @@ func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, 
 	return nil
 }
 
-// importItems imports the files and the items with ids among tasks.
+// importItems imports the tasks for files and for items that keep their ids, such as pastes and bins.
 func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []task) error {
 	operator := c.Clone()
 	operator.Key = im.token
@@ -348,7 +350,7 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 		query.Set("filename", e.Name)
 	}
 	header := map[string]string{"X-Content-Hash": e.CID.String()}
-	// Only a type that the old node has guessed has parameters. The new node then guesses the same.
+	// A content type with parameters was guessed by the old node. It is not sent: the new node guesses the same.
 	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
 		header["Content-Type"] = e.ContentType
 	}

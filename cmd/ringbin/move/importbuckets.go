@@ -33,7 +33,7 @@ const versionsEnabled = `<VersioningConfiguration><Status>Enabled</Status></Vers
 // partSums computes the MD5 of each part of an object.
 type partSums struct {
 	size int64 // of all parts but the last
-	left int64 // bytes that the last part in sums lacks
+	left int64 // bytes until the current part is full
 	sums []hash.Hash
 }
 
@@ -70,8 +70,8 @@ func (p *partSums) etag() string {
 	return fmt.Sprintf(`"%x-%d"`, all.Sum(nil), len(p.sums))
 }
 
-// importBucket creates a bucket and fills it. Its settings come last: a rule or a default lock must not act
-// on half of the versions. If the bucket can't be made, its objects are left out.
+// importBucket creates a bucket and fills it. It applies the settings last, so that no lifecycle rule or
+// default lock acts on half of the versions. If the bucket can't be created, its objects are left out.
 func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket task, objects []task) error {
 	b := bucket.entries[0]
 	has, err := prepareBucket(ctx, s3, b, len(bucket.had) > 0)
@@ -95,7 +95,8 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 	return im.record(b, len(bucket.had) == 0, applySettings(ctx, s3, b, has))
 }
 
-// prepareBucket makes a bucket that can take the versions and locks of b's objects, and returns its settings.
+// prepareBucket creates the bucket b if necessary, with the versioning and object lock that its
+// objects need. It returns the bucket's current settings.
 func prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool) (has map[string]string, err error) {
 	if !exists {
 		create := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(b.ID)}
@@ -114,7 +115,7 @@ func prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool)
 	return readSettings(ctx, s3, b.ID)
 }
 
-// applySettings gives a bucket the settings of b that it lacks.
+// applySettings sets those of b's settings that the bucket lacks. `has` holds the bucket's current settings.
 func applySettings(ctx context.Context, s3 *client.Client, b entry, has map[string]string) error {
 	var refused []string
 	for _, name := range settings {
@@ -152,7 +153,7 @@ func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text strin
 
 var errOtherObject = itemError{error: errors.New("the bucket has other content under this key, which stays")}
 
-// compareObject returns nil if a version in the bucket has the content of an entry.
+// compareObject returns nil if `had`, a version in the bucket, has the same content as the entry e.
 func (im *importer) compareObject(e, had entry) error {
 	switch {
 	case had.Deleted != e.Deleted || had.Size != e.Size:
@@ -167,7 +168,7 @@ func (im *importer) compareObject(e, had entry) error {
 	return errOtherObject
 }
 
-// putObject adds a version. wasPublic and isPublic describe its old bucket and its new one.
+// putObject adds a version of an object. wasPublic and isPublic report whether its old and its new bucket are public.
 func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, wasPublic, isPublic bool) error {
 	// With this header, a node answers the retry of a write as it did the first attempt.
 	once := map[string]string{"Amz-Sdk-Invocation-Id": rand.Text()}
@@ -201,7 +202,7 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, w
 	return nil
 }
 
-// upload sends the content of an object. once has the headers of the request that makes the version.
+// upload sends an object's content. The headers in `once` go only with the request that creates the version.
 func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums *partSums, header, once map[string]string) error {
 	putPart := func(n int, query url.Values, header map[string]string) error {
 		offset := int64(n) * sums.size
@@ -245,7 +246,7 @@ func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWithin)
 		defer cancel()
-		_, _, _ = call(ctx, s3, client.Request{Method: http.MethodDelete, Path: path}) // else the parts count until s3.upload_days are over
+		_, _, _ = call(ctx, s3, client.Request{Method: http.MethodDelete, Path: path}) // else the parts use quota for s3.upload_days
 	}
 	return err
 }

@@ -12,10 +12,10 @@ import (
 	"ringbin/api/paste69/naming"
 )
 
-// nameMax is the length of a name in bytes that leaves room for a number within the usual 255.
+// nameMax is the maximum length of a file name in bytes. It leaves room to add a number within the usual 255.
 const nameMax = 240
 
-// extensionMax is the length in bytes of the longest extension that stays at the end of a name.
+// extensionMax is the longest extension, in bytes, that is preserved when a name is shortened or numbered.
 const extensionMax = 20
 
 // deviceName matches the names that Windows keeps for devices.
@@ -24,7 +24,7 @@ var deviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)`)
 // names gives files their paths in a directory. People carry exports to other systems. So the paths
 // are valid on Linux, macOS and Windows, and no two of them mean the same file on any of these.
 type names struct {
-	taken map[string]string // paths by their folded form; those of folders end in a slash
+	taken map[string]string // paths by their lower-case NFC form (fold); folders end in a slash
 	last  map[string]int    // the last number that was added to a file's path, by its folded form
 }
 
@@ -48,7 +48,7 @@ func (n *names) reserveFolder(folder string) {
 // release frees the path of a file that was not written.
 func (n *names) release(file string) { delete(n.taken, fold(file)) }
 
-// folder returns the path for a folder with a slash at its end, and takes it. Equal wishes get the same path.
+// folder reserves and returns a folder's path, with a trailing slash. The same `wish` always gets the same path.
 func (n *names) folder(wish string) (folder string) {
 	for part := range strings.SplitSeq(wish, "/") {
 		plain := folder + portable(part)
@@ -62,7 +62,7 @@ func (n *names) folder(wish string) (folder string) {
 	return folder
 }
 
-// choose returns a free path that is as close to wish as possible, and takes it. wish is inside a folder.
+// choose reserves and returns a free path that is as close to `wish` as possible. `wish` must include a folder.
 func (n *names) choose(wish string) string {
 	folder, name := path.Split(wish)
 	plain := n.folder(strings.TrimSuffix(folder, "/")) + portable(name)

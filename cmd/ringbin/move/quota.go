@@ -12,7 +12,7 @@ import (
 	"ringbin/cmd/ringbin/exitcode"
 )
 
-// itemBytes is the part of a quota that allows one item.
+// itemBytes converts a quota of bytes to a number of items: one item is allowed per itemBytes.
 const itemBytes = 1 << 10
 
 // Limits are the quotas of an account, as the API returns them.
@@ -24,7 +24,7 @@ type Limits struct {
 
 // Quota is one quota of an account.
 type Quota struct {
-	Setting   *string `json:"setting"` // nil: the account's own
+	Setting   *string `json:"setting"` // the cluster setting that sets the quota; nil: the account's own quota
 	FreeOnly  bool    `json:"free_only"`
 	Bytes     int64   `json:"bytes"`
 	UsedBytes int64   `json:"used_bytes"`
@@ -46,7 +46,7 @@ type Load struct {
 	Items int64 `json:"items"`
 }
 
-// ReadLimits returns the quotas of the account whose key c has.
+// ReadLimits returns the quotas of the client's account.
 func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
 	limits, err := get[Limits](ctx, c, "/api/quota")
 	if statusOf(err) == http.StatusNotFound {
@@ -55,8 +55,8 @@ func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
 	return limits, err
 }
 
-// Check returns an error that names each quota without room for more content, and a command that makes
-// room. free is the content that nobody pays for.
+// Check returns an error if adding the unpaid content `free` and the content `paid` would exceed
+// a quota. The error names each such quota, and a command that raises the account's quota.
 func (l Limits) Check(free, paid Load) error {
 	var full []string
 	var used Load

@@ -20,7 +20,7 @@ import (
 // Limits of a run.
 const (
 	workersMax    = 8   // items under way at a time
-	perWorker     = 600 // requests a minute that take one more worker; more of them would only wait
+	perWorker     = 600 // allowed requests a minute per extra worker; more workers would only wait
 	attemptsMax   = 3   // for an item whose download breaks off or is wrong
 	progressEvery = 10 * time.Second
 )
@@ -37,7 +37,7 @@ type Options struct {
 type Report struct {
 	Kinds     []Count   `json:"kinds"`
 	LeftOut   []LeftOut `json:"left_out"`
-	CostCents int64     `json:"cost_cents"` // that an import has charged for files
+	CostCents int64     `json:"cost_cents"` // what an import was charged for files
 	Remarks   []string  `json:"remarks"`
 }
 
@@ -81,8 +81,8 @@ func statusOf(err error) int {
 	return 0
 }
 
-// concernsOne reports whether an error is about one item. Others, such as a wrong key, a full disk or a
-// host that is down, end the run.
+// concernsOne reports whether an error affects only one item. Other errors, such as a wrong key,
+// a full disk or a host that is down, end the run.
 func concernsOne(err error) bool {
 	if _, ok := errors.AsType[itemError](err); ok {
 		return true
@@ -116,14 +116,14 @@ func newRun(o Options) *run {
 	return r
 }
 
-// connect returns a client that keeps the pace of this run. sign may be nil.
+// connect returns a client that obeys this run's rate limit. `sign` adds credentials to a request, and may be nil.
 func (r *run) connect(c *client.Client, sign func(*http.Request) *http.Request) *client.Client {
 	c = c.Through(func(next http.RoundTripper) http.RoundTripper { return wire{next, r.pace, sign} })
-	c.Timeout += workersMax * r.pace.gap // the wait for a turn is no fault of the host
+	c.Timeout += workersMax * r.pace.gap // waiting for the rate limit must not cause a timeout
 	return c
 }
 
-// each calls do for all items, several at a time, until one call fails.
+// each calls the function `do` for all items, several at a time, until one call fails.
 func each[T any](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
 	workers := workersMax
 	if r.PerMinute > 0 {
@@ -163,7 +163,7 @@ func (e entry) label() string {
 	return e.ID
 }
 
-// record counts what became of an entry. It returns err if that ends the run.
+// record counts an entry as copied, unchanged or left out. It returns err only if that error ends the run.
 func (r *run) record(e entry, copied bool, err error) error {
 	if err != nil && !concernsOne(err) {
 		return fmt.Errorf("%s %s: %w", e.Kind, e.label(), err)
@@ -207,8 +207,8 @@ func (r *run) outcome() Report {
 	return report
 }
 
-// take brings an item into the directory and records the outcome. If an earlier run has saved it, current
-// reports whether that content is still the source's. Otherwise take calls download, which saves it.
+// take brings an item into the directory and records the outcome. It keeps an intact copy from an earlier run if
+// the function `current` reports that it is up to date. Otherwise it calls `download`, which must save the item.
 func (r *run) take(e entry, current func(was entry) bool, download func() error) error {
 	was, found := r.dir.earlier(e)
 	if found && current(was) && r.dir.verify(was) == nil {
@@ -231,7 +231,7 @@ func (r *run) take(e entry, current func(was entry) bool, download func() error)
 	return r.record(e, !found || !now.Same(was.Item), nil)
 }
 
-// describe is take for an item without content.
+// describe adds an item that has no content to the index, and records the outcome.
 func (r *run) describe(e entry) error {
 	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.add(e) })
 }
@@ -246,7 +246,8 @@ func (r *run) miss(e entry, reason error) error {
 	return r.record(e, false, reason)
 }
 
-// fill makes one pass over a source. prune is false if read does not see all that the source has.
+// fill runs one pass over a source by calling `read`. With `prune` it then drops index entries
+// that the pass did not see. So `prune` must be false if `read` sees only a part of the source.
 func (r *run) fill(h header, prune bool, read func() error) (_ Report, err error) {
 	if r.dir, err = create(r.Dir, h); err != nil {
 		return r.outcome(), err

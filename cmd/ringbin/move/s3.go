@@ -17,19 +17,20 @@ import (
 	"ringbin/node/moving"
 )
 
-// The key of S3 that a move makes for itself.
+// Time limits for the temporary S3 key that a move creates.
 const (
-	s3KeyDays    = 30 // it ends by itself if the program is killed
+	s3KeyDays    = 30 // the key expires even if the program is killed
 	revokeWithin = 10 * time.Second
 )
 
 // settings are the subresources of a bucket that a move keeps, in the order in which an import sets them.
 var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "tagging", "notification", "policy", "acl", "publicAccessBlock"}
 
-// publicRead is the setting acl of a public bucket. S3's own document names the owner, who changes.
+// publicRead is stored as the "acl" setting of a public bucket. S3's ACL document is not stored,
+// because it names the owner, and a move changes the owner.
 const publicRead = "public-read"
 
-// withS3 calls use with a client of the account's buckets. Its key exists only during the call.
+// withS3 calls the function `use` with an S3 client for the account. The client's key exists only during the call.
 func (r *run) withS3(ctx context.Context, c *client.Client, scopes []string, use func(s3 *client.Client) error) error {
 	var key struct{ ID, Key string }
 	wish := map[string]any{"name": "Export or import", "scopes": scopes, "expiresInDays": s3KeyDays}
@@ -104,7 +105,7 @@ func objectPath(e entry, query url.Values) string {
 	return "/" + url.PathEscape(e.Bucket) + "/" + s3utils.EncodePath(e.ID) + "?" + s3utils.QueryEncode(query)
 }
 
-// listedVersion is a version of an object, with the id under which its bucket has it.
+// listedVersion is a version of an object, together with its S3 version id.
 type listedVersion struct {
 	entry
 
@@ -158,7 +159,7 @@ func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []
 	return all, nil
 }
 
-// unescape returns a key from a list with encoding-type=url.
+// unescape decodes an object key from a listing that was requested with encoding-type=url.
 func unescape(key string) string {
 	if plain, err := url.QueryUnescape(key); err == nil {
 		return plain

@@ -52,7 +52,7 @@ func (p *pacer) wait(ctx context.Context) error {
 	}
 }
 
-// hold keeps all requests back for as long as a header Retry-After asks.
+// hold delays all requests for as long as a Retry-After header asks.
 func (p *pacer) hold(retryAfter string) {
 	until, _ := http.ParseTime(retryAfter) // else it is seconds, or missing
 	if seconds, err := strconv.ParseInt(retryAfter, 10, 32); err == nil {
@@ -65,8 +65,8 @@ func (p *pacer) hold(retryAfter string) {
 	}
 }
 
-// wire is the transport of a move. It keeps the pace, adds credentials, and lets [client.Client] read the
-// errors of all APIs. It follows no redirect, so keys go only to the host that the user named.
+// wire is the HTTP transport of a move. It limits the request rate, adds credentials, and translates the errors
+// of all APIs for [client.Client]. It follows no redirect, so keys go only to the host that the user named.
 type wire struct {
 	next http.RoundTripper
 	pace *pacer
@@ -92,7 +92,7 @@ func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// translate gives redirects and the errors of S3 and JSONBin the form of HashBin's errors.
+// translate rewrites redirects, S3 errors and JSONBin errors into HashBin's error format.
 func translate(resp *http.Response) {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorMax)) // the status is enough
 	_ = resp.Body.Close()
@@ -104,7 +104,8 @@ func translate(resp *http.Response) {
 		other.Message = fmt.Sprintf("it redirects to %s://%s, and a move follows no redirect: give that URL", to.Scheme, to.Host)
 		resp.Header.Del("Location")
 	}
-	// Both APIs answer 403 when a quota is used up, which would count as a fault of one item.
+	// Both APIs answer 403 when a quota is used up. Change that status, since a 403 would skip one
+	// item instead of ending the run.
 	switch {
 	case resp.StatusCode != http.StatusForbidden:
 	case strings.HasPrefix(other.Message, "Requests exhausted"):
@@ -128,7 +129,8 @@ func bodyOf(content []byte) func() (io.ReadCloser, int64, error) {
 	}
 }
 
-// send sends a request, and calls read with the answer. Reading fails if no bytes come for c.Timeout.
+// send sends a request, and calls the function `read` with the response. Reading fails if no
+// bytes arrive for c.Timeout.
 func send(ctx context.Context, c *client.Client, r client.Request, read func(*http.Response, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -143,7 +145,7 @@ func send(ctx context.Context, c *client.Client, r client.Request, read func(*ht
 	return read(resp, download{resp.Body, func() { stalled.Reset(c.Timeout) }})
 }
 
-// download is the body of an answer. Its errors are those of the connection, not of this machine's disk.
+// download wraps a response body. It marks read errors as retryable, which sets them apart from local disk errors.
 type download struct {
 	body     io.Reader
 	progress func()

@@ -1,5 +1,5 @@
-// Package quantity reads sizes and times as people write them, such as 64MiB and 7d, and gives them
-// to flags. Plain numbers keep the meaning that the flag has for them.
+// Package quantity parses sizes and durations as people write them, such as 64MiB and 7d, and
+// provides flags for them. A plain number is read in the flag's own unit.
 package quantity
 
 import (
@@ -62,8 +62,7 @@ func Days(text string) (int, error) {
 	return int(e.Months*monthDays + e.Seconds/perDay), nil
 }
 
-// SizeText returns a number of bytes in its largest binary unit that leaves a whole number. Size
-// reads it back.
+// SizeText formats a number of bytes in the largest binary unit that divides it evenly. [Size] parses the result.
 func SizeText(n int64) string {
 	const step = 1 << 10
 	unit := 0
@@ -73,7 +72,7 @@ func SizeText(n int64) string {
 	return strconv.FormatInt(n, 10) + []string{"", "KiB", "MiB", "GiB", "TiB"}[unit]
 }
 
-// TimeText returns a duration without units that are zero. Time reads it back.
+// TimeText formats a duration without trailing zero units: 1h, not 1h0m0s. [Time] parses the result.
 func TimeText(d time.Duration) string {
 	switch {
 	case d == 0:

@@ -2,6 +2,6 @@
 // share one wake-up. Importing it is enough. It has no effect on other systems, or in programs that
 // are built without cgo.
 //
-// While a Go program works, a thread of its runtime wakes every 20 us to look after the others. That
-// was 10 to 25 % of the CPU time of requests, and a quarter of that of an idle node.
+// While a Go program works, the runtime's monitor thread wakes every 20 us. That cost 10 to 25 %
+// of the CPU time of requests, and a quarter of an idle node's CPU time.
 package timerslack
