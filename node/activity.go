@@ -14,19 +14,19 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The metadata has a record of what happened in the cluster, see [meta.Activity]. The functions in this file read it,
-// and add what only a node or the leader notices.
+// The metadata has an activity log of what happened in the cluster, see [meta.Activity]. The
+// functions in this file read that log, and add the events that only a node or the leader notices.
 
-// Times of what the leader adds to the record.
+// Timing of the entries in the activity log.
 const (
-	observeEvery  = 10 * time.Second // between two reports at least
-	awayAfter     = 5 * time.Second  // a member that answers again sooner was not away
+	observeEvery  = 10 * time.Second // minimum time between two reports of the leader
+	awayAfter     = 5 * time.Second  // a shorter outage of a member is not recorded
 	problemAfter  = time.Minute      // a problem that is solved sooner is not recorded
-	loginRecorded = 2 * time.Second  // how long a login of the operator waits for its entry
+	loginRecorded = 2 * time.Second  // how long the operator's login waits to be recorded
 )
 
-// recordedProblems are the codes of health that the record has. Others follow from members that are away, or are no
-// events.
+// recordedProblems are the health codes that go into the activity log. The other codes only
+// follow from members being down, or are not events.
 var recordedProblems = []string{health.CodeCopies, health.CodeCorrupt, health.CodeLost, health.CodeDisk, health.CodeNoRoom}
 
 // Event is an entry in the record of what happened in the cluster.
@@ -36,8 +36,8 @@ type Event struct {
 	Account string // name of the account, for a deposit
 }
 
-// Events returns a page of what happened in the last 90 days, the newest first. Only the operator may call it. It
-// returns what this node has applied: without a majority, the operator needs the record most.
+// Events returns a page of the last 90 days' events, the newest first. Only the operator may call it. It reads
+// this node's metadata without catching up, because the operator needs the events most when there is no majority.
 func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor string) (page state.Page[Event], err error) {
 	const op = "node.Events"
 	if err := accounts.RequireOperator(op, c); err != nil {
@@ -77,8 +77,8 @@ func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
 	return s.state.Run(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.self()})
 }
 
-// RecordLogin records that the operator has logged in on this node. The operator must get in without a majority, too:
-// then only the node's log has the login. who is the person who came through the provider, or "" for the token.
+// RecordLogin records that the operator has logged in on this node. Logins must also work without a majority;
+// they then appear only in the node's log. `who` is the OpenID Connect user, or "" for a login with the token.
 func (s *Service) RecordLogin(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, loginRecorded)
 	defer cancel()
@@ -86,7 +86,7 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 	s.logger.Info("the operator has logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }
 
-// observe reports what this leader sees of the cluster, if that has changed.
+// observe records the current leader, the members that are down and lasting problems, if any of them has changed.
 func (d *leaderDuties) observe(ctx context.Context) error {
 	n := d.n
 	if n.fsm.Level() < meta.LevelDates || time.Since(d.observed) < observeEvery {
@@ -107,7 +107,7 @@ func (d *leaderDuties) observe(ctx context.Context) error {
 	now := meta.ObserveCluster{Leader: n.self()}
 	for _, m := range n.fsm.Nodes() {
 		_, answers := statuses[m.ID]
-		// A new leader has not seen yet for how long a member is silent.
+		// A new leader does not know how long a member has been down, so an outage that is already recorded stays.
 		if n.health.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}

@@ -18,12 +18,12 @@ import (
 	"ringbin/storage"
 )
 
-// BackupSchedule makes a node back the cluster up while it leads. It is an option of each node and not a
-// replicated setting, so that credentials and key stay out of the log, and out of the backup itself.
+// BackupSchedule makes a node back up the cluster while it is the leader. It is a node option and not a
+// replicated setting. So the credentials and the key stay out of the Raft log and out of the backup itself.
 type BackupSchedule struct {
 	To     string        // a directory, or s3:URL/BUCKET/PREFIX; "": no backups
 	Every  time.Duration // a backup is due at each multiple of it, in UTC; 0: a day
-	Keep   time.Duration // older backups are removed; 0: none is
+	Keep   time.Duration // older backups are removed; 0: all are kept
 	Access offline.Access
 }
 
@@ -31,10 +31,10 @@ type BackupSchedule struct {
 const (
 	defaultBackupEvery = 24 * time.Hour
 	backupEveryLeast   = time.Second
-	backupLooks        = 10 // looks at the clock in one period, at least
+	backupLooks        = 10 // minimum number of checks per period whether a backup is due
 	backupLookMost     = time.Minute
-	backupRetries      = 4 // attempts in one period, at least, while backups fail
-	backupFailuresSeen = 3 // failures in a row that health reports before a backup is missed
+	backupRetries      = 4 // minimum number of attempts per period while backups fail
+	backupFailuresSeen = 3 // health reports so many failures in a row, even before a backup is late
 	blobTries          = 5 // attempts to find a copy of a blob
 	blobRetryPause     = time.Second
 )
@@ -55,8 +55,8 @@ func (b BackupSchedule) fault() (field, want string) {
 
 // scheduledBackups makes the backups of a schedule on the leader, and watches them on all nodes.
 //
-// The manifest in the backup shows whether one is due. So a new leader goes on where the old one stopped, a
-// backup to another place hides no missed one, and each node finds out whether its credentials work.
+// The manifest at the destination decides whether a backup is due. So a new leader continues where the old one
+// stopped, and a backup to another place can't hide a missed one. Reading it also tests each node's credentials.
 type scheduledBackups struct {
 	BackupSchedule
 
@@ -78,7 +78,8 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 
 func (s *scheduledBackups) pause() time.Duration { return min(s.Every/backupLooks, backupLookMost) }
 
-// due reports whether the present period has no backup yet. One from the future was made with a wrong clock.
+// due reports whether the current period has no backup yet. A backup dated in the future was made
+// with a wrong clock and does not count.
 func (s *scheduledBackups) due() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,7 +117,7 @@ func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
-// readManifest notes the newest backup, whoever made it.
+// readManifest reads the time of the newest backup from the destination, whichever node made it.
 func (s *scheduledBackups) readManifest(ctx context.Context) error {
 	m, err := offline.LastBackup(ctx, s.To, s.Access)
 	switch {
@@ -130,7 +131,7 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 	return s.note(m)
 }
 
-// note records a backup, unless it lacks content.
+// note records the time of a backup. It returns an error instead if the backup lacks blobs.
 func (s *scheduledBackups) note(m offline.Manifest) error {
 	if len(m.Missing) > 0 {
 		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))
@@ -141,7 +142,7 @@ func (s *scheduledBackups) note(m offline.Manifest) error {
 	return nil
 }
 
-// whileLeading calls work with a context that ends when this node stops leading.
+// whileLeading calls the function `work` with a context that ends when this node stops being the leader.
 func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -184,7 +185,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	return nil
 }
 
-// reasons returns the reason of health for a schedule that is not kept.
+// reasons returns a health reason if a scheduled backup is late or keeps failing.
 func (s *scheduledBackups) reasons(now time.Time) []health.Reason {
 	if s.To == "" {
 		return nil
@@ -206,7 +207,7 @@ func (s *scheduledBackups) reasons(now time.Time) []health.Reason {
 	return []health.Reason{{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text}}
 }
 
-// backupCaller is a node that makes a backup.
+// backupCaller is the identity under which a node makes its own backups.
 var backupCaller = accounts.Caller{Backups: true}
 
 // ownSource provides the data of a backup from this node.

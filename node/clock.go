@@ -15,11 +15,11 @@ import (
 // clocks are this node's view of the cluster's time.
 type clocks struct {
 	counter   clock.Counter
-	disagreed atomic.Pointer[time.Time] // when the voters last did not agree on another date; nil: never
+	disagreed atomic.Pointer[time.Time] // when the voters last refused to confirm this node's clock; nil: never
 }
 
-// askAgain is how long a leader waits before it asks the voters for their clocks again if
-// they did not agree on another date.
+// askAgain is how long a leader waits before it asks for the voters' clocks again, after they did
+// not confirm a change of the cluster's date.
 const askAgain = 5 * time.Second
 
 // clock returns this node's wall clock, in Unix milliseconds.
@@ -39,8 +39,7 @@ func (n *Node) readClock() clockReading { return clockReading{at: time.Now(), no
 // passed on the monotonic clock to the reading.
 func (r clockReading) current() int64 { return r.now + time.Since(r.at).Milliseconds() }
 
-// times returns the cluster's times at this moment: those of the newest log entry, and the
-// time that has passed since.
+// times returns the cluster's current times: the times of the newest log entry plus the time elapsed since.
 func (n *Node) times() clock.Times {
 	t := n.fsm.Times()
 	if t.Running == 0 { // a new cluster, or a node that has not joined yet
@@ -50,11 +49,10 @@ func (n *Node) times() clock.Times {
 	return t.After(n.clocks.counter.Now(t.Running, term, time.Now()) - t.Running)
 }
 
-// date returns the date by which this node judges what has expired. It is the node's clock
-// as long as that agrees with the cluster's date, which reaches a follower with a delay. So
-// all nodes hide the same things, and a clock that is set on one of them changes nothing.
-// Until a node that was off has caught up, its clock also counts if it is later: what ended
-// meanwhile must not be served.
+// date returns the date that this node uses to decide what has expired. It is the node's own clock while that
+// agrees with the cluster's date, which reaches followers with a delay. Otherwise it is the cluster's date.
+// So all nodes hide the same items, even if somebody sets one node's clock. Until a restarted node has caught
+// up, its own clock also counts if it is ahead: items that expired during the downtime must not be served.
 func (n *Node) date() int64 {
 	date, own := n.times().Date, n.clock()
 	agrees := (time.Duration(own-date) * time.Millisecond).Abs() <= clock.SkewMax
@@ -64,7 +62,7 @@ func (n *Node) date() int64 {
 	return date
 }
 
-// running returns the running time at this moment.
+// running returns the cluster's current running time, in milliseconds.
 func (n *Node) running() int64 { return n.times().Running }
 
 // stamp returns the times that this node, as the leader, writes into a log entry.
@@ -77,8 +75,8 @@ func (n *Node) stamp(ctx context.Context) clock.Stamp {
 	return clock.Stamp{Running: max(date, now.Running)}
 }
 
-// readDate returns the date by the clocks of the voters. It returns 0 if they do not agree
-// that the cluster's date is wrong.
+// readDate returns the date according to this node's clock. If that is far from the cluster's date,
+// the voters' clocks decide. It returns 0 if they do not confirm that the cluster's date is wrong.
 func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 	r := n.readClock()
 	if n.fsm.Level() < meta.LevelDates && r.now < now.Clocks {
@@ -103,14 +101,14 @@ func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 	return date
 }
 
-// clocksMoved reports whether the cluster's date must follow the clocks.
+// clocksMoved reports whether the voters' clocks have jumped, so that the cluster's date must be corrected.
 func (n *Node) clocksMoved(ctx context.Context, now clock.Times) bool {
 	date := n.readDate(ctx, now)
 	return date != 0 && (time.Duration(date-now.Clocks)*time.Millisecond).Abs() > clock.SkewMax
 }
 
-// votersAhead returns how far the clocks of the voters are ahead of this node's, which is
-// one of them, in milliseconds. It returns nil if fewer than a majority answer.
+// votersAhead returns how many milliseconds each voter's clock is ahead of this node's. The list
+// includes this node, as 0. It is nil if fewer than a majority answer.
 func (n *Node) votersAhead(ctx context.Context, r clockReading) []int64 {
 	raft, ok := n.raft()
 	if !ok {

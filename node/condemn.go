@@ -10,15 +10,13 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Limits of the commands that mark dead content for erasure on all nodes, and of the
-// commands that later delete the records of that content.
+// Batch sizes for marking dead content for erasure on all nodes, and for deleting its records later.
 const (
 	condemnBatch = 200 // CIDs that one command names
 	dropBatch    = 500 // records that one command deletes
 )
 
-// sweepPause returns the pause between two searches of the leader for expired records
-// and for content that can be erased.
+// sweepPause returns how long the leader waits between two searches for expired records and erasable content.
 func (d *leaderDuties) sweepPause() time.Duration {
 	grace := time.Duration(d.n.fsm.Settings().DeletionGraceSeconds) * time.Second
 	return min(sweepEvery, grace/10)
@@ -40,10 +38,9 @@ func (d *leaderDuties) advanceTime(ctx context.Context) error {
 	return d.n.state.Run(ctx, meta.Tick{})
 }
 
-// condemn marks dead content for erasure on all nodes after the deletion grace period.
-// Dead content has no live reference, or was taken down. Each command names at most
-// condemnBatch CIDs. This node's running time selects the content, and the FSM checks it
-// again by that of the entry.
+// condemn marks dead content for erasure on all nodes after the deletion grace period. Dead content has
+// no live reference, or was taken down. Each command names at most condemnBatch CIDs. The content is
+// selected by this node's running time. The FSM checks it again, using the running time in the log entry.
 func (d *leaderDuties) condemn(ctx context.Context) error {
 	for {
 		cids, err := d.n.fsm.CondemnDue(d.n.running(), condemnBatch)

@@ -30,7 +30,7 @@ import (
 	"ringbin/storage/replica"
 )
 
-// SMTPConfig is the mail server that links to new keys are sent through.
+// SMTPConfig configures the mail server that sends users the links to their new keys.
 type SMTPConfig = accounts.SMTPConfig
 
 // Config has the settings of one node: addresses, paths, TLS, files. Settings of
@@ -192,8 +192,8 @@ func (c Config) validate() error {
 	return nil
 }
 
-// domainFault returns what S3Domain must be, or "" if it is valid. Scripts run in uploaded
-// pages there, so it must not be the host of the site, with its logins and forms.
+// domainFault returns the requirement that S3Domain violates, or "" if it is valid. Uploaded pages run
+// scripts on that domain. So it must not include the host of ringbin's own site, with its logins and forms.
 func (c Config) domainFault() string {
 	switch {
 	case c.S3Domain == "":

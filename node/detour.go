@@ -26,19 +26,19 @@ const (
 	leaderPatience = 500 * time.Millisecond // after this time without an answer the leader is asked for its term
 	termWithin     = 300 * time.Millisecond // timeout of that request
 	leaderHeard    = 250 * time.Millisecond // a leader whose last message is no older than this is alive
-	refusalsWithin = 5 * time.Second        // failed dials within this time count together
+	refusalsWithin = 5 * time.Second        // failed dials within this time form one series
 	checkEvery     = time.Second            // between two checks whether the leader can be reached directly
 	detourTries    = 2                      // members that are asked to forward one request
 
-	// cutOffAfter is how long a node has no contact with a leader before it asks
-	// whether others do. By then the others have noticed a dead leader, too.
+	// cutOffAfter is how long a node goes without contact with a leader before it asks whether other
+	// members have one. If the leader is dead, the others have noticed that by then, too.
 	cutOffAfter = 2 * time.Second
 )
 
 var errOneWay = errors.New("this node gets messages of the leader and can't connect to it")
 
-// detour finds the way to the leader. It records the leader that this node can't
-// connect to, and its term. It begins only after a direct connection has failed.
+// detour routes requests through other members when this node can't connect to the leader. It
+// records that leader and its term. A detour begins only after a direct connection has failed.
 type detour struct {
 	n *Node
 
@@ -52,9 +52,8 @@ type detour struct {
 	cutOff atomic.Bool // others follow a leader with which this node has no contact
 }
 
-// dialFailed records that a dial to the leader failed. It reports whether a message
-// from the leader came after the first failure: then the leader is alive but can't
-// be reached.
+// dialFailed records that a dial to the leader failed. It reports whether the leader's last message, at the
+// time `heard`, came more than `margin` after the first failure. The leader is then alive but unreachable.
 func (d *detour) dialFailed(heard time.Time, margin time.Duration) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -22,8 +22,8 @@ import (
 	"ringbin/storage"
 )
 
-// Times and limits of asking the --join addresses which nodes answer there. The
-// first three are pauses between two rounds.
+// Times and limits of discovery, which probes the --join addresses in rounds. The first three are
+// pauses between two rounds.
 const (
 	discoveryTick     = time.Second      // while this node knows no leader
 	discoveryPending  = 5 * time.Second  // while a member is down, an address has not answered, or the --join line may be wrong
@@ -33,8 +33,8 @@ const (
 	joinLogEvery      = time.Minute      // between two log lines about a wrong --join line
 )
 
-// discovery has what tells this process from others with its node id, and what answered at the
-// --join addresses.
+// discovery records which clusters answered at the --join addresses. It also distinguishes this
+// process from others that run with the same node id.
 type discovery struct {
 	nonce uint64       // identifies this process
 	since atomic.Int64 // when this process began to take part in consensus, in Unix milliseconds; 0: not yet
@@ -163,9 +163,8 @@ func (n *Node) askDuplicates(ctx context.Context) {
 	}
 }
 
-// lookAround asks which nodes answer at the known addresses. A process that runs on a copy of
-// this node's data directory is likely to answer at the address that this node had in its last
-// run.
+// lookAround probes the --join addresses and this node's own address from its last run. If another
+// process runs on a copy of this node's data directory, it is likely to answer at that last address.
 func (n *Node) lookAround(ctx context.Context) {
 	addrs := n.own.joinAddresses(ctx, discoveryAddrsMax)
 	addrs = addrs[:min(len(addrs), discoveryAddrsMax-1)]
@@ -200,8 +199,7 @@ func (n *Node) copied(original string) error {
 	}
 }
 
-// runDiscovery asks the --join addresses again and again which nodes answer there, while this
-// node is a member.
+// runDiscovery periodically checks which nodes answer at the --join addresses, while this node is a member.
 func (n *Node) runDiscovery(ctx context.Context) {
 	var last time.Time
 	duty.Repeat(ctx, discoveryTick, nil, func(ctx context.Context) {
@@ -317,11 +315,11 @@ func (n *Node) wrongCluster() (reason health.Reason, unready bool) {
 	return health.Reason{}, false
 }
 
-// duplicatesMax is the maximum number of addresses of second processes that discovery stores.
+// duplicatesMax limits the stored addresses at which another process may run with this node's id.
 const duplicatesMax = 64
 
-// recordCluster stores that a node of a cluster answered at an address. clusterID is "" if the node has
-// none.
+// recordCluster stores the cluster id of the node that answered at an address. clusterID is "" if
+// that node belongs to no cluster.
 func (d *discovery) recordCluster(addr, clusterID string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -343,8 +341,8 @@ func (d *discovery) keep(inJoin func(addr string) bool) {
 	maps.DeleteFunc(d.clusters, func(addr, _ string) bool { return !inJoin(addr) })
 }
 
-// next returns the next --join address at which a member of the cluster in m answered, after the
-// one in m.Via.
+// next returns the --join address to try after m.Via. It cycles through the addresses at which
+// members of m's cluster have answered.
 func (d *discovery) next(m cluster.JoinTarget) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -365,8 +363,8 @@ func (d *discovery) next(m cluster.JoinTarget) string {
 	return members[at%len(members)]
 }
 
-// clustersInJoin reports whether another member of the cluster with the id own answered at a --join
-// address. It also returns the addresses at which other clusters answered.
+// clustersInJoin reports whether another member of this node's cluster, whose id is `own`,
+// answered at a --join address. It also returns the addresses at which other clusters answered.
 func (d *discovery) clustersInJoin(own string) (same bool, foreign []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -405,7 +403,7 @@ func (d *discovery) hasDuplicates() bool {
 	return len(d.duplicates) > 0
 }
 
-// takeDuplicates removes the addresses of second processes and returns them.
+// takeDuplicates returns and clears the addresses at which another process may run with this node's id.
 func (d *discovery) takeDuplicates() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

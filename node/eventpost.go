@@ -23,7 +23,7 @@ const (
 	eventAnswerMax = 64 << 10 // bytes of an answer that are read, so that the connection can be used again
 )
 
-// lostHeader tells a target how many events it will never get, because it was away for too long.
+// lostHeader is the header with the number of events that were dropped because their target was down for too long.
 const lostHeader = "X-Ringbin-Lost"
 
 // eventClient returns a client that follows no redirects: only the operator chooses where events go.
@@ -70,7 +70,8 @@ func postEvent(ctx context.Context, client *http.Client, to, token string, e met
 	return nil
 }
 
-// authorization returns the header for a token. A token with a space is a whole header, such as "Basic ...".
+// authorization returns the Authorization header for a token. A token that contains a space, such
+// as "Basic ...", is used unchanged.
 func authorization(token string) string {
 	if strings.Contains(token, " ") {
 		return token
@@ -78,7 +79,7 @@ func authorization(token string) string {
 	return "Bearer " + token
 }
 
-// changeNames has the names of changes in messages.
+// changeNames maps each kind of change to its S3 event name.
 var changeNames = map[meta.EventChange]string{
 	meta.EventPut: "s3:ObjectCreated:Put", meta.EventCopy: "s3:ObjectCreated:Copy", meta.EventComplete: "s3:ObjectCreated:CompleteMultipartUpload",
 	meta.EventDelete: "s3:ObjectRemoved:Delete", meta.EventMarker: "s3:ObjectRemoved:DeleteMarkerCreated",
@@ -100,7 +101,7 @@ func eventMessage(e meta.Event) any {
 		ETag        string `json:"eTag,omitempty"`
 		ContentType string `json:"contentType,omitempty"`
 		Version     string `json:"versionId,omitempty"`
-		Sequencer   string `json:"sequencer"` // grows as a text, too
+		Sequencer   string `json:"sequencer"` // increases with each event, also when compared as a string
 	}
 	type entity struct {
 		Schema        string `json:"s3SchemaVersion"`

@@ -15,8 +15,8 @@ import (
 
 // Times and limits of the events that the leader posts to targets.
 const (
-	eventsEvery     = time.Second        // between two looks for events if nothing changes in the metadata
-	eventsBatch     = 100                // events that are removed from the metadata together; a new leader may post so many again
+	eventsEvery     = time.Second        // polling interval for events while the metadata does not change
+	eventsBatch     = 100                // events removed from the metadata at once; a new leader may repeat as many
 	eventsKept      = 7 * 24 * time.Hour // how long an event waits for a target that is away
 	eventPauseFirst = time.Second        // after the first failure; each further one doubles the pause
 	eventPauseMax   = 5 * time.Minute
@@ -34,13 +34,13 @@ type eventPoster struct {
 	targets map[int64]*targetDeliveries // by their numbers
 }
 
-// targetDeliveries is how the deliveries to a target go. Only its goroutine uses it while busy is set.
+// targetDeliveries is the delivery state of one target. While busy is set, only the target's goroutine uses it.
 type targetDeliveries struct {
 	busy  bool
 	url   string
 	pause time.Duration // after the last delivery; 0: it succeeded
 	next  time.Time     // of the next delivery
-	lost  int64         // as last logged, see [meta.EventTarget]
+	lost  int64         // number of dropped events that was last logged, see [meta.EventTarget]
 }
 
 // runEvents posts events while this node is the leader. It returns when ctx ends.
@@ -56,7 +56,8 @@ func (p *eventPoster) look(ctx context.Context) {
 	if !p.raft.IsLeader() {
 		return
 	}
-	// Until then the metadata may still have events that an earlier leader has delivered.
+	// Wait for this term's first command. Before it, the metadata may still list events that an
+	// earlier leader has delivered.
 	ticking, cancel := context.WithTimeout(ctx, eventsEvery)
 	defer cancel()
 	if p.n.leaderDuties.waitTick(ticking, p.raft.Term()) != nil {

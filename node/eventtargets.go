@@ -18,8 +18,8 @@ type EventTarget = meta.EventTarget
 // eventTokenMax is the longest token of a target in bytes.
 const eventTokenMax = 512
 
-// SetEventTarget makes a target to which owners of buckets can have events posted, or changes the one of this name. Without a
-// token, its requests have no header Authorization. Only the operator may call it.
+// SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their
+// events. If `token` is empty, requests to it have no Authorization header. Only the operator may call it.
 func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string) error {
 	const op = "node.SetEventTarget"
 	if err := accounts.RequireOperator(op, c); err != nil {
@@ -79,7 +79,7 @@ func (n *Node) eventToken(t EventTarget) (string, error) {
 	return string(token), err
 }
 
-// staleEventTokens finds targets whose tokens are sealed under an old key.
+// staleEventTokens finds targets whose tokens are encrypted with an old key.
 func (n *Node) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
 	all, err := n.fsm.EventTargets()
 	for _, t := range all {

@@ -100,7 +100,7 @@ func (h *healthWatch) look(ctx context.Context) {
 	}
 }
 
-// updateReadiness stores what [Node.unready] needs to know of the members.
+// updateReadiness derives this node's clock skew from the members' statuses, and whether too few have free space.
 func (h *healthWatch) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	skew := health.MedianSkew(statuses)
 	if skew <= clock.SkewMax && skew >= -clock.SkewMax {
@@ -228,8 +228,8 @@ func (h *healthWatch) noTolerance(statuses map[storage.NodeID]peer.Status) int64
 	return int64(count(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
 }
 
-// now returns the node's health: the reasons that make it unready at this moment, and
-// the lost safety margins, for example a voter that is down, as of the last check.
+// now returns the node's health. The reasons that make it unready are current. Lost safety
+// margins, for example a voter that is down, are from the last check.
 func (h *healthWatch) now() health.Health {
 	reasons := h.n.unready()
 	out := health.Health{Status: "ok", Ready: len(reasons) == 0}
@@ -275,8 +275,7 @@ func (s *Service) Health() Health {
 // Health is the state of a node and its cluster.
 type Health = health.Health
 
-// joinNamedMax is how many --join addresses there are in the command that health
-// reports suggest for replacing a dead member.
+// joinNamedMax limits the --join addresses in the command that health reports suggest for replacing a dead member.
 const joinNamedMax = 3
 
 // down returns the members that did not answer the last health check, sorted by
@@ -350,8 +349,8 @@ func (n *Node) compareStates(statuses map[storage.NodeID]peer.Status) {
 	}
 }
 
-// Full returns why this node's disk has no room for content now, and the option that decides
-// about it. It returns "" if there is room.
+// Full returns a message that explains why this node's disk has no room for content, and names
+// the option that sets the limit. It returns "" if there is room.
 func (n *Node) Full() string {
 	if n.store.Room() == nil {
 		return ""

@@ -96,7 +96,7 @@ func (n *Node) Catalogued(after *storage.CID, limit int) ([]storage.CID, error) 
 // milliseconds.
 func (n *Node) Now() int64 { return n.fsm.Now() }
 
-// Times returns the times of that entry.
+// Times returns the cluster's times in the newest log entry that this node has applied.
 func (n *Node) Times() clock.Times { return n.fsm.Times() }
 
 // GossipAlive reports whether gossip considers a node alive, which can be wrong.
@@ -115,8 +115,7 @@ func (n *Node) StoreStats() storage.StoreStats { return n.store.Stats() }
 // erased. The CIDs must be sorted.
 func (n *Node) Standings(cids []storage.CID) ([]storage.Standing, error) { return n.standings(cids) }
 
-// Erased returns the number of copies, and their bytes, that this node has erased since
-// it started for the reason f.
+// Erased returns how many copies and bytes this node has erased for the reason f since it started.
 func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {
 	e := n.replicas.Erased(f)
 	return e.Blobs, e.Bytes

@@ -19,16 +19,15 @@ const (
 	leaderDutiesEvery = time.Second     // the duties run this often even if nothing has changed in the metadata, for example to remove expired records
 	sweepEvery        = 5 * time.Second // between two removals of expired records; a tenth of the deletion grace period if that is less
 	sweepLimit        = 500             // references that one command removes
-	expiryPages       = 50              // pages of the search for expired objects between two sweeps, so that other duties go on
+	expiryPages       = 50              // pages searched for expired objects per sweep, so that other duties get a turn
 	reportsEvery      = time.Minute     // between searches for abuse reports of items that no longer exist
 	caughtUpWithin    = 256             // a member that lacks at most this many committed entries counts as caught up
 )
 
-// leaderDuties does what only the leader does. It begins its term with a Tick, a command
-// that shows it everything that earlier leaders committed. It proposes rings, makes
-// members voters, and removes expired records.
-// Every duty is idempotent and runs again whenever something changes, so a new leader
-// continues where the old one stopped.
+// leaderDuties runs the tasks that only the leader does. It begins its term by committing a Tick,
+// an empty command, to catch up with all that earlier leaders committed. It proposes rings, makes
+// members voters, and removes expired records. Every duty is idempotent and runs again whenever
+// something changes, so a new leader continues where the old one stopped.
 type leaderDuties struct {
 	n      *Node
 	logger *slog.Logger
@@ -89,7 +88,7 @@ func (d *leaderDuties) run(ctx context.Context, raft *cluster.Raft) {
 	defer timer.Stop()
 	lastSweep := time.Time{}
 	for {
-		d.n.times() // the running time counts from the first look after each entry
+		d.n.times() // called for its side effect: after a log entry, the running time counts only from the next call
 		if raft.IsLeader() {
 			d.runOnce(ctx, raft)
 			if time.Since(lastSweep) >= d.sweepPause() {
@@ -223,10 +222,9 @@ func (d *leaderDuties) ringMembers(book []meta.Node) []storage.RingNode {
 	return nodes
 }
 
-// addVoters gives votes to members that have caught up, until there are as many voters
-// as there should be. It does not count members that are leaving, nor the member whose
-// id is going, which is about to be removed. So their votes are replaced before they
-// are gone. It takes no votes away.
+// addVoters promotes members that have caught up to voters, until there are enough voters. It
+// does not count members that are leaving, nor the member in the argument `going`, which is about
+// to be removed. So their votes are replaced before they are gone. It never demotes a voter.
 func (d *leaderDuties) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
 	d.votes.Lock()
 	defer d.votes.Unlock()
@@ -263,7 +261,7 @@ func (d *leaderDuties) sweep(ctx context.Context) error {
 	return nil
 }
 
-// expireObjects deletes the objects of buckets whose rules say that their time is over.
+// expireObjects deletes the objects that have expired under their bucket's lifecycle rules.
 func (d *leaderDuties) expireObjects(ctx context.Context) error {
 	for range expiryPages {
 		c, due, err := d.n.fsm.ExpiredObjects(&d.expiry, d.n.times().Settled)
@@ -318,8 +316,7 @@ func haveAll(book []meta.Node, servers []cluster.Server) bool {
 	})
 }
 
-// sameRing reports whether ring has exactly the members in now, with the same
-// capacities.
+// sameRing reports whether `ring` and `now` have exactly the same members, with the same capacities.
 func sameRing(ring, now []storage.RingNode) bool {
 	return len(ring) == len(now) && !slices.ContainsFunc(now, func(m storage.RingNode) bool { return !slices.Contains(ring, m) })
 }

@@ -25,11 +25,11 @@ const (
 	outsideAfter = 3 * time.Second
 )
 
-// ErrLeft is what [Node.Failed] yields on a node that has left the cluster on
-// request. It is no fault: the node has nothing more to do.
+// ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
+// failure: the node has nothing more to do.
 var ErrLeft = errors.New("this node has left the cluster: its id is not used again, and its data directory can be wiped")
 
-// Leaving is the answer to a request that a member leave.
+// Leaving is the result of [Service.Leave].
 type Leaving struct {
 	ID       string   `json:"id"`
 	Leaving  bool     `json:"leaving"`
@@ -40,8 +40,8 @@ type Leaving struct {
 // its copies, its vote and its leadership, and then stops. Leave returns once the
 // request is replicated. The rest continues under any leader and after restarts.
 //
-// Without force, Leave returns KindConflict if content would have fewer copies than
-// now, or if no voter could be lost any more.
+// Without `force`, Leave returns KindConflict if content would have fewer copies than now, or if
+// the cluster could no longer tolerate the loss of a voter.
 func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
 	const op = "node.Leave"
 	if err := s.operatorAtMember(ctx, op, c, id); err != nil {
@@ -94,7 +94,7 @@ func (n *Node) leaveConsequences(id storage.NodeID) (warnings, grave []string) {
 	return warnings, grave
 }
 
-// AbortLeave cancels a request that a member leave.
+// AbortLeave cancels the draining of a member that was asked to leave.
 func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
 	if err := s.operatorAtMember(ctx, "node.AbortLeave", c, id); err != nil {
 		return err
@@ -102,9 +102,9 @@ func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.
 	return s.n.state.Run(ctx, meta.DrainNode{ID: id})
 }
 
-// HoldMoves stops moving content between nodes if hold is true: it drops the ring
-// change under way. No other one begins until the operator calls HoldMoves with false,
-// or the members change. Partitions that were handed over stay with their new owners.
+// HoldMoves stops moving content between nodes if `hold` is true: it aborts the current ring
+// change. No new ring change begins until the operator calls HoldMoves with false, or the members
+// change. Partitions that were handed over stay with their new owners.
 func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) error {
 	if err := accounts.RequireOperator("node.HoldMoves", c); err != nil {
 		return err
@@ -307,9 +307,8 @@ func (n *Node) endRemoved() {
 	n.end(err)
 }
 
-// recordRemoval adds this node to the removed ones in node.json, or takes it out. "ringbin doctor"
-// reads it there while no node runs. A node that starts takes itself out, because only the
-// other members know for certain.
+// recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
+// the mark while no node runs. A starting node clears it, because only the other members know for certain.
 func (n *Node) recordRemoval(removed bool) error {
 	id := n.dir.Identity()
 	if slices.Contains(id.Removed, id.Node) == removed {
@@ -323,7 +322,7 @@ func (n *Node) recordRemoval(removed bool) error {
 	})
 }
 
-// end makes [Node.Failed] yield an error, unless an earlier one is still unread.
+// end sends an error on [Node.Failed], unless an earlier one is still unread.
 func (n *Node) end(why error) {
 	select {
 	case n.failed <- why:

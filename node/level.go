@@ -38,7 +38,7 @@ const (
 	levelEvery = 5 * time.Second // between two requests to the members
 	upgradeMax = time.Hour       // an upgrade that takes longer shows in the node's health
 
-	foundingWait = 10 * time.Second // a new cluster starts without the answer of a founder after this time
+	foundingWait = 10 * time.Second // how long a new cluster waits for a founding node that does not answer
 )
 
 // raiseLevel raises the cluster's feature level to the highest one that every member
@@ -64,8 +64,8 @@ func (d *leaderDuties) raiseLevel(ctx context.Context, raft *cluster.Raft) error
 	return n.commitLevel(ctx, raft, term, asked, level)
 }
 
-// commitLevel raises the cluster's feature level in a term, if the members are still
-// those that were asked in that term.
+// commitLevel commits a higher feature level in the given term. It does nothing if the members
+// are no longer those in `asked`, which confirmed the level in that term.
 func (n *Node) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64, asked []storage.NodeID, level meta.Level) error {
 	select {
 	case n.joinLock <- struct{}{}:
@@ -143,9 +143,8 @@ func (n *Node) checkVersion(ctx context.Context, q peer.JoinRequest) error {
 	}
 }
 
-// levelInBook returns the feature level to store in the address book for a member. knows
-// is the highest level that the member supports. The result is 0 until every member's
-// version knows that field of the address book.
+// levelInBook returns the feature level to store in a member's address book entry. That is `knows`, the
+// highest level that the member supports. It is 0 until all members run a version that has this field.
 func (n *Node) levelInBook(knows meta.Level) meta.Level {
 	if n.fsm.Level() >= meta.LevelMembers {
 		return knows
@@ -213,9 +212,8 @@ func (d *leaderDuties) storeSettings(ctx context.Context, raft *cluster.Raft) er
 	return d.n.state.Run(ctx, set)
 }
 
-// firstSettings returns the settings of a new cluster. They depend on its level and on
-// the volumes of its founders. ready is false while the leader waits for the founders'
-// answers, at most foundingWait.
+// firstSettings returns the settings of a new cluster. They depend on its feature level and on the disk sizes
+// of its founding nodes. `ready` is false while the leader waits for their answers, at most foundingWait.
 func (d *leaderDuties) firstSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
 	n := d.n
 	founders := n.everyMember(raft)

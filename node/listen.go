@@ -123,8 +123,8 @@ func shutdownHTTP(ctx context.Context, s *drain.Server) error {
 	return s.Shutdown(ctx)
 }
 
-// openGossip starts gossip with the addresses that others dial now. If the node is closing, it
-// stops gossip again, since Node.close may have looked for it too early.
+// openGossip starts gossip with the currently advertised addresses. If the node is closing, it
+// stops gossip again, since Node.close may already be past the step that stops gossip.
 func (n *Node) openGossip() error {
 	at := n.advertised()
 	g, err := cluster.OpenGossip(cluster.GossipOptions{

@@ -51,7 +51,7 @@ func (n *Node) registerMetrics() {
 }
 
 // buildInfo returns the metric whose labels describe the program. The revision is empty for a
-// program that was built outside a clone.
+// program that was built outside a Git clone.
 func buildInfo(version string) prometheus.Collector {
 	labels := prometheus.Labels{"version": version, "goversion": runtime.Version(), "revision": ""}
 	if info, ok := debug.ReadBuildInfo(); ok {

@@ -57,9 +57,8 @@ func (n *Node) moveStatus(statuses map[storage.NodeID]peer.Status) MoveStatus {
 	return m
 }
 
-// confirmOwned returns a receipt, this node's confirmation that it stores a copy, for
-// content that it owns. If the node does not have the copy yet, it fetches it from the
-// nodes that do. This happens when an upload began before a ring change.
+// confirmOwned confirms with a receipt that this node stores a blob that it owns. If the node has no copy
+// yet, it first fetches one from other nodes. This happens when an upload began before a ring change.
 func (n *Node) confirmOwned(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
 	r, held, err := n.owner.Confirm(ctx, cid)
 	if err != nil || held || !n.replicas.Fetch(ctx, cid) {

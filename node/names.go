@@ -40,9 +40,8 @@ func (n *Node) nodeName() string {
 
 func (n *Node) setName(name string) { n.name.Store(&name) }
 
-// settleName keeps a generated name different from those of other members. Of two
-// members with the same name in the address book, the one with the smaller id keeps
-// it.
+// settleName renames this node if its generated name collides with another member's. If two
+// members have the same name in the address book, the one with the smaller id keeps it.
 func (n *Node) settleName() {
 	replaced := n.fsm.Replaced()
 	others := slices.DeleteFunc(without(n.fsm.Nodes(), n.self()), func(m meta.Node) bool {
@@ -128,7 +127,7 @@ func without(book []meta.Node, id storage.NodeID) []meta.Node {
 	return slices.DeleteFunc(slices.Clone(book), func(m meta.Node) bool { return m.ID == id })
 }
 
-// membersNamed returns the members that have a name.
+// membersNamed returns the members with the given name.
 func membersNamed(book []meta.Node, name string) []meta.Node {
 	return slices.DeleteFunc(slices.Clone(book), func(m meta.Node) bool { return m.Name != name })
 }
@@ -163,10 +162,10 @@ func findMember(op string, book []meta.Node, ref string) (meta.Node, error) {
 	}
 }
 
-// memberText returns a member's name, id and RPC address for a sentence.
+// memberText formats a member's name, id and RPC address for a message.
 func memberText(m meta.Node) string { return fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC) }
 
-// memberIDs returns the ids of members for a sentence.
+// memberIDs joins the members' ids with "or", for a message.
 func memberIDs(members []meta.Node) string {
 	ids := make([]string, len(members))
 	for i, m := range members {

@@ -48,8 +48,8 @@ type Node struct {
 	logger *slog.Logger
 	fs     vfs.FS
 	opened time.Time
-	// caughtUp is the newest time for which this node is known to have applied every entry
-	// that was committed until then.
+	// caughtUp is the last time at which this node was known to be up to date. It has applied every
+	// entry that was committed before then.
 	caughtUp atomic.Pointer[time.Time]
 
 	dir           *datadir.Dir
@@ -180,7 +180,8 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		return err
 	}
 	n.openClient()
-	// Both take up to a second: the disks of a large node, and the answers of nodes that are down.
+	// Probe the other nodes while the disks are opened. Each can take up to a second, if nodes are
+	// down or this node is large.
 	looking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	looked := make(chan struct{})
@@ -354,8 +355,7 @@ func (n *Node) openRaft() error {
 	return nil
 }
 
-// ErrRemoved is wrapped by what [Node.Failed] yields on a node that others have removed from the
-// cluster.
+// ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
 var ErrRemoved = errors.New("this node was removed")
 
 func stuck(err error) error {
@@ -641,8 +641,8 @@ func (n *Node) otherMembers() []storage.NodeID {
 	return placement{n}.Order(others)
 }
 
-// holderState returns what a receipt contains beside the CID. A receipt is this node's
-// confirmation that it stores a copy.
+// holderState returns the node's state that goes into a receipt besides the CID. A receipt is
+// this node's confirmation that it stores a copy.
 func (n *Node) holderState() replica.HolderState {
 	v := replica.HolderState{
 		Incarnation: n.dir.Identity().Incarnation, Generation: n.fsm.AppliedIndex(), Time: n.fsm.Times().Running,
@@ -660,7 +660,8 @@ func (n *Node) holderState() replica.HolderState {
 // catalogue lists the CIDs of live stored content, sorted, so that replication can find
 // missing copies.
 func (n *Node) catalogue(after *storage.CID, limit int) ([]storage.CID, error) {
-	// The settled date counts: content that a wrong clock has ended must keep its copies.
+	// Use the settled date, which ignores recent clock jumps. Content that only a wrong clock has
+	// expired must keep its copies.
 	blobs, err := n.fsm.Blobs(after, limit, n.fsm.Times().Settled)
 	if err != nil {
 		return nil, err

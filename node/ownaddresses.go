@@ -96,9 +96,8 @@ func (o *ownAddresses) ownEntry() string {
 	return ""
 }
 
-// leadsHere reports whether only this process has answered at the addresses of a --join
-// entry. Other nodes may answer too, if the name resolves to all members or to a load
-// balancer.
+// leadsHere reports whether this process, and no other node, has answered at the addresses of a --join
+// entry. Other nodes answer there too if the name resolves to all members or to a load balancer.
 func (o *ownAddresses) leadsHere(entry string) bool {
 	here := false
 	for _, addr := range append([]string{entry}, o.resolved[entry]...) {
@@ -228,8 +227,8 @@ func (o *ownAddresses) joinUnanswered() bool {
 	})
 }
 
-// joinAddresses resolves the --join entries, the first limit of them. An entry with
-// several addresses is replaced by them, since another node may answer at each.
+// joinAddresses resolves at most `limit` of the --join entries. An entry with several addresses
+// is replaced by those addresses, since a different node may answer at each.
 func (o *ownAddresses) joinAddresses(ctx context.Context, limit int) []string {
 	found := make([][]string, len(o.o.Join))
 	ctx, cancel := context.WithTimeout(ctx, lookupWithin)

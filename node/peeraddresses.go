@@ -64,8 +64,8 @@ func (n *Node) lookupHost(ctx context.Context, host string) ([]string, error) {
 	return net.DefaultResolver.LookupHost(ctx, host) //nolint:wrapcheck // the name is in the error
 }
 
-// lookupMember is lookupHost for a member's name. It records the addresses as those of
-// a member, whose connections are served first.
+// lookupMember resolves a member's host name. It records the addresses as a member's, so that
+// connections from them are served first.
 func (n *Node) lookupMember(ctx context.Context, host string) ([]string, error) {
 	ips, err := n.lookupHost(ctx, host)
 	n.identity.Hosts().Add(ips...)
@@ -80,10 +80,9 @@ func (n *Node) recordCallerLocal(ctx context.Context) {
 	}
 }
 
-// resolve returns the address of a node as host:port. It tries, in this order, an
-// address at which the node answered, the one that it gossips, one that others
-// sent, the replicated address book, and the last run. The book may be outdated: a
-// node that moved can't update it before it reaches another one.
+// resolve returns a node's address as host:port. It prefers an address at which the node has answered. Then
+// it tries the gossiped address, one that other nodes sent, the replicated address book, and the one saved by
+// the last run. The book may be outdated: a node that moved can't update it before it reaches another node.
 func (n *Node) resolve(id storage.NodeID) (string, bool) {
 	return n.hints.best(id, n.addressesOf(id))
 }
@@ -116,7 +115,7 @@ func (n *Node) dialPeer(ctx context.Context, id storage.NodeID) (net.Conn, error
 	return conn, err
 }
 
-// dialAddr is dialPeer for an address at which any member may answer.
+// dialAddr opens a peer RPC connection to an address. It accepts the certificate of any member.
 func (n *Node) dialAddr(ctx context.Context, addr string) (net.Conn, error) {
 	return n.dialTLS(ctx, addr, "")
 }
@@ -153,8 +152,8 @@ func (n *Node) aliveMembers() []cluster.Candidate {
 	return alive[:min(len(alive), discoveryAddrsMax)]
 }
 
-// keepHints saves the addresses of all nodes for the next start. It leaves out removed nodes:
-// Node.hasPeers would count them as members.
+// keepHints saves the addresses of all nodes for the next start. It leaves out removed nodes,
+// because Node.hasPeers would count them as members.
 func (n *Node) keepHints() error {
 	peers := n.hints.allSaved()
 	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return n.wasRemoved(id) })

@@ -53,8 +53,7 @@ func (n *Node) catchUp(ctx context.Context) error {
 // leader instead of failing.
 const catchUpTimeout = 5 * time.Second
 
-// freshWithin returns once this node has applied everything that was committed at
-// most age ago.
+// freshWithin returns once this node's metadata is out of date by at most the duration `age`.
 func (n *Node) freshWithin(ctx context.Context, age time.Duration) error {
 	if at := n.caughtUp.Load(); at != nil && time.Since(*at) <= age {
 		return nil
@@ -82,10 +81,9 @@ func (n *Node) askReadIndex(ctx context.Context) (uint64, error) {
 	return r.Index, err
 }
 
-// readIndexFor answers another node's request for the read index, the index of the
-// newest committed command. The request contains the term of asker, which confirms this
-// node's leadership as a reply to a heartbeat would. If the two nodes are a majority of
-// the voters, the leader asks no others.
+// readIndexFor answers another node's request for the read index, the index of the newest committed
+// command. The request contains the sender's term, which confirms this node's leadership as a reply
+// to a heartbeat would. If the two nodes are a majority of the voters, the leader asks no others.
 func (n *Node) readIndexFor(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
 	voters := raft.Voters()
 	two := slices.Contains(voters, asker) && slices.Contains(voters, n.self()) && len(voters) <= 3
@@ -100,9 +98,8 @@ func (n *Node) readIndexFor(ctx context.Context, raft *cluster.Raft, asker stora
 	})
 }
 
-// confirmReadIndex returns the read index after a majority of the voters has confirmed
-// this node's leadership. It serves this leader's own reads, and the requests of nodes
-// that are no majority together with this one.
+// confirmReadIndex returns the read index after a majority of the voters has confirmed this node's leadership.
+// It serves the leader's own reads, and requests whose sender does not form a majority with the leader.
 func (n *Node) confirmReadIndex(ctx context.Context) (uint64, error) {
 	raft, ok := n.raft()
 	if !ok {
@@ -111,9 +108,9 @@ func (n *Node) confirmReadIndex(ctx context.Context) (uint64, error) {
 	return n.readIndex(ctx, raft.ConfirmTerm)
 }
 
-// readIndex returns the index of the newest committed command. It first waits until
-// this node has applied the Tick, the first command of its term as the leader. confirm
-// checks that no other leader had been elected when the request came.
+// readIndex returns the index of the newest committed command. It first waits until this node has
+// applied the Tick, the first command of its term as the leader. The function `confirm` checks
+// that no other leader had been elected when the request came.
 func (n *Node) readIndex(ctx context.Context, confirm func(ctx context.Context, term uint64) error) (uint64, error) {
 	const op = "node.readIndex"
 	raft, ok := n.raft()
@@ -153,8 +150,8 @@ func (n *Node) leaderless() bool {
 	return n.detour.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(n.opened) > propose.Timeout
 }
 
-// logFails reports whether this node's disk takes no log entries. The node then applies no commands,
-// even if others commit them.
+// logFails reports whether writes to this node's Raft log fail. The node then applies no
+// commands, even if others commit them.
 func (n *Node) logFails() bool {
 	raft, ok := n.raft()
 	return ok && raft.LogFails()
@@ -179,7 +176,7 @@ type follower struct {
 	proven atomic.Bool
 }
 
-// look checks once, and updates proven.
+// look checks whether this node keeps up with the Raft log, and updates f.proven.
 func (f *follower) look(ctx context.Context, raft *cluster.Raft) {
 	n := f.n
 	if f.proven.Load() {
@@ -194,8 +191,8 @@ func (f *follower) look(ctx context.Context, raft *cluster.Raft) {
 		f.proven.Store(false)
 		n.logger.Warn("not ready: this node does not keep up with the log", "applied", n.fsm.AppliedIndex())
 	}
-	// The entry comes back only if a leader accepts it, a majority stores it, and
-	// this node receives it with all entries before it.
+	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
+	// it, and this node receives it with all entries before it.
 	asked := time.Now()
 	if err := n.state.Run(ctx, meta.Tick{}); err != nil {
 		n.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
@@ -218,9 +215,8 @@ func (n *Node) behindFor() time.Duration {
 	return time.Since(*at)
 }
 
-// awaitsVote reports whether this node should get a vote and has none yet. An
-// operator who restarts the nodes in turn relies on that vote before stopping the
-// next voter.
+// awaitsVote reports whether this node should become a voter and is not one yet. It is not ready
+// until then: in a rolling restart, the operator needs this vote before stopping the next voter.
 func (n *Node) awaitsVote(raft *cluster.Raft) bool {
 	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return n.leaves(s.ID) })
 	voters, waits := 0, false

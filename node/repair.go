@@ -14,11 +14,10 @@ import (
 // Limits of repair.
 const (
 	setAsideMax      = 2  // damaged databases that a start moves aside: a store has two at most
-	scrubLatePercent = 25 // by which a round of the scrub, the check of all copies, may exceed its time
+	scrubLatePercent = 25 // how much longer than configured the scrub (a check of all copies) may take
 )
 
-// ErrReopen is wrapped by what [Node.Failed] yields on a node that goes on once it is closed and
-// opened again.
+// ErrReopen means that the node can continue after it is closed and opened again. The error on [Node.Failed] wraps it.
 var ErrReopen = errors.New("it must start again, with a new database: it then copies what is good, and fetches the rest from other nodes")
 
 // openStore opens the blob store. It moves a damaged database aside and starts

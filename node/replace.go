@@ -155,7 +155,7 @@ func (n *Node) mayTakeName(ctx context.Context, same []meta.Node) error {
 }
 
 // markReplaced records in the metadata which node replaces a dead member, so that
-// every leader has it.
+// later leaders know it, too.
 func (n *Node) markReplaced(ctx context.Context, dead meta.Node, successor storage.NodeID) error {
 	if n.fsm.Replaced()[dead.ID] == successor {
 		return nil
@@ -236,10 +236,9 @@ func (d *leaderDuties) replace(ctx context.Context, raft *cluster.Raft) error {
 	return nil
 }
 
-// mayReplace reports whether a member that is marked as replaced may be removed.
-// The mark does not include its reason, and leaders of older versions mark every
-// unreachable member whose name a new node has. So each leader checks the reasons
-// itself.
+// mayReplace reports whether a member that is marked as replaced may be removed. The mark alone
+// is not enough: leaders of older versions set it for any unreachable member whose name a new
+// node has. The mark does not record its reason, so each leader checks the conditions itself.
 func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
 	dead, _ := d.n.fsm.Node(old)
 	d.mu.Lock()
@@ -258,7 +257,7 @@ func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
 	replaced := d.n.fsm.Replaced()
 	for _, m := range membersNamed(d.n.fsm.Nodes(), dead.Name) {
 		if _, marked := replaced[m.ID]; !marked && m.ID != successor {
-			return false // the name is not the dead member's own
+			return false // another member also has this name
 		}
 	}
 	_, term := d.n.leads()
@@ -275,8 +274,7 @@ func (n *Node) joinRequest() peer.JoinRequest {
 	}
 }
 
-// refusal returns the leader's error if repeating the same request is useless, else
-// nil.
+// refusal returns the leader's error if it has refused a join for good. It returns nil if a retry may succeed.
 func refusal(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || e.Code != codeNameTaken && e.Code != codeNotReplaced {

@@ -22,7 +22,7 @@ const (
 	resealMax   = 1000             // secrets that are collected at a time
 )
 
-// runReseal encrypts secrets that are sealed under old keys again, whenever this node is the
+// runReseal re-encrypts the secrets that are encrypted with old keys, whenever this node is the
 // leader. It returns when ctx ends.
 func (n *Node) runReseal(ctx context.Context, raft *cluster.Raft) {
 	duty.Repeat(ctx, resealEvery, raft.Watch, func(ctx context.Context) {
@@ -52,7 +52,7 @@ func (n *Node) sealedKinds() []sealedKind {
 	}
 }
 
-// reseal encrypts all secrets again that are sealed under an old key.
+// reseal re-encrypts all secrets that are encrypted with an old key.
 func (n *Node) reseal(ctx context.Context) error {
 	for _, of := range n.sealedKinds() {
 		sealer, err := n.sealer(of.kind)
@@ -109,8 +109,8 @@ func (n *Node) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
 	return n.staleKeys(sealer, accounts.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
 }
 
-// staleKeys finds keys of an API that are sealed under an old key. The function again
-// returns the command that stores a key's secret, encrypted again.
+// staleKeys finds the keys of one API whose secrets are encrypted with an old key. The function
+// `again` returns the command that stores a re-encrypted secret.
 func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
 	err = n.state.Applied.SealedKeys(func(k meta.Key) bool {
 		if k.API != api {

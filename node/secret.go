@@ -12,14 +12,14 @@ import (
 	"ringbin/storage"
 )
 
-// secretShown is how long a node with the wrong cluster secret runs before it ends. The other
-// members check every lookEvery which members answer, and find it in that time. It is a little
-// shorter than lookEvery, so that this node's own next check ends it.
+// secretShown is how long a node with the wrong cluster secret keeps running. That gives the
+// other members, which check every lookEvery, time to notice it. It is a little shorter than
+// lookEvery, so that the node stops at its own next check.
 const secretShown = lookEvery - time.Second
 
-// checkSecret ends this node if its cluster secret is the wrong one. Otherwise an operator could take
-// the other members for dead, and make a second cluster out of this one. members are the other
-// members; of them, answered have the same secret.
+// checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could
+// believe that the other members are dead, and make a second cluster out of this node. `members`
+// are the other members. `answered` is how many of them have the same secret as this node.
 //
 // The members that can be reached decide by majority. This node counts as one with the right secret
 // if it once reached a leader with it. So of two nodes, the one whose secret was changed ends. A
@@ -50,18 +50,18 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 	}
 }
 
-// hasWrongSecret is the decision of checkSecret. Strange counts the members that could be reached and
-// have another secret than this node. Same counts those with its own secret. proven has the marks of the secrets with
-// which this node reached a leader in earlier runs. marks has those of its secrets now.
+// hasWrongSecret reports whether this node's secret is outvoted. `strange` counts the reachable members with a
+// different secret, and `same` those with this node's secret. This node votes too if it has reached a leader with its
+// secret before. `marks` are fingerprints of its current secrets; `proven` are those that worked in earlier runs.
 func hasWrongSecret(strange, same int, proven, marks []string) bool {
-	// An older version recorded no marks. Its secret counts as proven.
+	// An older version recorded no fingerprints. Its secret counts as proven.
 	if len(proven) == 0 || slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) }) {
 		same++
 	}
 	return strange > same
 }
 
-// keepSecretMarks records that this node has reached a leader with its cluster secrets.
+// keepSecretMarks saves fingerprints of this node's cluster secrets, to record that it has reached a leader with them.
 func (n *Node) keepSecretMarks() {
 	n.secretProven.Store(true)
 	marks := n.trust.Marks()
@@ -98,8 +98,7 @@ func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	return s, storage.Wrap(op, storage.KindInternal, err)
 }
 
-// openSecrets returns the files with secrets that the operator named and that every user
-// of this machine can read.
+// openSecrets returns the configured secret files that every user of this machine can read.
 func (n *Node) openSecrets() []health.OpenSecret {
 	files := []string{n.cfg.TLSKey, n.cfg.SMTP.PasswordFile, n.cfg.OIDC.ClientSecretFile, n.cfg.Backup.Access.KeyFile, n.cfg.Backup.Access.CredentialsFile}
 	if len(n.cfg.Secret) == 0 {

@@ -93,8 +93,7 @@ func (n *Node) reporterKey() ([]byte, error) {
 	return keys[0].Key, nil
 }
 
-// reporterAddresses is the purpose for which [cluster.Trust] derives the key of
-// reporterKey.
+// reporterAddresses is the label from which [cluster.Trust] derives the key that hashes abuse reporters' addresses.
 const reporterAddresses cluster.SealInfo = "ringbin/abuse/reporters/v1"
 
 // Settings returns the cluster's settings that this node has applied.
@@ -125,18 +124,17 @@ func (s *Service) Metrics() *prometheus.Registry { return s.n.registry }
 // Now returns wall time in Unix milliseconds, by which expiry is judged.
 func (s *Service) Now() int64 { return s.state.Now() }
 
-// ReportForwarder must be called for each request with X-Forwarded-For that comes from
-// no trusted proxy. Health then names the sender, if it can be a proxy of the operator:
-// it is on a private network, or nothing but a proxy should reach this node. Other
-// senders are clients that try to fake their address, and are ignored.
+// ReportForwarder must be called for each request with X-Forwarded-For whose sender is not a trusted proxy. The
+// health report then names the sender if it may be the operator's proxy: it is on a private network, or only a
+// proxy should reach this node. Other senders are clients that try to fake their address, and are ignored.
 func (s *Service) ReportForwarder(addr netip.Addr) {
 	if s.mayBeProxy(addr) {
 		s.n.untrustedProxy.Store(&health.Forwarder{Addr: addr, At: time.Now()})
 	}
 }
 
-// ReportWrongLinks records why links don't lead back to the sender of a request. It ignores
-// the same senders as [Service.ReportForwarder].
+// ReportWrongLinks records, for the health report, why the links in responses would not work for a
+// request's sender. Like [Service.ReportForwarder], it ignores senders that can't be the operator's proxy.
 func (s *Service) ReportWrongLinks(sender netip.Addr, why string) {
 	if s.mayBeProxy(sender) {
 		s.n.wrongLinks.Store(&health.WrongLinks{Why: why, At: time.Now()})

@@ -13,23 +13,23 @@ import (
 
 // Times for a leader whose disk is slow.
 const (
-	// slowDiskLasts is how long the disks must differ before leadership changes. If all disks become
-	// slow together, some nodes notice it one write earlier than others.
+	// slowDiskLasts is how long another voter's disk must stay much quicker before leadership
+	// changes. If all disks become slow together, some nodes notice it one write earlier than others.
 	slowDiskLasts = 4 * time.Second
-	// slowDiskPause is how long a node keeps leadership after it has handed it over because of its
-	// disk. So leadership does not go round in circles if each disk is slow only under a leader.
+	// slowDiskPause is the minimum time between two handovers by one node because of its disk. It
+	// keeps leadership from going round in circles if each disk is slow only while its node leads.
 	slowDiskPause = 5 * time.Minute
 )
 
-// slowDisk decides when a leader leaves because of its disk.
+// slowDisk decides when a leader hands over leadership because its disk is slow.
 type slowDisk struct {
 	mu    sync.Mutex // protects the fields below
 	since time.Time  // since when another voter's disk has been much quicker; zero: none is
 	left  time.Time  // when this node last handed leadership over because of its disk
 }
 
-// leave reports whether to hand leadership over now. quicker reports that another voter's disk is
-// much quicker.
+// leave reports whether to hand leadership over now. The argument `quicker` is true if another
+// voter's disk is much quicker.
 func (s *slowDisk) leave(quicker bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,7 +66,7 @@ func (h *healthWatch) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, sta
 		return
 	}
 	h.n.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
-	h.slowDisk.handedOver() // also if it fails: Raft takes no entries while it tries
+	h.slowDisk.handedOver() // a failed attempt counts too: Raft accepts no entries during it
 	if err := h.n.handOver(ctx, raft, quick...); err != nil {
 		h.n.logger.Warn("leadership not handed over with a slow disk", "err", err)
 	}

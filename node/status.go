@@ -73,8 +73,8 @@ type MemberStatus struct {
 	// new node in its place.
 	SilentSince *time.Time `json:"silent_since,omitempty"`
 	Replace     string     `json:"replace,omitempty"`
-	// The end of the public port's certificate, and when a backup last read all metadata
-	// through the member, since its program started. Both are nil if it knows of none.
+	// CertificateEnds is when the public port's certificate expires. BackupRead is when a backup last
+	// read all metadata from this member, since its process started. Each is nil if there is none.
 	CertificateEnds *time.Time `json:"certificate_ends,omitempty"`
 	BackupRead      *time.Time `json:"backup_read,omitempty"`
 }
@@ -153,7 +153,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	return out, nil
 }
 
-// timeOrNil returns a time in Unix milliseconds, or nil for 0.
+// timeOrNil converts Unix milliseconds to a time. It returns nil for 0.
 func timeOrNil(millis int64) *time.Time {
 	if millis == 0 {
 		return nil

@@ -18,7 +18,7 @@ const (
 	totalsRest   = 100             // the next scan waits this many times as long as the last one took
 )
 
-// totalsOf lists the metrics that are sums over all accounts or buckets. Each has one of the two functions.
+// totalsOf lists the metrics that are sums over all accounts or buckets. Each sets either `account` or `bucket`.
 var totalsOf = []struct {
 	desc    *prometheus.Desc
 	kind    prometheus.ValueType
@@ -55,8 +55,8 @@ func totalDesc(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("ringbin_"+name, help, nil, nil)
 }
 
-// totals collects the metrics of totalsOf. The metadata keeps no such sums, so a scrape reads all
-// accounts. Scrapes in between get the last result, which holds the scans to 1 % of one core.
+// totals collects the metrics in totalsOf. The metadata keeps no such sums, so they need a scan
+// of all accounts. The result is cached between scans, which limits the scans to 1 % of one core.
 type totals struct {
 	fsm    *meta.FSM
 	logger *slog.Logger

@@ -86,9 +86,8 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	return shown, s.o.State.Run(ctx, meta.DismissReports{Items: []meta.Item{shown.Item}})
 }
 
-// object returns the content of the object that a link shows. isObject is false if the
-// host of the link is not that of the S3 API. Of an object with parts, it returns the
-// first part: without that, no node serves any of the object.
+// object returns the content of the S3 object that a link points to. isObject is false if the link's host is not
+// the S3 API's. For a multipart object it returns the first part: blocking that part blocks the whole object.
 func (s *Service) object(ctx context.Context, op, link string) (shown meta.Shown, isObject bool, err error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil {
@@ -159,8 +158,7 @@ func (s *Service) find(ctx context.Context, op, link string) (meta.Shown, error)
 	})
 }
 
-// Open reports whether strangers can report items. The cluster's feature level must be
-// at least LevelBuckets.
+// Open reports whether abuse reports are accepted. That needs a cluster feature level of at least LevelBuckets.
 func (s *Service) Open() bool { return s.o.State.Applied.Level() >= meta.LevelBuckets }
 
 // NewReport is a report from a stranger.
@@ -217,8 +215,8 @@ func clean(op, field, text string, least, most int) (string, error) {
 // get.
 const customerBits = 48
 
-// networkOf returns one address that stands for all addresses from which a single
-// person can send reports.
+// networkOf maps an IPv6 address to its /48 prefix, so that one person's addresses count as one
+// reporter. An IPv4 address stays the same.
 func networkOf(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
 	if p, err := a.Prefix(customerBits); err == nil && a.Is6() {

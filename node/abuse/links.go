@@ -19,10 +19,10 @@ const (
 	binID   = 24 // in hexadecimal
 )
 
-// itemsOf returns the items that a link may show, the likeliest first. A link is a URL,
-// its path, or an id alone. The host does not matter, nor does the path prefix of a
-// reverse proxy. itemsOf drops parts of the link from the front until it recognizes the
-// rest. issued reports the ids that exist, since imported ones may have any length.
+// itemsOf returns the items that a link may point to, the likeliest first. A link is a URL, its
+// path, or an id alone. The host does not matter, nor does the path prefix of a reverse proxy.
+// itemsOf drops parts of the link from the front until it recognizes the rest. The function
+// `issued` reports whether an id exists; it is needed because imported ids may have any length.
 func itemsOf(link string, issued func(id string) bool) (items []meta.Item) {
 	link = strings.TrimSpace(link)
 	if len(link) > LinkMax {
@@ -42,7 +42,7 @@ func itemsOf(link string, issued func(id string) bool) (items []meta.Item) {
 	return items
 }
 
-// itemsAt returns the items that a path may show, which is split at its slashes.
+// itemsAt returns the items that a path may point to. `parts` is the path, split at its slashes.
 func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
 	if len(parts) == 0 {
 		return nil
@@ -72,7 +72,7 @@ func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
 	return append(items, itemOf(meta.ItemLink, id, shortID, issued)...)
 }
 
-// noneIssued makes itemsOf go by the form of ids alone.
+// noneIssued reports that no id exists. With it, itemsOf recognizes ids only by their format.
 func noneIssued(string) bool { return false }
 
 func withoutExtension(part string) string {
@@ -87,8 +87,7 @@ func itemOf(kind meta.ItemKind, id string, length int, issued func(id string) bo
 	return []meta.Item{{Kind: kind, ID: id}}
 }
 
-// versionOf returns the version of a bin for the part of a link's path that follows the
-// bin's id.
+// versionOf parses the path segment that follows a bin's id as a version number.
 func versionOf(part string) int64 {
 	if part == "latest" {
 		return meta.Latest

@@ -156,7 +156,7 @@ func (s *Service) RotateMasterKey(ctx context.Context, c Caller, name string) (s
 	return secret, err
 }
 
-// HasMasterKey reports whether an account has a master key, which a new one would end.
+// HasMasterKey reports whether an account has a master key. Creating a new one would revoke it.
 func (s *Service) HasMasterKey(account string) (bool, error) {
 	_, found, err := s.state.Applied.MasterKey(account)
 	return found, err

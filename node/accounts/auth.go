@@ -30,7 +30,7 @@ type Caller struct {
 	Backups  bool  // the caller has the backup token, which only reads backups
 	Rate     int64 // the key's own limit in requests per minute; 0: the default of the cluster settings, or no limit for tokens of PasteWizard
 
-	// Set for keys of JSONBin, and Master for logins, too. A master key may do everything
+	// Both are set for JSONBin keys; Master is also set for logins. A master key may do everything
 	// with its account's bins. An access key has only its own rights.
 	Master bool
 	rights binRights
@@ -155,9 +155,8 @@ func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller,
 	return s.callerOf(key, account, false), nil
 }
 
-// AccountOf returns the account of the valid key with a secret, for any HTTP API, or "".
-// It uses only this node's metadata, which may be outdated. So callers use the result
-// only to apply limits by account, and never to grant access.
+// AccountOf returns the account that a valid key of any HTTP API belongs to, or "". It uses only this node's metadata,
+// which may be outdated. So callers use the result only to apply limits by account, and never to grant access.
 func (s *Service) AccountOf(secret string) string {
 	key, found, err := s.state.Applied.KeyByHash(sha256.Sum256([]byte(secret)))
 	if err != nil || !found {
@@ -200,9 +199,8 @@ func (s *Service) waitFresh(ctx context.Context, op string) error {
 	return s.state.Within(ctx, s.maxStale)
 }
 
-// AuthenticateOperator checks the operator's token in constant time. It returns
-// KindUnauthenticated if there is no token (auth_missing), the backup token (backups_only), or a
-// wrong one (auth_invalid).
+// AuthenticateOperator checks the operator's token in constant time. It returns KindUnauthenticated if
+// the token is missing (auth_missing), is the backup token (backups_only), or is wrong (auth_invalid).
 func (s *Service) AuthenticateOperator(_ context.Context, token string) (Caller, error) {
 	const op = "node.AuthenticateOperator"
 	switch {

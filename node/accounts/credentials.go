@@ -30,8 +30,7 @@ type Credential struct {
 	CreatedWith string
 }
 
-// createdMax is the maximum number of keys in Revocation.Created. One request also
-// revokes at most this many of the keys that the revoked one had created.
+// createdMax is the maximum number of keys in Revocation.Created. It also limits how many of them one request revokes.
 const createdMax = 100
 
 func (s *Service) credentialOf(k meta.Key) Credential {
@@ -52,10 +51,9 @@ func (s *Service) loginOf(l meta.Session) Credential {
 	}
 }
 
-// Credentials lists everything that works for an account: the keys of all APIs, each
-// followed by its logins. It returns KindUnauthenticated (auth_invalid) if the caller
-// does not manage the account's keys. It returns KindNotFound (not_found) if there is no
-// such account.
+// Credentials lists an account's keys of all APIs, each followed by the logins opened with it. It
+// returns KindUnauthenticated (auth_invalid) if the caller does not manage the account's keys. It
+// returns KindNotFound (not_found) if there is no such account.
 func (s *Service) Credentials(ctx context.Context, c Caller, account string, limit int, cursor string) (state.Page[Credential], error) {
 	if err := requireKeys("node.Credentials", c, account); err != nil {
 		return state.Page[Credential]{}, err
@@ -164,10 +162,9 @@ func (s *Service) endLogin(ctx context.Context, account string, hash [32]byte) (
 	return login.Key, since, s.state.Run(ctx, meta.CloseSession{Hash: hash})
 }
 
-// createdWith returns the valid keys that key has created, the keys that those keys have
-// created, and so on. It ignores keys created before since, a time in Unix milliseconds.
-// It returns at most createdMax keys, and more reports whether there are others. If
-// within is not empty, only keys of that account are returned.
+// createdWith returns the valid keys that `key` has created, directly or through other keys. It ignores
+// keys created before `since`, a time in Unix milliseconds. It returns at most createdMax keys, and `more`
+// reports whether there are others. If `within` is not empty, only that account's keys are returned.
 func (s *Service) createdWith(key, within string, since int64) (valid []meta.Key, more bool, err error) {
 	if key == "" {
 		return nil, false, nil
@@ -207,6 +204,6 @@ func DecryptKey(s *secrets.Sealer, account string, hash [32]byte, sealed []byte)
 	return string(b), current, err
 }
 
-// recordOf identifies the record of an access key. The encryption binds the key to this
-// text, so that an encrypted key copied into another record can't be decrypted.
+// recordOf returns the associated data for encrypting a key's secret. It identifies the key's
+// record, so an encrypted secret that is copied into another record can't be decrypted.
 func recordOf(account string, hash [32]byte) []byte { return append([]byte(account), hash[:]...) }
