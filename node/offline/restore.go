@@ -21,9 +21,9 @@ import (
 
 // RestoreOptions are the options of [RestoreBackup].
 type RestoreOptions struct {
-	Dir     string // of the backup: a directory, or s3:URL/BUCKET/PREFIX
+	Dir     string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access  Access
-	Index   uint64 // which backup in it; 0: the newest
+	Index   uint64 // Raft index of the backup to restore; 0: the newest
 	DataDir string // of the new node; it must be empty or not exist
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
@@ -109,7 +109,7 @@ func (r *restore) run(ctx context.Context) error {
 	return r.publish()
 }
 
-// fill makes all files except node.json.
+// fill writes all files of the new data directory except node.json.
 func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error {
 	const op = "node.RestoreBackup"
 	if err := r.fillBlobs(ctx, fsm); err != nil {
@@ -156,7 +156,7 @@ func (r *restore) fillBlob(ctx context.Context, store *storage.Store, cid storag
 		}
 		return storage.E("node.fillBlob", storage.KindCorrupt, err)
 	})
-	if err != nil && !isDamage(err) { // content is not lost because its store failed
+	if err != nil && !isDamage(err) { // a failure of the backup's storage does not mean that the blob is lost
 		return err
 	}
 	r.mu.Lock()

@@ -25,9 +25,9 @@ const SampleMax = 1_000_000
 
 // VerifyOptions are the options of [VerifyBackup].
 type VerifyOptions struct {
-	Dir    string // of the backup: a directory, or s3:URL/BUCKET/PREFIX
+	Dir    string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access Access
-	Index  uint64 // which backup in it; 0: the newest
+	Index  uint64 // Raft index of the backup to check; 0: the newest
 	Sample int    // number of blobs to choose at random, up to SampleMax; 0: all are read
 	Logger *slog.Logger
 }
@@ -45,8 +45,8 @@ func (r *VerifyReport) problem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }
 
-// VerifyBackup reads and hashes the metadata of a backup, and its blobs or a sample of them.
-// Damage is in the report. The error means that the backup could not be checked.
+// VerifyBackup reads and hashes the metadata of a backup, and its blobs or a sample of them. It
+// lists any damage in the report. It returns an error only if the backup could not be checked.
 func VerifyBackup(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	var r VerifyReport
 	if o.Sample < 0 || o.Sample > SampleMax {
@@ -120,8 +120,8 @@ func (m Manifest) checkSnapshot(r io.Reader) error {
 	return nil
 }
 
-// checkBlobs hashes the blobs of the backup that r describes, and adds the result to r. With a count above 0
-// it chooses so many at random, or fewer if they reach a number of bytes.
+// checkBlobs hashes the blobs of the backup that r describes, and adds the result to r. If count is above 0,
+// it checks only that many random blobs, and stops early once their total size reaches the argument `bytes`.
 func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
 	var mu sync.Mutex // protects r
 	check := func(ctx context.Context, cid storage.CID) error {
@@ -191,8 +191,8 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 	})
 }
 
-// eachAliveAtOnce calls each for the blobs with a live reference, for several at a time. It stops at the
-// first error.
+// eachAliveAtOnce calls the callback for every blob with a live reference, several calls at a time.
+// It stops at the first error.
 func eachAliveAtOnce(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(fetchersMax)

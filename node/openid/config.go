@@ -14,9 +14,9 @@ import (
 
 // Values of [Config].FirstLogin: how a person whose identity is unknown gets an account.
 const (
-	FirstRefuse = "refuse" // only by connecting it in a login with a key
-	FirstMatch  = "match"  // also by a verified mail address that an account has
-	FirstCreate = "create" // and otherwise as a new account
+	FirstRefuse = "refuse" // only by linking the identity while logged in with a key
+	FirstMatch  = "match"  // also by a verified email address that matches an account
+	FirstCreate = "create" // as with FirstMatch, but a new account is created if none matches
 )
 
 // Limits of the options, in bytes.
@@ -30,11 +30,11 @@ type Config struct {
 	Issuer           string
 	ClientID         string
 	ClientSecretFile string   // read for each login, so that a new secret needs no restart
-	Name             string   // on the buttons; "": the host of Issuer
+	Name             string   // shown on the login buttons; "": the host of Issuer
 	Scopes           []string // requested in addition to openid; nil: profile and email
 	FirstLogin       string   // "": FirstMatch
 
-	RolesClaim   string // "": groups
+	RolesClaim   string // name of the claim that lists a person's roles; "": groups
 	UserRole     string // needed to log in to an account; "": no role is needed
 	AdminRole    string // makes an administrator of PasteWizard; "": the provider makes none
 	OperatorRole string // needed to log in as the operator; "": the provider logs in no operator

@@ -34,12 +34,12 @@ const (
 // Limits of the requests to the provider.
 const (
 	stepTimeout = 10 * time.Second // for all requests of Begin or of Finish
-	stepsMax    = 32               // calls in progress; a provider that hangs blocks no more requests of the node
+	stepsMax    = 32               // concurrent calls of Begin and Finish, so a hung provider blocks few requests
 	answerMax   = 1 << 20          // bytes
-	causeMax    = 300              // characters of the provider's text in an error
+	causeMax    = 300              // longest error text, in characters; it may quote the provider
 )
 
-// Provider is the one provider of a node.
+// Provider is a node's client for its OpenID Connect provider. A node has at most one.
 type Provider struct {
 	Config // with the defaults filled in
 
@@ -48,7 +48,7 @@ type Provider struct {
 	steps     chan struct{} // holds one value for each call in progress
 }
 
-// New returns the provider of a valid configuration, or nil if it names none.
+// New returns the Provider for a valid configuration, or nil if the configuration has no Issuer.
 func New(c Config, dial func(ctx context.Context, network, addr string) (net.Conn, error), now func() time.Time) *Provider {
 	if c.Issuer == "" {
 		return nil
@@ -114,7 +114,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who
 	return who, err
 }
 
-// codeOfRefusal returns the code for the parameter error of a callback.
+// codeOfRefusal maps the query parameter "error" of a callback to an error code of this package.
 func codeOfRefusal(refusal string) string {
 	switch refusal {
 	case "access_denied", "login_required", "consent_required", "interaction_required":
@@ -131,7 +131,8 @@ func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config 
 		Methods []string `json:"token_endpoint_auth_methods_supported"`
 	}
 	_ = found.Claims(&described) // without a valid list the standard's default applies
-	// The library would try one method after the other, and the first try can use the code up.
+	// Choose the authentication method here. The library would try each in turn, and a failed try can
+	// use up the authorization code.
 	endpoint := found.Endpoint()
 	endpoint.AuthStyle = oauth2.AuthStyleInHeader
 	if slices.Contains(described.Methods, "client_secret_post") && !slices.Contains(described.Methods, "client_secret_basic") {
@@ -141,7 +142,8 @@ func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config 
 	return &oauth2.Config{ClientID: p.ClientID, Endpoint: endpoint, RedirectURL: callback, Scopes: append([]string{oidc.ScopeOpenID}, more...)}
 }
 
-// step reads the provider's description and calls do, within the limits of this package. It gives errors their codes.
+// step fetches the provider's discovery document and calls the callback, within stepTimeout and
+// stepsMax. It adds one of this package's codes to any error.
 func (p *Provider) step(ctx context.Context, op string, do func(context.Context, *oidc.Provider) error) error {
 	select {
 	case p.steps <- struct{}{}:

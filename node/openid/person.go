@@ -29,8 +29,8 @@ type Person struct {
 // Has reports whether the person has a role. Nobody has the role "".
 func (p Person) Has(role string) bool { return role != "" && slices.Contains(p.Roles, role) }
 
-// identify checks the ID token and returns its person. Many providers keep address and roles out of that token, so
-// identify asks the UserInfo endpoint if one of them is missing.
+// identify verifies the ID token and returns the person that it describes. Many providers leave the
+// email address or the roles out of that token. identify then asks the UserInfo endpoint for them.
 func (p *Provider) identify(ctx context.Context, found *oidc.Provider, tokens *oauth2.Token, nonce string) (Person, error) {
 	subject, signed, err := p.verify(ctx, found, tokens, nonce)
 	if err != nil {
@@ -44,7 +44,7 @@ func (p *Provider) identify(ctx context.Context, found *oidc.Provider, tokens *o
 		if err == nil {
 			err = info.Claims(&asked)
 		}
-		if err != nil { // the login fails, or an outage would remove roles
+		if err != nil { // fail the login; otherwise an outage would strip the person of roles
 			return Person{}, fmt.Errorf("UserInfo endpoint: %w", err)
 		}
 		if info.Subject != subject {
@@ -97,7 +97,8 @@ func (c claims) text(name string) string {
 	return text
 }
 
-// find returns the claim with a name, or nil. If no claim has the whole name, dots in it lead into objects.
+// find returns the named claim, or nil. If no claim has the whole name, find treats it as a dotted path
+// into nested objects.
 func (c claims) find(name string) any {
 	if value, ok := c[name]; ok {
 		return value

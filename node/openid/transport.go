@@ -10,7 +10,8 @@ import (
 // watched is the transport of one step of a login. It refuses plain HTTP to other machines, limits the size of
 // answers, and records an outage. The errors of the libraries do not distinguish an outage from an invalid answer.
 type watched struct {
-	// step ends all requests. The library fetches keys in a goroutine that ignores the caller's context.
+	// step is the context that cancels all requests. It is needed because the library fetches keys in a
+	// goroutine that ignores the caller's context.
 	step context.Context //nolint:containedctx // the transport lives as long as this context
 	next http.RoundTripper
 	down atomic.Bool

@@ -17,7 +17,7 @@ import (
 // linkIDSymbols is the length of a short link's id in characters, unless its owner chose it.
 const linkIDSymbols = 6
 
-// Lengths of endings that owners choose.
+// Length limits of an ending: a short link's id that the owner chose.
 const (
 	endingMin = 3
 	endingMax = 64
@@ -31,16 +31,16 @@ func IsEnding(id string) bool {
 // NewLink describes a short link to be made.
 type NewLink struct {
 	Target, Title string
-	Ending        string // the id that the owner chose; "": a new one is drawn
+	Ending        string // the id that the owner chose; "": a random id
 	Expiry        Expiry
 	Reserved      func(id string) bool // reports ids that must not be used; may be nil
 }
 
-// CreateLink makes a short link for the caller's account and returns it with its delete
-// key, which can't be shown again. It returns KindUnauthenticated (auth_missing) if the
-// caller has no account. It returns KindInvalid if the expiry is not valid
-// (expiry_invalid) or not in the future (expiry_not_future). Of all that ask for one ending,
-// the first gets it. The others get KindConflict (ending_taken), also after the link is gone.
+// CreateLink makes a short link for the caller's account and returns it with its delete key, which
+// can't be shown again. It returns KindUnauthenticated (auth_missing) if the caller has no account.
+// It returns KindInvalid if the expiry is not valid (expiry_invalid) or not in the future
+// (expiry_not_future). A custom id (l.Ending) goes to the first caller who asks for it. Later
+// callers get KindConflict (ending_taken), even after the link is gone.
 func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) (meta.Link, string, error) {
 	const op = "node.CreateLink"
 	if err := accounts.RequireAccount(op, c); err != nil {
@@ -75,7 +75,7 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 	return made, deleteKey, nil
 }
 
-// chosen makes a link with the ending that its owner wants.
+// chosen creates a link under the custom id in l.Ending.
 func chosen(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
 	if !IsEnding(l.Ending) {
 		return made, &storage.Error{

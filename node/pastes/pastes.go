@@ -16,7 +16,7 @@ import (
 
 const pasteIDSymbols = 8
 
-// HeadBytes is the number of first bytes of a paste from which its type is guessed.
+// HeadBytes is how many leading bytes of a paste are used to guess its type.
 const HeadBytes = 3072
 
 // Announcement is what a client sends about a paste before its content.
@@ -153,9 +153,9 @@ func (in *Incoming) Close() {
 	}
 }
 
-// find finds a paste or short link that has not expired by this node's clock, and returns it
-// if allowed returns nil. If allowed returns not_found, find does the same work as for an
-// unknown id. So the response time does not reveal that the thing exists.
+// find looks up a paste or short link that has not expired by this node's clock. It returns the
+// record if the callback `allowed` returns nil. If the callback returns not_found, find does the
+// same work as for an unknown id. So the response time does not reveal that the record exists.
 func find[T any](ctx context.Context, s *Service, op, id string, look func(id string, now int64) (T, bool, error), allowed func(T) error) (T, error) {
 	var none T
 	var refused error
@@ -185,15 +185,15 @@ func (s *Service) findPaste(ctx context.Context, op, id string, allowed func(own
 	return find(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(ofPaste(p)) })
 }
 
-// OwnsPaste reports whether the caller has a paste with an id. It does not ask the leader, so callers
-// use it only to choose between pastes and short links.
+// OwnsPaste reports whether the caller owns the paste with this id. It reads local state, which may
+// be stale. So callers use it only to tell pastes from short links.
 func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 	p, found, err := s.state.Applied.Paste(id, s.state.Now())
 	return err == nil && found && ofPaste(p).ownedBy(c)
 }
 
-// checkShown returns not_found for a thing that is hidden from strangers because it was
-// reported.
+// checkShown returns not_found for a paste or short link that is hidden from the public after an
+// abuse report.
 func (s *Service) checkShown(op string, kind meta.ItemKind, id string) error {
 	hidden, err := s.state.Applied.Hidden(meta.Item{Kind: kind, ID: id})
 	if err == nil && hidden {

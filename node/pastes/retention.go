@@ -28,10 +28,9 @@ type Expiry struct {
 // given reports whether the client asked for a lifetime.
 func (e Expiry) given() bool { return e != Expiry{} }
 
-// End returns the time of expiry in Unix milliseconds. now is in Unix milliseconds too,
-// but a whole second. End must not be called if Never is set. End returns KindInvalid if
-// the fields are not valid (expiry_invalid) or if the time is not in the future
-// (expiry_not_future).
+// End returns the time of expiry in Unix milliseconds. The argument `now` has the same unit, and
+// must be a whole second. End must not be called if Never is set. End returns KindInvalid if the
+// fields are not valid (expiry_invalid) or if the time is not in the future (expiry_not_future).
 func (e Expiry) End(now int64) (int64, error) {
 	const op = "node.Expiry"
 	if e.At != 0 {
@@ -69,8 +68,9 @@ func addMonths(t time.Time, months int64) time.Time {
 	return first.AddDate(0, 0, min(day, last)-1)
 }
 
-// retention returns floor(24 * (min + (max-min) * (1 - min(1, size/reference)))) hours.
-// The result is exact, since the product is computed with 128 bits.
+// retention returns how many hours a paste may be kept; larger pastes get fewer. With min and max in
+// days, that is floor(24 * (min + (max-min) * (1 - min(1, size/reference)))). The result is exact,
+// since the product is computed with 128 bits.
 func retention(p meta.Paste69Settings, withKey bool, size int64) int64 {
 	daysMin, daysMax := retentionDays(p, withKey)
 	reference := max(p.RetentionReference, 1)

@@ -53,7 +53,7 @@ type (
 // ListOrder selects a page of a list and its order.
 type ListOrder = lists.Order
 
-// deleteKeySymbols is the length of a delete key in characters, which hold 190 bits.
+// deleteKeySymbols is the length of a delete key in characters. That gives 190 random bits.
 const deleteKeySymbols = 32
 
 // owned has the fields of a paste or short link that decide who may change it.
@@ -63,8 +63,8 @@ type owned struct {
 	private   bool
 }
 
-// ownedBy reports whether the caller is the owner, in a request or login that shows what
-// the account has.
+// ownedBy reports whether the caller's account is the owner, and the caller's key or login may see
+// the account's data.
 func (p owned) ownedBy(c accounts.Caller) bool {
 	return p.account != "" && p.account == c.Account && c.May(accounts.See)
 }
@@ -74,9 +74,9 @@ func (p owned) matches(deleteKey string) bool {
 	return subtle.ConstantTimeCompare(hash[:], p.deleteKey[:]) == 1
 }
 
-// manage returns nil for callers with the delete key, and for the owner if the owner's
-// login allows the act. Other callers get an error, which is not_found if the paste is
-// private.
+// manage checks whether the caller may manage a paste or short link. It returns nil for the right
+// delete key, and for the owner if the owner's login allows the action. Other callers get an error,
+// which is not_found if the paste is private.
 func (p owned) manage(op string, c accounts.Caller, deleteKey string, act accounts.Act) error {
 	switch {
 	case deleteKey != "" && p.matches(deleteKey):

@@ -13,12 +13,12 @@ import (
 // of up to 30 KB.
 const loggedMax = 200
 
-// StackKey is the key of a stack trace in a log line. A trace has no texts of clients, so
-// it is logged whole.
+// StackKey is the attribute key of a stack trace in a log line. A trace contains no client input,
+// so it is not truncated.
 const StackKey = "stack"
 
-// ClientLog returns a logger for lines with texts of clients. Each text in such a line is
-// cut to 200 bytes, and masked where it looks like a key.
+// ClientLog returns a logger for lines that contain client input. It truncates each string to 200
+// bytes, and masks anything that looks like an API key.
 func ClientLog(l *slog.Logger) *slog.Logger { return slog.New(clientLog{l.Handler()}) }
 
 type clientLog struct{ slog.Handler }

@@ -22,9 +22,9 @@ import (
 // part of that share. Further clients wait in the kernel's queue. Further connections
 // of that address are closed.
 //
-// A client needs no more than a request in two minutes to keep a connection open. So
-// before a limit is reached, [Crowded] ends the connections of clients without a known key
-// after each answer. The rest stays free for the requests of others.
+// One request every two minutes is enough to keep a connection open. So when a limit is near (see
+// [Crowded]), connections of clients without a known key are closed after each response. That keeps
+// the remaining connections free for other clients.
 const (
 	descriptorsMax = 1 << 16 // assumed when the limit is higher or unknown
 	DescriptorsMin = 4096    // with fewer the node logs a warning when it starts
@@ -124,10 +124,10 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// Crowded reports whether the connection of a request must end with the answer, unless the
-// client has a known key. That is so if the client, or a network around its address, has
-// used half of its part of the public port's connections. It is also so if few of all
-// connections are left. ctx is the context of the request.
+// Crowded reports whether a request's connection must be closed after the response, unless the
+// client has a known key. It is true if the client, or an IPv6 network that contains its address,
+// has used over half of its connection limit. It is also true if the public port has few
+// connections left. ctx is the context of the request.
 func Crowded(ctx context.Context) bool {
 	c, ok := ctx.Value(connKey{}).(*limitedConn)
 	if !ok || c.client == (share.Customer{}) {

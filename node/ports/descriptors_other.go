@@ -2,5 +2,5 @@
 
 package ports
 
-// DescriptorLimit returns the number that is assumed on this system.
+// DescriptorLimit returns an assumed limit of open files and connections, on systems other than Unix.
 func DescriptorLimit() int { return descriptorsMax }

@@ -25,11 +25,11 @@ type Listeners struct {
 	HTTP, RPC, Admin net.Listener // Admin is nil if that port is off
 	Gossip           cluster.GossipTransport
 	GossipBind       string
-	GossipTaken      bool // memberlist uses the transport, and closes it
+	GossipTaken      bool // memberlist has taken over Gossip, and will close it
 }
 
-// Open opens the ports at the addresses in at. It returns a KindConflict error that names the port
-// if one of them is in use. The caller has to close the others then.
+// Open listens on the given addresses. If a port is in use, it returns a KindConflict error that
+// names the port. The caller must then close the ports that were opened.
 func (l *Listeners) Open(ctx context.Context, network Network, at Addresses) error {
 	taken := func(name, addr string, err error) error {
 		return &storage.Error{Op: "node.listen", Kind: storage.KindConflict, Field: name, Text: "can't listen on " + addr, Err: err}

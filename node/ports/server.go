@@ -22,14 +22,14 @@ const (
 	streamsMax        = 100     // requests that one HTTP/2 connection may have open
 )
 
-// TakeCookies lets requests have as many cookies as browsers store. The handler has to limit the other
-// headers. Only a server without TLS may do so: its clients are on this machine, or behind a proxy that
-// reads headers whole. Strangers who connect directly could fill the memory with half a header each.
+// TakeCookies raises the server's header size limit, so that all cookies that a browser stores fit. The
+// handler must limit the other headers. Use it only for a server without TLS, whose clients are local or
+// behind a proxy that buffers headers. Direct clients could exhaust the memory by sending incomplete headers.
 func TakeCookies(s *drain.Server) { s.MaxHeaderBytes = cookieBytesMax }
 
-// NewServer returns a server for an HTTP port. ctx is the context of all its requests.
-// Errors of net/http are mostly those of broken clients, so they are logged for debugging
-// only, and without long texts of clients.
+// NewServer returns a server for an HTTP port. ctx is the context of all its requests. Errors of
+// net/http are mostly caused by broken clients, so they are logged at debug level, with client
+// input truncated.
 func NewServer(ctx context.Context, h http.Handler, logger *slog.Logger) *drain.Server {
 	return drain.New(&http.Server{
 		Handler: h, ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytesMax,
@@ -76,7 +76,7 @@ func (c *Certificate) Fault() string {
 	return ""
 }
 
-// Ends returns when the certificate in use ends, in Unix milliseconds.
+// Ends returns when the certificate in use expires, in Unix milliseconds.
 func (c *Certificate) Ends() int64 { return c.current.Load().Leaf.NotAfter.UnixMilli() }
 
 // Get returns the certificate in use, for tls.Config.

@@ -34,7 +34,7 @@ const (
 	packBytesMax  = 512 << 10
 	entryBytesMax = 512 << 10
 
-	Timeout      = 10 * time.Second      // for callers without an earlier deadline
+	Timeout      = 10 * time.Second      // time limit of Propose, unless the caller's deadline is earlier
 	PackTimeout  = 5 * time.Second       // for sending a pack to the leader and committing it
 	RetryPause   = 20 * time.Millisecond // after a failed attempt, for example during an election
 	applyCheck   = time.Second           // between checks whether this node can still apply what is committed
@@ -63,8 +63,8 @@ type Options struct {
 	// Stamp returns the times that this node, as the leader, writes into an entry.
 	Stamp  func(ctx context.Context) clock.Stamp
 	CutOff func() bool // reports that waiting for a leader is useless; nil: never
-	// LogFails reports that this node's disk takes no log entries. The node then could not apply a
-	// command, even if the leader commits it. Nil: never.
+	// LogFails reports whether this node's disk refuses Raft log entries. The node then can't apply
+	// a command, even if the leader commits it. Nil means never.
 	LogFails func() bool
 	// Behind returns the names of members that keep the cluster below a feature level.
 	Behind func(meta.Level) []string
@@ -94,8 +94,8 @@ type Proposer struct {
 	committed struct{ entries, commands atomic.Int64 } // by this node as the leader
 }
 
-// proposal is a command that is being proposed. tried receives the result of the batch
-// that contains it.
+// proposal is a command that is being proposed. The channel `tried` receives the result of sending
+// the batch that contains the command.
 type proposal struct {
 	command []byte
 	tried   chan error
@@ -174,8 +174,8 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 	}
 	r, err := p.propose(ctx, p.Named(h), c)
 	if err == nil && r.Err != nil && r.Err.Code == "too_late" {
-		// This node was off while others ran, so its running time was behind. It has applied the
-		// refusal, and knows the running time now.
+		// This node was down while others ran, so it computed the command's deadline from a stale
+		// running time. Applying the refusal has updated that time, so try again.
 		return p.propose(ctx, p.Named(h), c)
 	}
 	return r, err
@@ -240,7 +240,7 @@ func (p *Proposer) awaitApply(ctx context.Context, pending *meta.Pending) (meta.
 	}
 }
 
-// Named adds a new request id to a header, and the time after which the command is
+// Named returns h with a new request id and a deadline (NotAfter), after which the command is
 // refused.
 func (p *Proposer) Named(h meta.Header) meta.Header {
 	now := max(p.Running(), p.FSM.Times().Running)
@@ -248,8 +248,8 @@ func (p *Proposer) Named(h meta.Header) meta.Header {
 	return h
 }
 
-// giveUp returns the error for a command that is not tried again. unknown reports that
-// the command may have been carried out.
+// giveUp returns the error for a command that is not retried. The argument `unknown` is true if the
+// command may have been carried out.
 func (p *Proposer) giveUp(unknown bool, err error) error {
 	const op = "node.propose"
 	if unknown {
@@ -419,9 +419,9 @@ func (p *Proposer) Accept(ctx context.Context, pack peer.Pack) (uint64, error) {
 	}
 }
 
-// runQueue commits the packs (batches of commands) that wait on this node as the leader, one entry
-// at a time, until ctx ends. So there are always far fewer uncommitted entries than log entries
-// that Raft keeps after a snapshot (invariant I19).
+// runQueue commits the packs (batches of commands) that wait on this node as the leader, until ctx
+// ends. It commits one entry at a time. So the uncommitted entries are always far fewer than the
+// entries that Raft keeps after a snapshot (invariant I19).
 func (p *Proposer) runQueue(ctx context.Context) {
 	var expect expectedPacks
 	var next *queuedPack // did not fit into the last entry
@@ -441,9 +441,9 @@ func (p *Proposer) runQueue(ctx context.Context) {
 	}
 }
 
-// merge collects waiting packs, batches of commands from different nodes, for one log
-// entry. It waits briefly until there are as many as expected. over is the pack that
-// did not fit, if any.
+// merge collects waiting packs (batches of commands from different nodes) for one log entry. It
+// waits up to joinMax for the expected number of packs. The result `over` is a pack that did not
+// fit into the entry, or nil.
 func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (packs []*queuedPack, over *queuedPack) {
 	packs = []*queuedPack{first}
 	bytes := first.bytes()

@@ -67,9 +67,9 @@ type Found struct {
 	Node     string // name of the node that served it
 }
 
-// Browse searches the logs of all nodes. It returns KindForbidden (scope_missing) unless
-// the caller is the operator or an administrator. It returns KindInvalid, field cursor
-// if the cursor is not valid.
+// Browse searches the logs of all nodes. It returns KindForbidden (scope_missing) unless the caller
+// is the operator or an administrator. For an invalid cursor it returns KindInvalid with the field
+// "cursor".
 func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page, error) {
 	const op = "node.RequestLogs"
 	page := Page{Logs: []Found{}, Missing: []string{}}
@@ -130,9 +130,9 @@ func (s *Service) logQuery(op string, q Query) (apilog.Query, bool, error) {
 // its end.
 const cursorGrace = 24 * time.Hour
 
-// wasCursor reports whether a page can have ended with this id. Entries are not older than the log
-// keeps them. They are not from the future either, except for the difference between the clocks of
-// two nodes.
+// wasCursor reports whether id is plausible as a cursor. Its time must be within the log's
+// retention period plus cursorGrace. It must not be in the future by more than the clock skew
+// between two nodes.
 func (s *Service) wasCursor(id ulid.ULID) bool {
 	at := int64(id.Time())
 	return at >= s.oldestRequest(s.state.Applied.Now())-cursorGrace.Milliseconds() && at <= s.state.ClusterTime()+2*clock.SkewMax.Milliseconds()
@@ -213,8 +213,8 @@ func (s *Service) logEntry(e apilog.Entry, of meta.Node) Found {
 	}
 }
 
-// RunRetention deletes entries that are older than the settings LogRetentionDays of PasteWizard and
-// JSONBin allow, until ctx ends.
+// RunRetention deletes expired log entries until ctx ends. PasteWizard and JSONBin each have a
+// setting LogRetentionDays that defines how long entries are kept.
 func (s *Service) RunRetention(ctx context.Context) {
 	s.runRetention(ctx, func() (millis, usageDay int64) {
 		settled := s.state.Applied.Times().Settled

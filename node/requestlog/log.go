@@ -225,9 +225,9 @@ func noRequestLog(op string) *storage.Error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_request_log"}
 }
 
-// runRetention deletes old entries once an hour until ctx ends. oldest returns the time in Unix
-// milliseconds before which entries are deleted, and the day before which those of requests on bins
-// are.
+// runRetention deletes old entries once an hour until ctx ends. The callback `oldest` returns two
+// cutoffs: a time in Unix milliseconds for ordinary entries, and a day for entries about requests
+// on bins.
 func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, usageDay int64)) {
 	duty.Repeat(ctx, logRetireEvery, nil, func(ctx context.Context) {
 		log := l.current()
@@ -241,9 +241,9 @@ func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, us
 	})
 }
 
-// oldestRequest returns the time before which entries are out of date at a given date, both in
-// Unix milliseconds. Readers see none from before it. They are deleted by the settled date,
-// so that a wrong clock deletes nothing.
+// oldestRequest returns the retention cutoff at the given date, both in Unix milliseconds. Readers
+// see no entries from before the cutoff. Deletion passes the settled date (see package clock), so
+// that a wrong clock deletes nothing.
 func (s *Service) oldestRequest(date int64) int64 {
 	return date - s.state.Settings().PasteWizard.LogRetentionDays*state.DayMillis
 }

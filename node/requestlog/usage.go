@@ -74,7 +74,7 @@ func (c *usageCounts) admit(owner string, day int64) bool {
 	return c.logged[owner] <= usageDayMax
 }
 
-// oldestUsage returns the first day whose requests on bins are kept, see oldestRequest.
+// oldestUsage returns the retention cutoff for requests on bins at the given date: the first day that is kept.
 func (s *Service) oldestUsage(date int64) int64 {
 	return apilog.DayOf(date) - s.state.Settings().JSONBin.LogRetentionDays
 }
@@ -138,7 +138,7 @@ type Usage struct {
 	missing []string
 }
 
-// usageOfNode is what one node has answered and the caller has not read yet.
+// usageOfNode buffers the entries from one node that the caller has not read yet.
 type usageOfNode struct {
 	node    meta.Node
 	entries []apilog.Entry
@@ -196,8 +196,8 @@ func (u *Usage) Next(ctx context.Context) (f FoundUse, ok bool) {
 	}, true
 }
 
-// turnPage reads the entries of a node after last. If the node does not answer, the rest of its
-// entries is missing.
+// turnPage fetches a node's next page, which begins after the entry `last`. If the node does not
+// answer, turnPage adds it to u.missing and skips its remaining entries.
 func (u *Usage) turnPage(ctx context.Context, n *usageOfNode, last apilog.Entry) {
 	q := u.query
 	q.After = last.ID
@@ -208,8 +208,8 @@ func (u *Usage) turnPage(ctx context.Context, n *usageOfNode, last apilog.Entry)
 	n.entries, n.more = a.Value.Entries, a.Value.More
 }
 
-// Missing returns the names of nodes some of whose entries are missing, because they did not answer
-// within 2 s. The list is complete after the last request.
+// Missing returns the names of the nodes that did not answer within 2 s, so that their entries may
+// be incomplete. The list is final once Next has returned the last request.
 func (u *Usage) Missing() []string {
 	slices.Sort(u.missing)
 	return u.missing

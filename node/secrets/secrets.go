@@ -2,9 +2,9 @@
 // metadata: access keys that are shown again, and the keys of notes that are read
 // once.
 //
-// An encrypted secret is: version, epoch of the cluster secret, nonce, ciphertext
-// with its tag. The record that it belongs to is authenticated with it, so that a
-// secret can't be copied into another record.
+// An encrypted secret consists of a version, the epoch of the cluster secret, a nonce, and the
+// ciphertext with its tag. The record that holds the secret is authenticated as associated data, so
+// a secret can't be copied into another record.
 package secrets
 
 import (

@@ -5,14 +5,14 @@ import (
 	"net/netip"
 )
 
-// Customer is who a node shares its resources out to: an account, or a client without a
-// known key. The zero value is the node itself, for its own work.
+// Customer is a consumer of a node's shared resources: an account, or a client without a known key.
+// The zero value stands for the node's own work.
 type Customer struct {
 	// ID names the account, the client's IPv4 address, or the /64 network of its IPv6
 	// address. All addresses of such a network usually belong to one connection.
 	ID string
 
-	around [len(networks)]string // the networks around an IPv6 address; "" for others
+	around [len(networks)]string // the /56 and /48 networks that contain an IPv6 address; otherwise ""
 }
 
 // networks are the IPv6 networks that providers also assign to a single customer: a /56
@@ -27,7 +27,7 @@ var networks = [...]struct {
 // user chooses the remaining bits of an address.
 const customerBits = 64
 
-// Account returns the customer with an account, a key, or another id of its own.
+// Account returns the customer for the id of an account or a key, or for any other id that is not an address.
 func Account(id string) Customer { return Customer{ID: id} }
 
 // Client returns the customer at an address.
@@ -45,9 +45,9 @@ func Client(a netip.Addr) Customer {
 
 func network(a netip.Addr, bits int) string { return netip.PrefixFrom(a, bits).Masked().String() }
 
-// Counted yields the names under which the resources of a customer are counted, and how
-// many times the limit of one customer applies to each. The first name is the
-// customer's ID. The networks around an IPv6 address follow, the smallest first.
+// Counted yields each name under which a customer's resources are counted, with a multiplier for
+// the per-customer limit. The customer's ID comes first. The IPv6 networks that contain its address
+// follow, the smallest first.
 func (c Customer) Counted(yield func(name string, times int64) bool) {
 	if !yield(c.ID, 1) {
 		return

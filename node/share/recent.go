@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
-// Recent keeps one value for each of the names that were asked for last.
+// Recent is an LRU cache of values by name. It is safe for concurrent use.
 type Recent[V any] struct {
 	mu   sync.Mutex
 	kept *simplelru.LRU[string, V]
@@ -21,7 +21,7 @@ func NewRecent[V any](size int) *Recent[V] {
 	return &Recent[V]{kept: kept}
 }
 
-// Of returns the value of name. For a new name, it keeps what create returns.
+// Of returns the cached value for a name. If there is none, it calls create and caches the result.
 func (r *Recent[V]) Of(name string, create func() V) V {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -31,15 +31,15 @@ type part struct {
 	users int // takers that hold something or wait
 }
 
-// New returns a Pool of total units. One customer can take at most each units.
+// New returns a Pool whose size in units is `total`. The argument `each` is the limit for one customer.
 func New(total, each int64) *Pool {
 	return &Pool{all: semaphore.NewWeighted(total), total: total, each: min(each, total), parts: map[string]*part{}}
 }
 
-// Take takes n units for the customer of ctx. It waits for them, but no longer than
-// wait. If n is larger than a customer's part, it takes the whole part. The node's own
-// work is limited only by the total. Take returns KindUnavailable (overloaded) if the
-// units do not become free in time.
+// Take takes n units for the customer in ctx. It blocks for at most the duration `wait`. If n is
+// above the per-customer limit, it takes the customer's whole part. The node's own work is limited
+// only by the total. Take returns KindUnavailable (overloaded) if the units do not become free in
+// time.
 func (p *Pool) Take(ctx context.Context, op string, n int64, wait time.Duration) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -74,8 +74,8 @@ func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
 	return s.Acquire(ctx, n) //nolint:wrapcheck // Take wraps it
 }
 
-// takePart takes n units of the customer's own part, and of the parts of the networks
-// around its address.
+// takePart counts n units against the customer's own limit, and against the limits of the IPv6
+// networks that contain its address.
 func (p *Pool) takePart(ctx context.Context, n int64) (leave func(), err error) {
 	n = min(n, p.each)
 	customer := CustomerOf(ctx)
@@ -131,10 +131,10 @@ type Counter struct {
 	open map[string]int64
 }
 
-// Enter counts one more open thing of a customer. It returns false if the customer
-// already has each things open, or if a network around its address has several times as
-// many, or most. An each of 0 means no limit. The caller must call leave when the thing
-// is closed.
+// Enter counts one more open item for a customer, and returns false if a limit is reached. The
+// argument `each` is the limit per customer; 0 means no limit. An IPv6 network that contains the
+// customer's address may have a multiple of that, capped by `most`. The caller must call leave when
+// the item is closed.
 func (c *Counter) Enter(customer Customer, each, most int64) (leave func(), ok bool) {
 	if each == 0 {
 		return func() {}, true
@@ -163,8 +163,8 @@ func (c *Counter) Enter(customer Customer, each, most int64) (leave func(), ok b
 	}, true
 }
 
-// HalfFull reports whether a customer, or a network around its address, has more than
-// half of the things open that Enter allows.
+// HalfFull reports whether a customer, or an IPv6 network that contains its address, uses more than
+// half of the limit that Enter applies.
 func (c *Counter) HalfFull(customer Customer, each, most int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,6 +176,6 @@ func (c *Counter) HalfFull(customer Customer, each, most int64) bool {
 	return false
 }
 
-// limitOf returns the limit for a name that counts times as much as one customer. No
-// network gets more than most, unless a single customer may have more.
+// limitOf returns the limit of a customer or network: times*each, capped by `most`. The result is
+// never below `each`, the limit of one customer.
 func limitOf(times, each, most int64) int64 { return min(times*each, max(each, most)) }

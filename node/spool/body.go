@@ -24,7 +24,7 @@ type TwiceRead struct {
 	body   io.Reader
 	head   []byte
 	disk   *diskWriter // for the bytes after head; nil if there are none
-	copied []byte      // the bytes that disk writes
+	copied []byte      // scratch copy of the bytes that are passed to the disk writer
 	leave  func()      // ends the reservation of the file
 	again  io.Closer   // the file that Again reads
 	err    error       // of the body or the disk; io.EOF at the body's end

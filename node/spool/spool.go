@@ -59,10 +59,10 @@ type File struct {
 	disk *diskWriter
 }
 
-// Write writes a body of at most limit bytes to disk and computes its CID. declared is
-// the size that the client announced, or negative if it announced none. Write returns
-// KindTooLarge (payload_too_large) if the body is larger than limit, and KindFull
-// (insufficient_storage) if the volume has too little free space.
+// Write writes a body to disk and computes its CID. The argument `declared` is the size that the
+// client announced, or negative if it announced none. Write returns KindTooLarge
+// (payload_too_large) if the body has more than `limit` bytes, and KindFull (insufficient_storage)
+// if the volume has too little free space.
 func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64) (*File, error) {
 	if declared > limit {
 		return nil, &storage.Error{
@@ -126,8 +126,8 @@ func (s *Spool) checkSpace(size int64) error {
 	return nil
 }
 
-// customerPart limits the bodies of one customer to 1/customerPart of the free space
-// above the floor. The same limit applies to a network around a client's address.
+// customerPart limits the bodies of one customer to 1/customerPart of the free space above
+// Volume.FloorBytes. The same limit applies to each IPv6 network that contains a client's address.
 const customerPart = 2
 
 // grow counts n more bytes of the bodies of a customer. It returns KindFull
@@ -144,7 +144,7 @@ func (s *Spool) grow(customer share.Customer, n int64) error {
 	defer s.mu.Unlock()
 	for name := range customer.Counted {
 		held := s.held[name] + n
-		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // until other uploads of this customer end
+		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // until the customer's other uploads end
 			return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", RetryAfter: time.Second}
 		}
 	}
@@ -178,8 +178,8 @@ func (s *Spool) create(ctx context.Context) (*diskWriter, error) {
 // may be unknown.
 const spaceCheckBytes = 1 << 20
 
-// diskWriter is a file of the spool. It is written while there is free space above the
-// floor. It keeps errors of the disk, so that they can be distinguished from errors of
+// diskWriter writes one file of the spool, and fails when the free space falls below
+// Volume.FloorBytes. It records disk errors, so that callers can tell them from errors in reading
 // the body.
 type diskWriter struct {
 	spool    *Spool

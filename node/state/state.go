@@ -34,7 +34,7 @@ type Options struct {
 	// CatchUp returns once this node has applied all that was committed when CatchUp was called
 	// (invariant I4). The error is KindUnavailable (no_leader).
 	CatchUp func(ctx context.Context) error
-	// Within returns once this node has applied all that was committed at most age ago.
+	// Within returns once this node's state lags behind the committed log by at most the duration `age`.
 	Within func(ctx context.Context, age time.Duration) error
 	// Leaderless reports whether there has been no leader for so long that requests should
 	// fail at once.
@@ -79,9 +79,8 @@ func (s *State) RunFor(ctx context.Context, a Actor, c meta.Command) error {
 	return err
 }
 
-// LookUp returns what look finds in this node's metadata. Before it reports that
-// nothing was found, it waits until this node has applied all that was committed when
-// LookUp was called.
+// LookUp calls the callback `look` to read from this node's metadata. If that finds nothing, LookUp
+// waits until this node has applied all that was committed before the call, and looks again.
 func LookUp[T any](ctx context.Context, s *State, look func() (T, bool, error)) (v T, found bool, err error) {
 	if v, found, err = look(); err != nil || found {
 		return v, found, err
@@ -92,9 +91,9 @@ func LookUp[T any](ctx context.Context, s *State, look func() (T, bool, error)) 
 	return look()
 }
 
-// LookUpLatest waits until this node has applied all that was committed when it was
-// called, and then returns what look finds. If look finds nothing, it returns the error
-// missing.
+// LookUpLatest waits until this node has applied all that was committed before the call. It then
+// returns the result of the callback `look`. If that finds nothing, the error is the argument
+// `missing`.
 func LookUpLatest[T any](ctx context.Context, s *State, missing error, look func() (T, bool, error)) (T, error) {
 	var none T
 	if err := s.CatchUp(ctx); err != nil {
@@ -129,8 +128,8 @@ type Page[T any] struct {
 // PageMax is how many entries a page has at most.
 const PageMax = 100
 
-// ReadPage waits until this node has applied all that was committed when it was called. It
-// then returns a page of at most limit entries, and at most PageMax, which read lists.
+// ReadPage waits until this node has applied all that was committed before the call. It then gets
+// one page from the callback `read`, with the limit capped at PageMax.
 func ReadPage[T any](ctx context.Context, s *State, limit int, read func(limit int) (items []T, next string, err error)) (Page[T], error) {
 	if err := s.CatchUp(ctx); err != nil {
 		return Page[T]{}, err

@@ -12,7 +12,7 @@ import (
 // Actor identifies the caller for whom a command is carried out.
 type Actor interface {
 	Actor() meta.Actor
-	Scope() string // in which the actor's Idempotency-Keys are unique
+	Scope() string // the namespace in which the actor's Idempotency-Keys are unique
 }
 
 // Idempotency is a client's Idempotency-Key. Request is the canonical text of the
@@ -28,8 +28,8 @@ type requestKey struct {
 	key   [32]byte
 }
 
-// Hashed returns an Idempotency-Key in the form that a command contains: hashes of the
-// key and of the request. more is the part of the canonical text that is known only
+// Hashed returns an Idempotency-Key in the form that a command contains: hashes of the key and of
+// the request. The argument `more` is the part of the request's canonical text that is known only
 // after the body was read.
 func (i *Idempotency) Hashed(c Actor, more string) *meta.Idempotency {
 	if i == nil {
@@ -46,8 +46,8 @@ func Submit[T any](ctx context.Context, s *State, c Actor, cmd meta.Command) (T,
 	return v, err
 }
 
-// SubmitUnder is Submit under an Idempotency-Key, or without one if idem is nil. replayed
-// reports that an earlier request with the same key did the work.
+// SubmitUnder is like Submit, with an Idempotency-Key unless idem is nil. The result `replayed` is
+// true if an earlier request with the same key did the work.
 func SubmitUnder[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *meta.Idempotency) (v T, replayed bool, err error) {
 	res, err := s.Log.Propose(ctx, meta.Header{Actor: c.Actor(), Idem: idem}, cmd)
 	if err == nil && res.Err != nil {
@@ -68,7 +68,8 @@ func ValueOf[T any](res meta.Result) (v T, replayed bool, err error) {
 	return v, res.Replayed, nil
 }
 
-// SubmitOnce is SubmitUnder with a client's Idempotency-Key, one request at a time.
+// SubmitOnce is like SubmitUnder, but refuses the request while another one with the same
+// Idempotency-Key is in progress on this node.
 func SubmitOnce[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *Idempotency) (v T, replayed bool, err error) {
 	release, err := s.LockKey(c, idem)
 	if err != nil {
