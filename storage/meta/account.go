@@ -11,7 +11,8 @@ func (t *tx) account(id string) (Account, bool) {
 	return table.Get[Account](t, key(tableAccounts).str(id))
 }
 
-// owner returns the account of a record, which must exist.
+// owner returns the account that a stored record names as its owner. A missing account means that the
+// metadata is damaged.
 func (t *tx) owner(id string) Account {
 	a, ok := t.account(id)
 	if !ok {
@@ -27,8 +28,8 @@ func (t *tx) putAccount(a Account) { table.Put(t, key(tableAccounts).str(a.ID), 
 // uploads are counted.
 const anonymous = ""
 
-// holder returns the account whose quota some content uses. The anonymous account has
-// no record. For it, holder returns an Account that contains only the usage counters.
+// holder returns the account to whose quota content is charged. The anonymous account has no
+// record, so for it the returned Account contains only the usage counters.
 func (t *tx) holder(id string) (Account, bool) {
 	if id != anonymous {
 		return t.account(id)
@@ -161,7 +162,8 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	return k
 }
 
-// keyIndex returns the value of [Key].Index for a new key.
+// keyIndex returns the value of [Key].Index for a new key: the current Raft index, or 0 below the
+// feature level LevelBuckets.
 func (t *tx) keyIndex() uint64 {
 	if t.level() < LevelBuckets {
 		return 0

@@ -126,8 +126,8 @@ func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 	return k
 }
 
-// accessKeys returns those keys that are access keys and not revoked. The result uses
-// the memory of the slice all.
+// accessKeys returns the keys that are neither master keys nor revoked. It filters its argument in
+// place.
 func accessKeys(all []Key) []Key {
 	return slices.DeleteFunc(all, func(k Key) bool { return k.master() || k.Revoked != 0 })
 }

@@ -33,10 +33,10 @@ func (f *FSM) KeysCreatedWith(keyID string) (all []Key, err error) {
 	return all, err
 }
 
-// Credentials lists the keys and logins that are valid for an account at the time now,
-// in Unix milliseconds. Keys are sorted by API and id. Each key is followed by the
-// logins that were opened with it. cursor is what the call for the previous page
-// returned as next, or "" for the first page. next is "" on the last page.
+// Credentials lists an account's keys and logins that are valid at `now`, in Unix milliseconds.
+// Keys are sorted by API and id. Each key is followed by the logins that were opened with it. The
+// cursor is "" for the first page, and otherwise the result `next` of the previous call. `next` is
+// "" on the last page.
 func (f *FSM) Credentials(account, cursor string, limit int, now int64) (items []Credential, next string, err error) {
 	page := credentialPage{limit: limit, now: now}
 	err = f.viewAtOnce("Credentials", func(r table.Reader) {
@@ -101,10 +101,9 @@ func (p *credentialPage) addKey(r table.Reader, position []byte) (more bool) {
 	return more
 }
 
-// credentialCursor decodes a cursor of Credentials. after is the position of the last
-// credential on the previous page. from is the position of the key to which that
-// credential belongs. The scan for the next page begins at from, because the key may
-// have further logins.
+// credentialCursor decodes a cursor of Credentials. The result `after` is the position of the last
+// credential on the previous page, and `from` is the position of that credential's key. The next
+// scan begins at that key, because it may have further logins.
 func credentialCursor(cursor string) (after, from []byte) {
 	if cursor == "" {
 		return nil, nil

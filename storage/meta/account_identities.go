@@ -35,7 +35,7 @@ type AdmitIdentity struct {
 	Subject string `cbor:"2,keyasint"`
 	Admin   bool   `cbor:"3,keyasint,omitempty"` // the provider gives the role of an administrator
 
-	// The fields below count only when the identity is connected.
+	// The fields below are used only when this command connects the identity with an account.
 
 	KeyID   string   `cbor:"4,keyasint"`
 	KeyName string   `cbor:"5,keyasint"`
@@ -59,7 +59,7 @@ const (
 	CodeIdentityUnknown = "identity_unknown" // no account is found, and none may be made
 	CodeIdentityRevoked = "identity_revoked"
 	CodeIdentityTaken   = "identity_taken" // it is connected with another account than the client's
-	CodeIdentityOther   = "identity_other" // the account with the address has another identity
+	CodeIdentityOther   = "identity_other" // the account with this email address has another identity
 )
 
 func identityID(issuer, subject string) string { return issuer + "\x00" + subject }
@@ -141,8 +141,9 @@ func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 	return k
 }
 
-// setIdentityRole gives the role of an administrator to an identity and its account, or takes it from both. The scope
-// of the key records that the provider gave the role. An account whose identity never had the scope keeps its role.
+// setIdentityRole grants or revokes the administrator role, for both an identity's key and its account.
+// The key's admin scope records that the provider granted the role. If the key lacks that scope,
+// nothing is revoked, so an account keeps a role that it got in another way.
 func (t *tx) setIdentityRole(k Key, admin bool) Key {
 	if !admin && !slices.Contains(k.Scopes, TokenAdmin) {
 		return k

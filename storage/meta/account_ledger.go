@@ -47,8 +47,8 @@ func customer(account string) string { return "customer:" + account }
 // that every JSON reader represents exactly.
 const balanceMax = 1<<53 - 1
 
-// post writes a ledger entry and changes the balance in a. The caller writes the
-// account. post refuses an entry whose id is taken. The caller has made all other checks.
+// post writes a ledger entry and updates a.BalanceCents. The caller must write the account. post
+// refuses an entry whose id is taken; all other checks are up to the caller.
 func (t *tx) post(a *Account, e Entry) {
 	switch customer(a.ID) {
 	case e.Credit:
@@ -85,8 +85,8 @@ func (t *tx) post(a *Account, e Entry) {
 	t.Add(key(tableEntriesOf).str(a.ID).u64(t.index).u64(uint64(t.ordinal)), []byte(e.ID))
 }
 
-// isDeposit reports whether an entry is a deposit. Its Reference comes with the request, and
-// tableDeposits ensures that none is used twice. All other entries use their own id as the
+// isDeposit reports whether an entry is a deposit. A deposit's Reference comes from the request,
+// and tableDeposits ensures that none is used twice. All other entries use their own id as the
 // Reference, which is unique already.
 func (e Entry) isDeposit() bool { return e.Kind == kindDeposit }
 

@@ -21,10 +21,10 @@ import (
 // that the CID contains it. The third is deleted content that is still on the disks.
 // Otherwise a client could store, delete and store again until the disks are full.
 //
-// From LevelDates on, a quota also limits records that take more room than a reference, or
-// have none. They count as further references. Each such record stores how many it counts,
-// and exactly these are subtracted when it goes. So records from below the level, which
-// count none, never make the numbers wrong.
+// From the feature level LevelDates on, a quota also limits records that are larger than a
+// reference, or have no reference. Each counts as extra references. The record stores that number,
+// and exactly that number is subtracted when the record is removed. Records from before LevelDates
+// store 0, so they never make the counters wrong.
 
 // referenceBytes determines how many references a quota allows: one for each
 // referenceBytes bytes of the quota.
@@ -34,8 +34,8 @@ const referenceBytes = 1 << 10
 // texts have n bytes.
 func referencesFor(n int) int64 { return max(1, (int64(n)+referenceBytes-1)/referenceBytes) }
 
-// strangersShare is the part of a quota that versions of public bins may use if nobody
-// with a key has written them: a hundredth.
+// strangersShare limits the versions of public bins that were written without a key. They may use
+// 1/strangersShare of the owner's quota.
 const strangersShare = 100
 
 // Usage counts the references of an account. It also counts deleted content whose last
@@ -46,7 +46,7 @@ type Usage struct { //nolint:recvcheck // readers get copies, counters are chang
 	Deleted      int64 `cbor:"3,keyasint,omitempty"` // number of deleted CIDs that nodes must not erase yet
 	DeletedBytes int64 `cbor:"4,keyasint,omitempty"`
 	Answers      int64 `cbor:"5,keyasint,omitempty"` // answers that are stored under Idempotency-Keys, from LevelDates on
-	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished uploads in parts that were begun at LevelDates or above
+	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished multipart uploads, if begun at LevelDates or above
 }
 
 // usageClass selects the counters to which a reference is added: those of
@@ -112,8 +112,8 @@ func (u Usage) plus(o Usage) Usage {
 	}
 }
 
-// countReferences adds n references without content to the free ones of an account. A
-// negative n subtracts them.
+// countReferences adds n to an account's unpaid references (Free.References), without adding bytes.
+// A negative n subtracts.
 func (t *tx) countReferences(account string, n int64) {
 	if n == 0 {
 		return
@@ -123,9 +123,9 @@ func (t *tx) countReferences(account string, n int64) {
 	t.putAccount(a)
 }
 
-// classify returns the usage class that a reference had before a change, and the class
-// that it has afterwards. cents is the price of the change. held is false if the
-// reference is new; its class is then first, or classFree if that is not set.
+// classify returns a reference's usage class before and after a change that costs `cents`. The
+// argument `held` is false for a new reference. A new reference starts in the class `first`, or in
+// classFree if `first` is not set.
 func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents int64) (was, now usageClass) {
 	switch {
 	case held:
@@ -140,10 +140,9 @@ func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents
 	return was, now
 }
 
-// endDeleted stops counting content as deleted, because the content has a reference
-// again or all nodes may erase it now. a is an account that the caller will write
-// afterwards, or nil. If the content is counted in a, endDeleted changes a without
-// writing it.
+// endDeleted stops counting content as deleted, because the content has a reference again or all
+// nodes may erase it now. The argument `a` is nil, or an account that the caller will write
+// afterwards. If the content is counted in that account, endDeleted changes it without writing it.
 func (t *tx) endDeleted(cid storage.CID, b *blobRecord, a *Account) {
 	by := b.Deleted
 	b.Deleted = deletedBy{}
@@ -160,9 +159,9 @@ func (t *tx) endDeleted(cid storage.CID, b *blobRecord, a *Account) {
 	t.putHolder(other)
 }
 
-// withinQuota refuses a new reference to the content cid if it would exceed a quota of
-// the account. free is true if nobody pays for the content. old is the reference that
-// the new one replaces, or nil.
+// withinQuota refuses a new reference to the content cid if it would exceed a quota of the account.
+// The argument `free` is true if nobody pays for the content, and `old` is the reference that the
+// new one replaces, or nil.
 func (t *tx) withinQuota(a Account, cid storage.CID, free bool, old *refID) {
 	if old != nil {
 		t.subtractReference(&a, *old)
@@ -170,17 +169,17 @@ func (t *tx) withinQuota(a Account, cid storage.CID, free bool, old *refID) {
 	t.withinQuotas(a, storedBytes(cid), 1, free)
 }
 
-// withinQuotas refuses size stored bytes with a number of references if they would exceed
-// a quota of the account.
+// withinQuotas refuses the command if the given additional bytes and references would exceed a
+// quota of the account.
 func (t *tx) withinQuotas(a Account, size, references int64, free bool) {
 	if refused := t.cache.settings.quotaRefusal(t.level(), a, size, references, free); refused != nil {
 		table.Ensure(refused)
 	}
 }
 
-// roomForAnswer refuses a request with an Idempotency-Key if its account has as many stored
-// answers as a quota allows references. Answers can't be dropped earlier than the APIs
-// promise.
+// roomForAnswer refuses a request with an Idempotency-Key if its account has too many stored
+// responses. The limit equals the number of references that a quota allows. Old responses can't be
+// dropped to make room, because the APIs promise to keep them.
 func (t *tx) roomForAnswer(h Header) {
 	if h.Idem == nil || t.level() < LevelDates {
 		return
@@ -198,8 +197,8 @@ func (t *tx) roomForAnswer(h Header) {
 	}
 }
 
-// countAnswer changes the number of answers that an account has under Idempotency-Keys by
-// n, which is 1 or -1. It returns false if the scope of the keys is not an account.
+// countAnswer adds n, 1 or -1, to the number of responses that are stored under an account's
+// Idempotency-Keys. It returns false if the scope of the keys is not an account.
 func (t *tx) countAnswer(scope string, n int64) bool {
 	a, ok := t.holder(scope)
 	if !ok {
@@ -210,17 +209,17 @@ func (t *tx) countAnswer(scope string, n int64) bool {
 	return true
 }
 
-// forStrangers returns the account as it counts for an update of a public bin without a
-// key. Such updates leave deleted content behind, too. It has the same limits as the
-// account's own, but does not use them up.
+// forStrangers returns a copy of the account for checking the quota of a keyless update to a public
+// bin. In the copy, only deleted content from such updates counts as deleted. So that content has
+// the same limits as the owner's deleted content, but does not use up the owner's allowance.
 func (a Account) forStrangers() Account {
 	a.Paid.Deleted, a.Paid.DeletedBytes = 0, 0
 	a.Free.Deleted, a.Free.DeletedBytes = a.Strangers.Deleted, a.Strangers.DeletedBytes
 	return a
 }
 
-// roomForStrangers reports whether content fits into the share of the account's quotas
-// that versions without a key may use.
+// roomForStrangers reports whether content fits into the share of an account's quotas for bin
+// versions that are written without a key.
 func (s Settings) roomForStrangers(a Account, cid storage.CID) bool {
 	for _, q := range s.quotas(a, true) {
 		q.bytes = (q.bytes + strangersShare - 1) / strangersShare
@@ -248,7 +247,8 @@ type quota struct {
 	used   Usage
 }
 
-// quotas returns the quotas of an account. free selects those for what nobody pays for.
+// quotas returns the quotas of an account. If `free` is true, they include the quota for unpaid
+// content, where it applies.
 func (s Settings) quotas(a Account, free bool) []quota {
 	all := quota{reason: "quota", bytes: cmp.Or(a.QuotaBytes, s.QuotaBytes), used: a.Paid.plus(a.Free)}
 	if a.ID == anonymous {
@@ -265,8 +265,8 @@ func (s Settings) quotas(a Account, free bool) []quota {
 	return []quota{all, unpaid}
 }
 
-// quotaRefusal returns an error if size more stored bytes with a number of references
-// would exceed a quota of the account. Otherwise it returns nil.
+// quotaRefusal returns an error if the given additional bytes and references would exceed a quota
+// of the account. Otherwise it returns nil.
 func (s Settings) quotaRefusal(level Level, a Account, size, references int64, free bool) *storage.Error {
 	for _, q := range s.quotas(a, free) {
 		if level < LevelBuckets {
@@ -350,7 +350,7 @@ func (f *FSM) CheckQuota(c Claim) error {
 	return nil
 }
 
-// holder returns an account. For anonymous, the returned account contains only the
+// holder returns an account. For the anonymous account id, the result contains only the usage
 // counters of all anonymous content.
 func (f *FSM) holder(account string) (a Account, ok bool, err error) {
 	if account != anonymous {
@@ -386,7 +386,7 @@ func (a *audit) deleted(r table.Reader) {
 	})
 }
 
-// answers counts the answers that each account has under Idempotency-Keys.
+// answers counts the responses that are stored under each account's Idempotency-Keys.
 func (a *audit) answers(r table.Reader) {
 	table.Scan(r, []byte{tableIdemAge}, func(k, v []byte) bool {
 		if len(v) > 0 {

@@ -17,8 +17,8 @@ const (
 
 	S3Read  = "read"
 	S3Write = "write"
-	// S3Append allows to read, and to add objects. It does not allow to replace or delete
-	// any, except locks.
+	// S3Append allows reading and adding objects. It allows replacing or deleting only the objects
+	// in folders called "locks".
 	S3Append = "append"
 
 	// Keys can have the scopes below once the cluster is at the feature level LevelDates.
@@ -27,7 +27,7 @@ const (
 	S3List   = "list"   // list buckets and objects
 	S3Put    = "put"    // add and replace objects
 	S3Delete = "delete" // delete objects
-	S3Bypass = "bypass" // shorten and end locks of objects, except those for compliance
+	S3Bypass = "bypass" // shorten or remove object locks, except in compliance mode
 )
 
 // Limits of [Key].Buckets.
@@ -46,9 +46,8 @@ type CreateS3Key struct {
 	Scopes  []string `cbor:"6,keyasint"`
 	Days    int      `cbor:"7,keyasint,omitempty"` // 0: the key does not expire
 	Buckets []string `cbor:"8,keyasint,omitempty"` // see [Key].Buckets
-	// Chosen means that a person chose the id or the secret. Members of older versions can't
-	// use such keys. Hash is then that of id and secret together, so that several keys can
-	// have the same secret.
+	// Chosen means that a person chose the id or the secret. Nodes of older versions can't use such
+	// keys. Hash then covers both id and secret, so that several keys can have the same secret.
 	Chosen bool `cbor:"9,keyasint,omitempty"`
 }
 

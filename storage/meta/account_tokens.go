@@ -185,9 +185,9 @@ func (f *FSM) Token(number int64) (k Key, found bool, err error) {
 	return k, found, err
 }
 
-// Tokens lists up to limit tokens with a number > after, sorted by number. An empty
-// account means all accounts. Revoked tokens are listed only if revoked is set. more
-// reports whether further tokens follow.
+// Tokens lists up to `limit` tokens whose number is greater than `after`, sorted by number. An
+// empty account means all accounts. Revoked tokens are listed only if `revoked` is true. The result
+// `more` reports whether further tokens follow.
 func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (tokens []Key, more bool, err error) {
 	err = f.viewAtOnce("Tokens", func(r table.Reader) {
 		eachToken(r, account, after, func(k Key) bool {
@@ -203,9 +203,9 @@ func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (toke
 	return tokens, more, err
 }
 
-// eachToken calls each(k) for every token k of an account with a number above after,
-// sorted by number. An empty account means all accounts. It stops when each returns
-// false.
+// eachToken calls the callback for each of an account's tokens whose number is greater than
+// `after`, in ascending order. An empty account means all accounts. It stops when the callback
+// returns false.
 func eachToken(r table.Reader, account string, after int64, each func(Key) bool) {
 	if account == "" {
 		table.ScanRange(r, tokenKey(after+1), []byte{tableTokens + 1}, func(row, _ []byte) bool {

@@ -12,12 +12,12 @@ import (
 	"ringbin/storage/table"
 )
 
-// Activity is an entry in the record of what happened in the cluster, for its operator. Commands write it in the
-// step in which it happens. [ObserveCluster] and [RecordActivity] report things that no other command shows.
+// Activity is an entry in the cluster's event log, which the operator reads. The command that causes an event also
+// writes its entry. [ObserveCluster] and [RecordActivity] report the events that no other command causes.
 type Activity struct {
 	Kind   string `cbor:"1,keyasint"`           // one of the constants below
 	Number int64  `cbor:"2,keyasint"`           // grows with each entry of any kind
-	Slot   int64  `cbor:"3,keyasint,omitempty"` // among the entries of its kind; a new entry replaces the one in its slot
+	Slot   int64  `cbor:"3,keyasint,omitempty"` // position in its kind's ring buffer; replaces the entry there
 	Date   int64  `cbor:"4,keyasint"`
 	// The meaning of the next fields depends on the kind.
 	Subject string `cbor:"5,keyasint,omitempty"`
@@ -32,8 +32,8 @@ const (
 	ActivityJoined    = "node_joined"      // Subject: name of the member
 	ActivityRemoved   = "node_removed"     // Subject: name of the member
 	ActivityLeader    = "leader"           // Subject: name of the member
-	ActivityProblem   = "problem"          // Subject: code of health; Amount: its count
-	ActivitySolved    = "problem_solved"   // Subject: code of health; Amount: milliseconds that it lasted
+	ActivityProblem   = "problem"          // Subject: code of the health problem; Amount: its count
+	ActivitySolved    = "problem_solved"   // Subject: code of the health problem; Amount: its duration in ms
 	ActivityReported  = "reported"         // Subject: name of what somebody has reported as abuse
 	ActivityDismissed = "report_dismissed" // Subject: name of what stays online
 	ActivityTakedown  = "takedown"         // Subject: name of what was taken down; Text: the reason
@@ -44,11 +44,11 @@ const (
 	ActivityLogin     = "operator_login"   // Subject: name of the member on which the operator logged in
 )
 
-// Limits of the record.
+// Limits of the event log.
 const (
 	ActivityKept = 90 * 24 * time.Hour
-	// ActivityMax is how many entries of each kind there are at most. So a member that comes and goes replaces
-	// only the entries about members.
+	// ActivityMax is the maximum number of entries of each kind. So a member that keeps going down
+	// and up pushes out only entries about members.
 	ActivityMax     = 1000
 	activityTextMax = 500 // bytes of a Subject or a Text
 	conditionsMax   = 1000
@@ -63,8 +63,8 @@ type RecordActivity struct {
 	Who string `cbor:"7,keyasint,omitempty"`
 }
 
-// ObserveCluster reports what the leader sees: who leads, and all that is wrong. Apply records how this differs from
-// the last report. Applying it returns nothing.
+// ObserveCluster reports the current leader and all problems that it sees. Apply logs an event for
+// each difference from the last report. Applying it returns nothing.
 type ObserveCluster struct {
 	Leader     storage.NodeID `cbor:"1,keyasint"`
 	Conditions []Condition    `cbor:"2,keyasint,omitempty"`
@@ -72,15 +72,15 @@ type ObserveCluster struct {
 
 // Condition is something that is wrong in the cluster for some time.
 type Condition struct {
-	Code  string         `cbor:"1,keyasint"`           // of health
+	Code  string         `cbor:"1,keyasint"`           // code of the health problem
 	Node  storage.NodeID `cbor:"2,keyasint,omitempty"` // the member that does not answer; empty: it is about the cluster
-	Count int64          `cbor:"3,keyasint,omitempty"` // when it began
+	Count int64          `cbor:"3,keyasint,omitempty"` // the problem's count when it began
 	Since int64          `cbor:"4,keyasint,omitempty"` // date; set by Apply
 }
 
 // Observed is what the leader has last reported.
 type Observed struct {
-	Since      int64          `cbor:"1,keyasint"` // date of the first report; the record begins there
+	Since      int64          `cbor:"1,keyasint"` // date of the first report; the event log begins then
 	Leader     storage.NodeID `cbor:"2,keyasint"`
 	Conditions []Condition    `cbor:"3,keyasint,omitempty"`
 }
@@ -102,7 +102,7 @@ var activities = declare(records[Activity]{
 	end: endOfActivity, ends: func(a Activity) int64 { return a.Date + ActivityKept.Milliseconds() },
 })
 
-// record adds an entry to the record of what happened.
+// record adds an entry to the event log. It does nothing below the feature level LevelDates.
 func (t *tx) record(a Activity) {
 	if t.level() < LevelDates {
 		return
@@ -166,7 +166,7 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 		case slices.ContainsFunc(now.Conditions, before.same):
 		case before.Node == "":
 			t.record(Activity{Kind: ActivitySolved, Subject: before.Code, Amount: lasted})
-		case there: // else it was removed, which is recorded
+		case there: // for a removed member, the removal has its own entry
 			t.record(Activity{Kind: ActivityBack, Subject: member.Name, Amount: lasted})
 		}
 	}
@@ -176,7 +176,7 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 
 func (c Condition) same(other Condition) bool { return c.Code == other.Code && c.Node == other.Node }
 
-// recordSettings records the names of the settings that differ. Values may be secret.
+// recordSettings logs an event with the names of the changed settings. It omits the values, which may be secret.
 func (t *tx) recordSettings(was, now *Settings) {
 	values := map[string]reflect.Value{}
 	eachSetting("", reflect.ValueOf(was).Elem(), func(name string, v reflect.Value) { values[name] = v })
@@ -187,14 +187,15 @@ func (t *tx) recordSettings(was, now *Settings) {
 			changed = append(changed, name)
 		}
 	})
-	slices.Sort(changed) // versions with another order of settings must write the same
+	slices.Sort(changed) // all versions of ringbin must write the same text, however they order settings
 	if len(changed) > 0 {
 		t.record(Activity{Kind: ActivitySettings, Text: strings.Join(changed, ", ")})
 	}
 }
 
-// Activities returns what happened until the time now, in Unix milliseconds, the newest first. before is the Number of
-// the last entry of the page before, or 0. more reports whether there are older entries.
+// Activities returns a page of the event log, newest first, without the entries that have expired at
+// `now` (Unix milliseconds). The argument `before` is the Number of the last entry on the previous
+// page, or 0. The result `more` reports whether there are older entries.
 func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, more bool, err error) {
 	err = f.viewAtOnce("Activities", func(r table.Reader) {
 		table.Scan(r, []byte{tableActivities}, func(k, v []byte) bool {

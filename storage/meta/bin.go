@@ -26,8 +26,8 @@ type Bin struct {
 	// from before the last time no longer belong to the bin, even if their records are
 	// not removed yet.
 	Clearings uint64 `cbor:"11,keyasint,omitempty"`
-	// XL marks a bin for large records. Such a bin never has versions or a collection,
-	// and lists of bins leave it out. Only clusters at [LevelBuckets] have XL bins.
+	// XL marks an extra-large bin. Such a bin never has versions or a collection, and lists of bins
+	// leave it out. XL bins need the feature level [LevelBuckets].
 	XL bool `cbor:"12,keyasint,omitempty"`
 }
 
@@ -57,7 +57,7 @@ type CreateBin struct {
 	Imported       *Origin           `cbor:"11,keyasint,omitempty"` // nil: the id is made of Random
 }
 
-// needs returns the lowest level at which the command may be proposed.
+// needs returns the lowest feature level of the cluster at which the command may be proposed.
 func (c CreateBin) needs() Level {
 	if c.Imported != nil {
 		return LevelDates
@@ -115,9 +115,9 @@ func binsOf(account, collection string) keyBuilder {
 	return key(tableBinsOf).str(account).str(collection)
 }
 
-// xlBins takes the place of a collection's id in the rows of XL bins. So these bins are in no list
-// that clients can read, since JSONBin has no collection for them. No collection has this id,
-// because ids are hexadecimal.
+// xlBins is the pseudo collection id under which extra-large (XL) bins are indexed. JSONBin has no
+// collection for them, so they appear in no list that clients can read. No real collection has this
+// id, because ids are hexadecimal.
 const xlBins = "xl"
 
 var bins = declare(records[Bin]{
@@ -205,7 +205,8 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	if c.Keyless && t.level() >= LevelDates {
 		class = classStrangers
 		if versioned && !t.cache.settings.roomForStrangers(a, c.CID) {
-			// The update replaces another one without a key, and never what the owner wrote.
+			// The share for keyless versions is full. Overwrite the latest content if it was also
+			// written without a key, but never what the owner wrote.
 			replaces := t.byStrangers(b)
 			versioned = !replaces
 		}

@@ -46,13 +46,13 @@ type binAccount struct {
 	Collections int64 `cbor:"3,keyasint,omitempty"`
 	SchemaDocs  int64 `cbor:"4,keyasint,omitempty"`
 
-	// Leaving are deleted collections that still have bins listed under them.
+	// Leaving has the ids of deleted collections whose bins are still indexed under them.
 	Leaving []string `cbor:"5,keyasint,omitempty"`
 
 	Month    int64 `cbor:"6,keyasint,omitempty"` // beginning of the month to which Requests applies
 	Requests int64 `cbor:"7,keyasint,omitempty"` // number of requests that were reserved in that month
 
-	Imported bool `cbor:"8,keyasint,omitempty"` // some ids are from another host, and begin with no time of this account
+	Imported bool `cbor:"8,keyasint,omitempty"` // some ids were imported, so they may start with any time
 }
 
 func binAccountKey(account string) []byte { return key(tableBinAccounts).str(account) }
@@ -192,6 +192,6 @@ func (c *check) queue() {
 	})
 }
 
-// waits reports whether a removal of this kind is scheduled for the record with this
-// id.
+// waits reports whether a removal is scheduled for the record with this id. The argument `end` is
+// the kind of removal.
 func (c *check) waits(end byte, id []byte) bool { return c.waiting[string(end)+string(id)] }

@@ -86,9 +86,9 @@ func (t *tx) ownCollection(h Header, account, id string) Collection {
 	return t.collection(account, id)
 }
 
-// validated refuses new content of a bin if it was not validated with the present
-// schema of the bin's collection. The proposing node validates the content, and the
-// schema might have changed since. doc and revision identify the schema that it used.
+// validated refuses new content of a bin if it was not validated with the current schema of the
+// bin's collection. The proposing node validates the content, and the schema might have changed
+// since. The arguments `doc` and `revision` identify the schema that the node used.
 func (t *tx) validated(collection, doc string, revision uint64) {
 	c, _ := table.Get[Collection](t, collectionKey(collection))
 	var d SchemaDoc
@@ -141,10 +141,10 @@ func leavingID(account, collection string) []byte {
 	return keyBuilder(nil).str(account).raw([]byte(collection))
 }
 
-// endCollection moves up to limit bins of a deleted collection to the list of bins that
-// are in no collection. It returns the number of changed records. Readers see the bins
-// in that list as soon as the collection is deleted. After the last bin, endCollection
-// removes row, which scheduled this move in tableDue.
+// endCollection moves up to `limit` bins of a deleted collection to the list of bins that are in no
+// collection. It returns the number of changed records. Readers see the bins in that list as soon
+// as the collection is deleted. After the last bin, it deletes `row`, the key in tableDue that
+// scheduled this move.
 func (t *tx) endCollection(row, id []byte, limit int) int {
 	account, collection, ok := strings.Cut(string(id), "\x00")
 	if !ok {

@@ -20,11 +20,11 @@ type heldContent struct {
 	account string // account whose quota the content uses
 	cid     storage.CID
 	taken   bool
-	class   usageClass // of a new reference; classNone: that of free content
+	class   usageClass // usage class of a new reference; classNone means classFree here
 }
 
-// Kinds of holders of refBin. The name of a holder begins with this byte, followed by an
-// id.
+// Kinds of records that hold a reference of the kind refBin. A holder's name is one of these bytes,
+// followed by an id.
 const (
 	holderBase    = 'b'
 	holderVersion = 'v'
@@ -67,8 +67,8 @@ func (h heldContent) record() refRecord {
 	return refRecord{Expires: never, Account: h.account, Class: h.class}
 }
 
-// roomFor refuses new content that would exceed a quota of the account. old is the
-// content that the new content replaces, or nil.
+// roomFor refuses new content that would exceed a quota of the account. The argument `old` is the
+// content that it replaces, or nil.
 func (t *tx) roomFor(a Account, cid storage.CID, old *heldContent) {
 	if old == nil || old.taken {
 		t.withinQuota(a, cid, true, nil)
@@ -77,9 +77,9 @@ func (t *tx) roomFor(a Account, cid storage.CID, old *heldContent) {
 	t.withinQuota(a, cid, true, new(old.ref()))
 }
 
-// putContent writes the reference to new content and removes the reference to old,
-// which may be nil. b is the record of the new CID; known is false if there is none
-// yet. The caller has checked that the content is allowed.
+// putContent writes the reference to the new content h, and removes the reference to `old`, which
+// may be nil. The argument b is the record of the new CID, and `known` is false if that record does
+// not exist yet. The caller has checked that the content is allowed.
 func (t *tx) putContent(h heldContent, b blobRecord, known bool, old *heldContent) {
 	if old != nil && old.holder == h.holder && old.cid == h.cid && old.taken == h.taken {
 		return // the holder has this content already
@@ -116,8 +116,8 @@ func (t *tx) markTakenDown(holder string) {
 	}
 }
 
-// change reads the record under the key k, changes it with the function by, and writes
-// it. The record must exist.
+// change reads the record under the key k, lets the callback modify it, and writes it back. The
+// record must exist.
 func change[T any](t *tx, k []byte, by func(*T)) {
 	v, ok := table.Get[T](t, k)
 	damagedIf(!ok, fmt.Sprintf("no record under key %x", k))

@@ -19,8 +19,8 @@ type BinList struct {
 	Limit      int
 }
 
-// BinsOf lists bins by id, which is the order of their creation. It returns KindInvalid,
-// field after, if the account never had a bin with the id l.After.
+// BinsOf lists bins by id, which is the order of their creation. It returns KindInvalid with the
+// field "after" if the account never had a bin with the id l.After.
 func (f *FSM) BinsOf(l BinList) (bins []Bin, err error) {
 	err = f.viewAtOnce("BinsOf", func(r table.Reader) {
 		bins = binsAt(r, l)
@@ -52,9 +52,9 @@ func binsAt(r table.Reader, l BinList) (bins []Bin) {
 // idTimeDigits is how many hexadecimal digits of an id are the time of its creation.
 const idTimeDigits = 12
 
-// checkAfter refuses a position that no page of the account's bins has ended with. The
-// bin may be deleted by now, so there may be no record of it. But its id begins with a time
-// between the creation of the account and that of its newest bin, unless it was imported.
+// checkAfter refuses l.After if it can't be the id of one of the account's bins. The bin may be
+// deleted by now, so the check uses the time at the start of the id. That time must lie between the
+// creation of the account and of its newest bin, unless the account has imported ids.
 func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	if l.After == "" {
 		return

@@ -65,7 +65,7 @@ func (b Bin) versionContent(n int64, r versionRecord) heldContent {
 	return heldContent{kind: refBin, holder: versionHolder(b.version(n)), account: b.Account, cid: r.CID, taken: r.Taken}
 }
 
-// contentAt is like versionContent, and reads the version.
+// contentAt reads version n of a bin from the database and returns its content. Version 0 is the base.
 func (b Bin) contentAt(r table.Reader, n int64) heldContent {
 	if n == 0 {
 		return b.base()
@@ -84,10 +84,10 @@ func (t *tx) content(b Bin, n int64, isNew bool) *heldContent {
 	return new(b.contentAt(t, n))
 }
 
-// setContent gives version n of a bin new content. content is the record of the new
-// CID; known is false if there is none yet. old is the content that the new content
-// replaces, or nil. Version 0 is the base, which is part of b; the caller must then
-// write b. class is that of [heldContent].
+// setContent gives version n of a bin new content. Version 0 is the base, which is part of b; the
+// caller must then write b. The argument `content` is the record of the new CID, and `known` is
+// false if that record does not exist yet. `old` is the replaced content, or nil. `class` is the
+// usage class of the new reference.
 //
 //nolint:revive // the parts of one decision; a struct of them would have no other use
 func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usageClass, content blobRecord, known bool, old *heldContent) {
@@ -102,8 +102,8 @@ func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usag
 	t.putContent(h, content, known, old)
 }
 
-// byStrangers reports whether the latest content of a bin was written without a key, at
-// LevelDates or above.
+// byStrangers reports whether the latest content of a bin was written without a key. That is
+// recorded only from the feature level LevelDates on.
 func (t *tx) byStrangers(b Bin) bool {
 	latest := t.content(b, b.Versions, false)
 	r, _ := t.reference(latest.ref())
@@ -159,9 +159,9 @@ func splitClearedID(id []byte) (bin string, clearing uint64) {
 	return string(id[:len(id)-9]), binary.BigEndian.Uint64(id[len(id)-8:])
 }
 
-// endVersions removes up to limit versions that no longer belong to their bin, and
-// returns the number of removed records. After the last version it also removes row,
-// which scheduled the removal in tableDue.
+// endVersions removes up to `limit` versions that no longer belong to their bin, and returns the
+// number of removed records. After the last version it also deletes `row`, the key in tableDue that
+// scheduled the removal.
 func (t *tx) endVersions(row, id []byte, limit int) int {
 	bin, clearing := splitClearedID(id)
 	prefix := versionsOf(bin, clearing)

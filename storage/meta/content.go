@@ -16,9 +16,9 @@ func (t *tx) upload(cid storage.CID, account string) (refRecord, bool) {
 // seconds. API answers show no milliseconds.
 func (t *tx) wholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
 
-// uploadTime returns the Uploaded time of a new upload. Its milliseconds count the
-// uploads of the account in this second, so that lists are in order. Only more than
-// 1000 uploads in one second share a time.
+// uploadTime returns the Uploaded time of a new upload. The millisecond part is a sequence number
+// for the account's uploads within that second, so that lists keep their order. Uploads share a
+// time only if there are more than 1000 in one second.
 func (t *tx) uploadTime(a Account) int64 {
 	now := t.wholeSeconds()
 	if t.level() < LevelBuckets || a.LastUpload < now {
@@ -85,9 +85,9 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	return r
 }
 
-// AddedDays returns by how many days a reference becomes longer if its content is uploaded again for
-// a number of days. These are whole days, and exactly these are charged. So nobody gains unpaid time
-// by uploading the same content repeatedly. now and expires are Unix times in milliseconds.
+// AddedDays returns by how many whole days an upload's expiry moves if the same content is uploaded
+// again for the given number of days. Exactly these days are charged, so repeated uploads gain no
+// unpaid time. The arguments `now` and `expires` are in Unix milliseconds.
 func AddedDays(now, expires int64, days int) int {
 	return int(max(0, (now+int64(days)*dayMillis-expires)/dayMillis))
 }

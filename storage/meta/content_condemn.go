@@ -35,16 +35,15 @@ func (s Settings) graceMillis() int64 { return s.DeletionGraceSeconds * 1000 }
 // a node's confirmation that it has stored a copy.
 func (s Settings) receiptMillis() int64 { return min(receiptMaxAge, s.graceMillis()/2) }
 
-// UnclaimedMillis returns how long a node keeps bytes that no reference names, after it
-// has last received or confirmed them. By then every receipt for them has expired, so
-// no new reference can name them. The time is a third longer than a receipt is valid.
-// In this margin an upload that takes long can confirm its copies again.
+// UnclaimedMillis returns how long a node keeps an unreferenced blob after it last received or
+// confirmed it. By then every receipt for the blob has expired, so no new reference can name it.
+// The time is 4/3 of a receipt's lifetime. The margin lets a slow upload confirm its copies again.
 func (s Settings) UnclaimedMillis() int64 { return s.receiptMillis() * 4 / 3 }
 
-// condemnedMillis returns how long the record of content is kept after its Condemn. A
-// node that was offline for a shorter time can still read in the record that it may
-// erase its copy. The time is longer than the grace plus the lifetime of a receipt. So
-// when the record is dropped, singleFloor refuses no receipt that would still be valid.
+// condemnedMillis returns how long the record of content is kept after a Condemn command has
+// allowed its erasure. A node that was offline for a shorter time still finds in the record that it
+// may erase its copy. The time exceeds the deletion grace plus a receipt's lifetime. So raising
+// singleFloor when the record is dropped refuses no receipt that would still be valid.
 func (s Settings) condemnedMillis() int64 { return 2 * s.graceMillis() }
 
 // receiptsSince returns the time before which receipts are invalid. A node erases bytes
@@ -91,8 +90,8 @@ func splitQueueKey(k []byte) storage.CID {
 	return cidIn(k[1+8:])
 }
 
-// due returns up to limit CIDs from tableUnreferenced or tableCondemned, the oldest first. It
-// returns only those whose time in the table is not later than until. more reports
+// due returns up to `limit` CIDs from tableUnreferenced or tableCondemned, the oldest first. It
+// returns only those that were queued at or before the time `until`. The result `more` reports
 // whether further CIDs are due.
 func due(r table.Reader, letter byte, until int64, limit int) (cids []storage.CID, more bool) {
 	if until < 0 {
@@ -123,7 +122,7 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 			var kept bool
 			b, kept = t.dropReferences(cid, dropRefsMax-res.Dropped)
 			res.Dropped += int(was - b.References)
-			if kept { // look again after another grace
+			if kept { // an object lock keeps a reference: try again after another grace period
 				b.Unreferenced = t.now.Running
 				t.putBlob(cid, b)
 				continue
@@ -147,9 +146,9 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 	return res
 }
 
-// dropReferences removes up to limit references to a CID, and updates the pastes, bins
-// and notes that they belong to. It returns the changed record of the blob. kept reports that
-// locks of objects have kept some of these references.
+// dropReferences removes up to `limit` references to a CID, and updates the pastes, bins and notes
+// that they belong to. It returns the changed record of the blob. The result `kept` is true if S3
+// object locks prevented the removal of some references.
 func (t *tx) dropReferences(cid storage.CID, limit int) (b blobRecord, kept bool) {
 	for _, id := range t.referencesOf(cid, limit) {
 		if t.isKept(id) {
