@@ -120,9 +120,9 @@ func (b *blobFiles) drop(cid CID) {
 	delete(b.open, cid)
 }
 
-// read reads a blob's chunks into buf, from chunk i on. It stops before a chunk that fails a check,
-// begins at end or later, or has no room for itself and its checksum. If the bool is false, it read
-// nothing, and the caller must read chunk i through Pebble.
+// read reads a blob's chunks into buf, starting with chunk i. It stops at the first chunk that
+// fails a check, begins at or after the offset `end`, or does not fit into buf with its checksum.
+// If the bool is false, it read nothing, and the caller must read chunk i through Pebble.
 func (b *blobFiles) read(cid CID, i, end int64, buf []byte) ([]byte, bool) {
 	b.mu.Lock()
 	f := b.open[cid]

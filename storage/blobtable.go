@@ -116,8 +116,8 @@ func (t *blobTable) handle(n int) []byte {
 // appendBlockEnd appends the compression byte and the checksum that follow each block.
 func appendBlockEnd(b []byte) []byte { return endBlock(b, 0, 0) }
 
-// endBlock is appendBlockEnd for a caller that already has begun, the CRC of the block's first n
-// bytes. Reusing begun saves a second pass over a large value.
+// endBlock is like appendBlockEnd, but continues from `begun`, the CRC of the block's first n
+// bytes. That saves a second pass over a large value.
 func endBlock(b []byte, begun uint32, n int) []byte {
 	b = append(b, noCompress)
 	crc := crc32.Update(begun, crcTable, b[n:])

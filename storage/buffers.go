@@ -6,9 +6,9 @@ import "sync"
 // also wakes the client, which costs as much as copying 100 KiB.
 const readChunks = 8
 
-// readBuffersMax limits how many readers of a Store have a buffer for readChunks chunks. Further ones
-// have room for one chunk. Readers keep their buffers while they wait for slow clients, of which a
-// node may have thousands.
+// readBuffersMax limits how many readers of a Store get a large buffer, for readChunks chunks.
+// Further readers get a buffer for one chunk. The limit is needed because a reader keeps its buffer
+// while it waits for a slow client, and a node may have thousands of those.
 const readBuffersMax = 32
 
 var (

@@ -34,7 +34,7 @@ func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) {
 	if int64(len(content)) != cid.Size() {
 		return VerifiedBlob{}, LengthMismatch(cid.Size(), int64(len(content)))
 	}
-	crc := crcOfPiece(crcOfCID(cid), 0, content) // before the hash: so damage in memory fails one of the two
+	crc := crcOfPiece(crcOfCID(cid), 0, content) // before hashing, so memory corruption fails the CRC or the hash
 	if got := SumCID(content); got != cid {
 		return VerifiedBlob{}, DigestMismatch(cid, got)
 	}
@@ -104,8 +104,8 @@ type bundle struct {
 	writes  []bundleWrite
 }
 
-// bundleWrite describes what to write for one blob: the whole blob, or only a newer mark. A mark
-// has the generation and time of a copy. The mark is enough if the store has a good copy already.
+// bundleWrite describes what to write for one blob. If the store has a good copy already, that is
+// only a newer mark (the row with the copy's generation and time). Otherwise it is the whole blob.
 type bundleWrite struct {
 	i       int
 	whole   bool

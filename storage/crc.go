@@ -4,17 +4,17 @@ import "hash/crc32"
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// CRC joins checksums of one kind, as hash/crc32 and hash/crc64 compute them.
+// CRC combines the checksums of adjacent pieces of data, for one polynomial of hash/crc32 or hash/crc64.
 //
-// A CRC is a polynomial over GF(2), modulo the polynomial of its kind. Its highest bit is the coefficient of x^0. All
-// of them are kept in the high bits of 64, so that one multiplication serves for each length.
+// A checksum is a polynomial over GF(2), modulo the generator polynomial. Its highest bit is the coefficient of x^0.
+// Values are kept in the high bits of a uint64, so that the same multiplication works for 32 and 64 bits.
 type CRC struct {
 	low     int    // bits that are not used
 	poly    uint64 // without its highest power
 	squares [64]uint64
 }
 
-// NewCRC returns the kind of CRC with a polynomial and a length in bits, 32 or 64.
+// NewCRC returns a CRC for the generator polynomial poly. The checksums have 32 or 64 bits.
 func NewCRC(poly uint64, bits int) *CRC {
 	c := &CRC{low: 64 - bits, poly: poly << (64 - bits)}
 	// The powers x^8, x^16, x^32 and so on, each the square of the previous one. Join multiplies some of them to get any

@@ -17,7 +17,7 @@ const (
 	damageLogEvery   = 10 * time.Second
 )
 
-// damage has what is known of the corrupt blocks in a store's database.
+// damage tracks the corrupt blocks that were found in a store's database.
 type damage struct {
 	full   chan struct{} // has an element if the database must be replaced
 	healed atomic.Int64  // how often forget dropped remembered errors
@@ -103,9 +103,9 @@ func (d *damage) check() {
 	}
 }
 
-// get calls use with the value of a row that belongs to cid. The value is valid only until use
-// returns. The error is pebble.ErrNotFound if there is no such row. It is KindCorrupt if the row
-// can't be read or use returns an error.
+// get reads a row that belongs to cid, and passes its value to the callback `use`. The value is
+// valid only during that call. The error is pebble.ErrNotFound if there is no such row. It is
+// KindCorrupt if the row can't be read or the callback returns an error.
 //
 // get remembers the errors of corrupt blocks, because a second read of such a block is expensive:
 // Pebble searches for the flipped bit for a second or more.
@@ -170,8 +170,8 @@ func (d *damage) forget(cid CID) {
 	}
 }
 
-// mayLog limits messages that can repeat many times a second to one every damageLogEvery. If ok is
-// true, suppressed is the number of messages dropped since the last one.
+// mayLog rate-limits messages that can repeat many times a second: it allows one per
+// damageLogEvery. If ok is true, `suppressed` is the number of messages dropped since the last one.
 func (d *damage) mayLog() (suppressed int, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Erase removes a blob if the copy's generation is below the given one. The generation is the Raft
-// index that this node had applied when it last received or confirmed the copy. Erase reports
-// whether it removed the blob.
+// Erase removes a blob if the copy's generation is less than the argument `below`. The generation
+// is the Raft index that this node had applied when it last received or confirmed the copy. Erase
+// reports whether it removed the blob.
 func (s *Store) Erase(cid CID, below uint64) (bool, error) {
 	return s.EraseIf(context.Background(), cid, func(held BlobInfo) (bool, error) { return held.Generation < below, nil })
 }
@@ -69,14 +69,14 @@ func (s *Store) eraseSmall(cid CID) error {
 	return b.Commit(s.sync) //nolint:wrapcheck // wrapped by EraseIf
 }
 
-// eraseLarge excises a blob's table from the database, which frees its disk space at once. A range
-// deletion would make a compaction rewrite the large blobs on both sides of it. If power is lost
-// before the blob's mark is deleted, the next Put of the CID overwrites the mark.
+// eraseLarge excises a blob's table from the database, which frees its disk space at once. A range deletion
+// would make a compaction rewrite the large blobs on both sides of it. Power loss may leave the blob's mark
+// (the row with its generation and time) behind. The next Put of the CID overwrites it.
 func (s *Store) eraseLarge(ctx context.Context, cid CID) error {
 	start, end := s.lay.span(cid)
 	var err error
-	// While blobs are still being counted nothing is excised: the counter's snapshot would lose the
-	// table, too.
+	// Do not excise while countHeld is still counting the blobs at startup. An excise would also
+	// remove the table from the snapshot that countHeld reads.
 	counted := s.counts.counted.Load()
 	if counted {
 		err = s.db.Excise(ctx, pebble.KeyRange{Start: start, End: end})
@@ -91,8 +91,8 @@ func (s *Store) eraseLarge(ctx context.Context, cid CID) error {
 	return s.db.Delete(markKey(cid), s.sync) //nolint:wrapcheck // wrapped by EraseIf
 }
 
-// Small blobs are rewritten once the erased bytes reach a share of the stored ones. That bounds how
-// often each byte is written.
+// Small blobs are compacted once the erased bytes reach a fraction of the stored bytes. That
+// threshold bounds write amplification.
 const (
 	garbageShare = 4 // 1/4 of the small blobs' bytes
 	garbageMin   = 64 << 20

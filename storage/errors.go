@@ -86,7 +86,7 @@ func Wrap(op string, kind Kind, err error) error {
 	return E(op, kind, err)
 }
 
-// Invalid returns the error for one invalid input field. want describes a valid value.
+// Invalid returns the error for one invalid input field. The argument `want` describes a valid value.
 func Invalid(op, code, field, want string) *Error {
 	return &Error{Op: op, Kind: KindInvalid, Code: code, Field: field, Details: map[string]any{field: want}}
 }

@@ -67,8 +67,8 @@ const pooledMin = PieceBytes / 4
 
 var pieceBuffers = sync.Pool{New: func() any { return new([pieceOverhead + PieceBytes]byte) }}
 
-// NewPiece returns a piece with room for the given number of bytes, up to PieceBytes. The caller
-// holds the first reference.
+// NewPiece returns a piece with room for the given number of bytes, up to PieceBytes. Its reference
+// count starts at 1, and the caller must release it.
 func NewPiece(room int64) *Piece {
 	p := &Piece{}
 	if room < pooledMin {

@@ -22,8 +22,8 @@ type ingested struct {
 	err   error
 }
 
-// do returns when the table at path is ingested. Either this call ingests it with take, or the call
-// of another goroutine does.
+// do returns when the table at path is ingested. Either this call ingests it through the callback
+// `take`, or a concurrent call ingests it as part of its group.
 func (q *ingests) do(path string, take func(paths []string) error) error {
 	t := &ingested{path: path, ready: make(chan struct{})}
 	q.mu.Lock()

@@ -86,8 +86,8 @@ func markKey(cid CID) []byte {
 	return b
 }
 
-// blobRow and markRow return the hashes under which the store's filter knows a blob's header and
-// its mark. A writer must add the hash of such a row to the filter before it writes the row.
+// blobRow and markRow return the hashes that represent a blob's header row and its mark row in the
+// filter Store.rows. A writer must add the hash to the filter before it writes the row.
 func blobRow(cid CID) [rowfilter.HashBytes]byte { return [rowfilter.HashBytes]byte(cid.payload[:]) }
 
 func markRow(cid CID) [rowfilter.HashBytes]byte {
@@ -158,7 +158,7 @@ func parseHeader(cid CID, b []byte) (m Mark, tiny []byte, err error) {
 // generation, time and flags.
 const (
 	markBytes       = 8 + 8 + 1
-	flagCorrupt     = 1 // the copy failed a check; 0239ac2 and db00ed9 also wrote the flag 2, for erased copies
+	flagCorrupt     = 1 // the copy failed a check; commits 0239ac2 and db00ed9 also wrote flag 2, for erased copies
 	framedMarkBytes = markBytes + checksumBytes
 )
 

@@ -68,8 +68,8 @@ func (s *Store) listClass(snapshot *pebble.Snapshot, class byte, in span, limit 
 	return append(infos, rest...), err
 }
 
-// listSound is listClass for a range without corrupt tables. It reads headers and marks in one pass,
-// which takes a fraction of the time of two look-ups for each blob.
+// listSound is listClass for a range without corrupt tables. It reads the blobs' header rows and
+// mark rows in one pass, which is much faster than two look-ups for each blob.
 func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]BlobInfo, error) {
 	marks, err := newMarks(snapshot, in.after)
 	if err != nil {
@@ -167,8 +167,8 @@ func soundInfo(cid CID, header *pebble.Iterator, marks *marks) (BlobInfo, error)
 	}, err
 }
 
-// marks iterates over the marks: the newer facts about copies that are stored beside the blobs. It
-// advances in parallel with an iterator over the headers.
+// marks iterates over the mark rows. A mark holds a copy's generation, time and flags if they changed after
+// its header was written. The iterator advances in step with an iterator over the headers.
 type marks struct {
 	it *pebble.Iterator
 	ok bool // the iterator is at a mark
@@ -212,11 +212,11 @@ func (m *marks) of(cid CID) (Mark, byte, error) {
 type StoreStats struct {
 	Blobs   int64
 	Bytes   int64 // of content
-	Counted bool  // false while the blobs from before the start are still being counted
+	Counted bool  // false until the blobs that existed at startup are counted
 }
 
-// counts has the counters that StoreStats reports. countHeld adds the blobs from before the start;
-// Put and Erase update the counters for blobs that are written or erased after the start.
+// counts has the counters that StoreStats reports. countHeld adds the blobs that existed at
+// startup. Put and Erase keep the counters up to date afterwards.
 type counts struct {
 	blobs, bytes atomic.Int64
 	small        atomic.Int64 // the part of bytes that belongs to small blobs
@@ -231,9 +231,9 @@ func (c *counts) add(cid CID, blobs int64) {
 	}
 }
 
-// countHeld counts the blobs from before the start, and adds them and all marks to the filter of
-// rows. A blob that is written while the count starts may be counted twice, or not at all. The next
-// start corrects that.
+// countHeld counts the blobs that exist at startup, and adds their header rows and all mark rows to
+// the filter s.rows. A blob that is written while the count starts may be counted twice, or not at
+// all. The next start corrects that.
 func (s *Store) countHeld(ctx context.Context, snapshot *pebble.Snapshot) {
 	defer func() { _ = snapshot.Close() }()
 	const page = 1000

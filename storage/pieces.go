@@ -21,11 +21,11 @@ type Pieces struct {
 	rest []byte // of the last piece, not returned yet
 }
 
-// NewPieces returns a stream of the pieces that next returns. The stream ends with the first error
-// of next; io.EOF is the regular end. A piece must stay valid until next is called again.
+// NewPieces returns a stream of the pieces that the callback `next` returns. The callback's first error ends
+// the stream; io.EOF is the regular end. A piece must stay valid until the callback is called again.
 func NewPieces(next func() ([]byte, error)) *Pieces { return &Pieces{next: next} }
 
-// load calls next if rest is empty. A piece that is returned together with an error is dropped.
+// load fetches the next piece if p.rest is empty. A piece that is returned together with an error is dropped.
 func (p *Pieces) load() error {
 	if len(p.rest) > 0 {
 		return nil

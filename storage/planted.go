@@ -1,9 +1,9 @@
 package storage
 
-// Bug is a deliberate bug, which proves that the tests notice it. Only a build with the tag teeth
-// contains the code of the bugs, and the environment variable RINGBIN_PLANT turns on one of them.
-// Each bug is at a place where a programmer might make the same mistake, and runs only if
-// [BugEnabled] returns true.
+// Bug is a deliberate bug, which proves that the tests notice it. The bugs are compiled in only
+// with the build tag "teeth", and the environment variable RINGBIN_PLANT turns on one of them. Each
+// bug is at a place where a programmer might make the same mistake, and runs only if [BugEnabled]
+// returns true.
 type Bug string
 
 // The deliberate bugs.

@@ -2,6 +2,6 @@
 
 package storage
 
-// BugEnabled reports whether a deliberate bug is turned on. It is always false here, because only
-// builds with the tag teeth contain the bugs.
+// BugEnabled reports whether a deliberate bug is turned on. It is always false here, because the
+// bugs are compiled in only with the build tag "teeth".
 func BugEnabled(Bug) bool { return false }

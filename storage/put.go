@@ -38,10 +38,10 @@ func (s *Store) Put(ctx context.Context, cid CID, body io.Reader, m Mark) (BlobI
 	return s.putLarge(ctx, cid, body, m)
 }
 
-// PutVerified is Put for a body that its sender hashes. That saves hashing the body on this node
-// again. The body must return io.EOF only after the sender has confirmed that all of it matches
-// cid. A checksum must have protected each byte on its way here. The caller decides which senders
-// to trust. Nothing is visible before the body has ended.
+// PutVerified is like Put, but does not hash the body, because its sender does. The body must
+// return io.EOF only after the sender has confirmed that all of it matches cid. A checksum must
+// have protected each byte on its way here. The caller decides which senders to trust. The blob is
+// not visible before the body has ended.
 func (s *Store) PutVerified(ctx context.Context, cid CID, body io.Reader, m Mark) (BlobInfo, error) {
 	return s.Put(ctx, cid, verifiedBody{body}, m)
 }
@@ -98,9 +98,9 @@ func smallBatchBytes(content []byte) int { return len(content) + 4*blobKeyBytes 
 // addSmall adds all rows of a small blob to a batch. It builds each value and its checksum directly
 // in the batch's memory, which saves a copy.
 //
-// newMark is true if the store has a copy or a mark of the blob already, even one that can't be
-// read. addSmall then writes a new mark. Deleting the old one is not enough: for a deleted key,
-// Pebble reads on into older tables and finds the corrupt block again. For a written key it does not.
+// newMark is true if the store already has a copy of the blob or a mark (the row with its generation and
+// time), even an unreadable one. addSmall then overwrites the mark. Deleting it is not enough: for a deleted
+// key, Pebble reads on into older tables and finds the corrupt block again. For a written key it does not.
 func (s *Store) addSmall(b *pebble.Batch, cid CID, content []byte, m Mark, newMark bool) error {
 	if newMark { // replaces a corrupt copy, or an older mark
 		start, end := s.lay.span(cid)
@@ -163,12 +163,12 @@ func (s *Store) putLarge(ctx context.Context, cid CID, body io.Reader, m Mark) (
 	return info, errors.Join(err, s.unstage(path))
 }
 
-// ingest links a blob's table into the database, and syncs directory and manifest. If newMark is
-// true, it also writes a new mark; see addSmall. The caller holds the CID's lock.
+// ingest links a blob's table into the database, and syncs directory and manifest. If newMark is true, it
+// also overwrites the row with the copy's generation and time. The caller holds the CID's lock.
 //
 // The same step excises the table of a corrupt copy. If the corrupt table stayed below the new one,
-// every list and compaction would read it. While blobs are still being counted, nothing is excised:
-// the counter's snapshot would lose the table, too.
+// every list and compaction would read it. Nothing is excised while countHeld is still counting the
+// blobs at startup, because its snapshot would lose the table, too.
 func (s *Store) ingest(ctx context.Context, path string, info BlobInfo, newMark bool) error {
 	var err error
 	if start, end := s.lay.span(info.CID); newMark && s.counts.counted.Load() {

@@ -21,12 +21,12 @@ func (s *Store) Stat(cid CID) (BlobInfo, bool, error) {
 type copyState struct {
 	BlobInfo
 	fault  error  // the failed check of this look-up; nil if the copy was quarantined before
-	marked bool   // there is a mark, even if it is unreadable or there is no copy
+	marked bool   // a mark row exists, even if it is unreadable or there is no copy
 	tiny   []byte // the content of a tiny blob, which is part of the header
 }
 
-// lookUp reads what is stored about a copy: its header, and its mark, which has newer facts. The
-// bool is false if there is no copy.
+// lookUp reads a copy's header row and its mark row, which holds later changes of generation, time
+// and flags. The bool is false if there is no copy.
 func (s *Store) lookUp(cid CID) (copyState, bool, error) {
 	if cid.Inline() || s.rows.Excludes(blobRow(cid)) && s.rows.Excludes(markRow(cid)) {
 		return copyState{}, false, nil
@@ -131,7 +131,7 @@ func (s *Store) openCopy(ctx context.Context, cid CID, offset, length int64) (*R
 	return r, nil
 }
 
-// reader returns a reader that knows nothing of the copy yet.
+// reader checks the range and returns a Reader for it, without looking the copy up yet.
 func (s *Store) reader(ctx context.Context, cid CID, offset, length int64) (*Reader, error) {
 	if offset < 0 || offset > cid.Size() || length > cid.Size()-offset {
 		return nil, E("storage.Open", KindRange, fmt.Errorf("%d bytes from %d of %d", length, offset, cid.Size()))
@@ -173,7 +173,7 @@ func (r *Reader) find() error {
 	return nil
 }
 
-// setContent provides the range from content that is in memory.
+// setContent makes the reader serve its range from b, which is the blob's whole content.
 func (r *Reader) setContent(b []byte) {
 	r.rest, r.offset = b[r.offset:r.end], r.end
 }
@@ -191,7 +191,7 @@ func (r *Reader) takeBuffer() {
 	r.buf = r.pool.get(r.s.lay)
 }
 
-// InMemory reports whether all that follows is in memory, so that no read waits for the disk.
+// InMemory reports whether the rest of the range is in memory, so that no further read waits for the disk.
 func (r *Reader) InMemory() bool { return r.offset >= r.end }
 
 // Reader reads a blob. It checks the CRC of each chunk before it returns any of its bytes. It reads
@@ -267,8 +267,8 @@ func (r *Reader) piece() ([]byte, error) {
 	}
 }
 
-// fetch reads chunk i into buf, and further ones that begin before end, if they can be read without
-// Pebble. It must not use what changes in the Reader, because piece may have returned already.
+// fetch reads chunk i into buf. If it can bypass Pebble, it also reads further chunks that begin before the offset
+// `end`. It must not use the Reader's mutable fields, because its caller, Reader.piece, may have returned already.
 func (r *Reader) fetch(i, end int64, buf []byte) ([]byte, error) {
 	if !r.scrub {
 		if chunks, ok := r.s.files.read(r.cid, i, end, buf); ok {

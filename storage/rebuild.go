@@ -15,8 +15,8 @@ import (
 // Adopt, and fetches the rest from its peers. When nothing is missing, EndRebuild removes the old
 // database.
 //
-// Only copies in the new database count for Stat, List and Confirm. So the node gives no receipt,
-// which confirms a stored copy, for one in the old database.
+// Stat, List and Confirm see only the new database. So the node never gives a receipt (its
+// confirmation of a stored copy) for a copy in the old database.
 
 // awaitDamage waits until the database must be replaced. It then creates the next database, which
 // the next OpenStore uses. The rename to its final name is the moment of the switch: if power is
@@ -44,8 +44,8 @@ func (s *Store) awaitDamage(ctx context.Context) {
 	}
 }
 
-// openOld opens the database that the current one replaces, if numbers has one, and looks for a
-// database that was set aside.
+// openOld opens the old database that is being replaced, if the slice `numbers` names one. It sets
+// s.rebuilding if there is such a database, or one that was set aside because it could not be opened.
 func (s *Store) openOld(numbers []int) error {
 	aside, err := ListAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
 	if err != nil {
@@ -189,7 +189,7 @@ func removeAside(fs vfs.FS, prefix string) error {
 	return nil
 }
 
-// ListAside returns the paths of what MoveAside has renamed with a prefix, and that still exists.
+// ListAside returns the paths of the existing directories that MoveAside has renamed with this prefix.
 func ListAside(fs vfs.FS, prefix string) ([]string, error) {
 	names, err := fs.List(fs.PathDir(prefix))
 	if err != nil {

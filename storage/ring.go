@@ -120,8 +120,8 @@ func (r *Ring) PartitionOwners(p int) []RingNode {
 	return owners
 }
 
-// CountOwners calls the callback for each owner of a CID's partition, and returns how often the
-// callback returned true.
+// CountOwners returns the number of owners of a CID's partition for which the callback returns
+// true.
 func (r *Ring) CountOwners(c CID, counts func(RingNode) bool) int {
 	n := 0
 	for _, i := range r.Owners[c.Partition()] {

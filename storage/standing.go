@@ -5,8 +5,8 @@ package storage
 // store. The clock and the rings are read first. If they were newer than the other facts, a copy
 // that was needed again meanwhile could be erased.
 type Standing struct {
-	Now   int64 // running time in Unix milliseconds
-	Grace int64 // in milliseconds of running time: how long a former owner keeps an untouched copy
+	Now   int64 // the cluster's running time (see package clock) in Unix milliseconds
+	Grace int64 // milliseconds of running time that a former owner keeps a copy after last confirming it
 
 	// Unclaimed is how long bytes without a reference are kept after they were last touched, in
 	// milliseconds of running time. A receipt confirms a stored copy. It is accepted for a shorter
@@ -17,10 +17,10 @@ type Standing struct {
 	Epoch int64
 
 	Referenced bool   // a reference names the CID, even if it is taken down
-	Waiting    bool   // without references or taken down, but not marked for erasure yet
+	Waiting    bool   // unreferenced or taken down, but not yet marked for erasure
 	Condemned  uint64 // Raft index of the last command to erase the content; 0: none is recorded
 
-	Owned   bool     // by this node, in the current ring or the next one
+	Owned   bool     // this node owns the CID in the current ring or the next one
 	Settled bool     // the ring is not changing, and is at least as old as Grace
 	Owners  []NodeID // in the current ring
 }
@@ -32,7 +32,7 @@ type Fate uint8
 const (
 	FateKeep      Fate = iota
 	FateCondemned      // no reference names it, and a command to erase it is newer than the copy
-	FateOrphan         // no reference names it, and no confirmation of the copy counts any more
+	FateOrphan         // no reference names it, and all receipts for the copy have expired
 	FateMoved          // other nodes own the content; erase once each of them has shown a good copy
 )
 

@@ -26,7 +26,7 @@ const (
 	defaultCacheBytes = 64 << 20
 	memTableBytesMin  = 4 << 20
 	memTableBytesMax  = 16 << 20
-	rowFilterShare    = 32 // the filter of rows takes 1/32 of the size of the cache, besides it
+	rowFilterShare    = 32 // the row filter takes 1/32 of the cache size, in addition to the cache
 )
 
 // StoreOptions configure a Store.
@@ -70,8 +70,8 @@ type BlobInfo struct {
 	Generation uint64 `cbor:"2,keyasint"`
 	Time       int64  `cbor:"3,keyasint"`
 	Corrupt    bool   `cbor:"4,keyasint,omitempty"` // not served; the next Put replaces it
-	// Old is true for a copy that does not count, because it is in a database that is being replaced.
-	// Only the versions 0239ac2 and db00ed9 report such copies.
+	// Old is true for a copy that does not count, because it is in a database that is being
+	// replaced. Only nodes built from the commits 0239ac2 and db00ed9 set it.
 	Old bool `cbor:"5,keyasint,omitempty"`
 }
 

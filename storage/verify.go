@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// verifiedBody is a body that its sender hashes. It returns io.EOF only if the hash matched.
+// verifiedBody is a body whose hash is checked by its sender. It returns io.EOF only if the hash matched.
 type verifiedBody struct{ io.Reader }
 
 // lastSum returns the CRC of the n bytes that the last read returned. The bool is false if the body
@@ -169,8 +169,8 @@ func (s *Store) Verify(ctx context.Context, cid CID) (bool, error) {
 	return true, nil
 }
 
-// verifyLead checks the block of the lead (see leadKey). Lists read that block, but readers of
-// content do not. Older tables have no lead.
+// verifyLead checks the lead, the empty first row of a large blob's table. List reads that row's
+// block, but reading the content does not. Older tables have no lead.
 func (s *Store) verifyLead(cid CID) error {
 	if s.lay.class(cid.Size()) != classLarge {
 		return nil

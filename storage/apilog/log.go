@@ -40,8 +40,8 @@ const (
 // AppendMax is the maximum number of entries in one call of Append.
 const AppendMax = 1000
 
-// asideMark follows the name of a log that was moved aside because its files were corrupt. Only the
-// newest one is kept.
+// asideMark is appended to the directory name of a corrupt log when it is moved aside. Only the
+// newest such directory is kept.
 const asideMark = ".bad-"
 
 // Options configure a Log.
@@ -215,8 +215,8 @@ func key(e Entry) []byte {
 	return append([]byte{tagEntry}, e.ID[:]...)
 }
 
-// DropBefore erases all entries older than a time in Unix milliseconds, except those of requests on
-// bins. Their disk space is free at once, and they leave no tombstones that would slow down reads.
+// DropBefore erases all entries older than a time in Unix milliseconds, except entries for requests
+// on bins. It frees their disk space at once, and leaves no tombstones that would slow down reads.
 func (l *Log) DropBefore(ctx context.Context, millis int64) error {
 	return l.drop(ctx, "apilog.DropBefore", []byte{tagEntry}, key(Entry{ID: firstID(millis)}))
 }

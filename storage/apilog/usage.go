@@ -31,8 +31,8 @@ type UsageResult struct {
 	More    bool    `cbor:"3,keyasint,omitempty"` // there are entries after the last one of Entries
 }
 
-// usageKey returns the key of a request on a bin: tag, day, account, a zero byte, id. So all that a
-// reader asks for is in one range, however many requests other accounts have.
+// usageKey returns the key of a request on a bin: tag, day, account, a zero byte, id. So one
+// account's entries for a day form one key range, however many requests other accounts have.
 func usageKey(e Entry) []byte { return append(usageOf(DayOf(e.Time()), e.Account), e.ID[:]...) }
 
 // usageOf returns the prefix of an account's keys of one day.

@@ -11,9 +11,9 @@
 //     records. It follows a jump only after the clocks have agreed on it for a whole
 //     proof period.
 //
-// So a jump hides what ends by it and removes nothing. Once the clocks are right again,
-// everything is there again. Nobody can tell a machine that was off for 40 days from a
-// clock that is 40 days ahead, except by waiting.
+// So a clock jump only hides the records that it makes expire, and removes nothing. They reappear
+// once the clocks are right again. Waiting is the only way to tell a machine that was off for 40
+// days from a clock that is 40 days ahead.
 //
 // This package only computes. Package meta stores a [Record] in the replicated state, and
 // package node reads the clocks. All times are Unix milliseconds.
@@ -41,11 +41,11 @@ func (t Times) After(ms int64) Times {
 // Stamp has the times that a leader writes into a log entry.
 type Stamp struct {
 	Running int64
-	Date    int64 // what the clocks show; 0 if the voters disagree: the date then runs on evenly
+	Date    int64 // what the clocks show; 0 if the voters disagree: the date then follows the running time
 }
 
-// noise is how far the clocks may differ from the date before a Record changes. So most
-// log entries leave it as it is.
+// noise is the largest clock drift that a Record ignores. So most log entries leave the Record
+// unchanged.
 const noise = 50 // milliseconds
 
 // Record has the distances between the three times in milliseconds. In the zero value all
@@ -69,8 +69,8 @@ func (r Record) Times(running int64) Times {
 	return t
 }
 
-// Next returns the record after a log entry. Proof is the length of a proof period in
-// milliseconds.
+// Next returns the record after a log entry with the stamp s. The argument `proof` is the proof
+// period in milliseconds: how long a clock jump must last before the settled date follows it.
 func (r Record) Next(s Stamp, proof int64) Record {
 	if passed := s.Running - r.Since; passed >= proof {
 		r.Low[1], r.High[1] = r.Low[0], r.High[0]
@@ -95,9 +95,9 @@ func distance(a, b int64) int64 { return max(a-b, b-a) }
 // not ready, and must not lead.
 const SkewMax = 2 * time.Second
 
-// Read returns the date that a leader writes into a log entry. Own is its clock. If that is
-// more than SkewMax off the date, the clocks of the voters decide. Voters returns how far
-// they are ahead of own, for a majority of the voters including the leader; nil if no
+// Read returns the date that a leader writes into a log entry. That is `own`, the leader's clock,
+// if it is within SkewMax of now.Clocks. Otherwise the voters' clocks decide. The callback `voters`
+// returns how far each is ahead of `own`, for a majority including the leader, or nil if no
 // majority answers. Read returns 0 if the clocks do not agree that the date is wrong.
 func Read(now Times, own int64, voters func() []int64) int64 {
 	off := own - now.Clocks
@@ -126,16 +126,15 @@ type Counter struct {
 	term    uint64
 }
 
-// slower is the share by which a Counter is slower than its monotonic clock. An
-// oscillator that is fast by less than that can't carry the running time ahead of real
-// time.
+// slower makes a Counter run slower than its monotonic clock, by one part in 10,000. So an
+// oscillator that is fast by less than that can't push the running time ahead of real time.
 const slower = 10_000
 
-// Now returns the running time at a moment on the monotonic clock. Applied is the running
-// time of the newest log entry that the node has applied. Term is the term in which the
-// node leads, or 0. A follower counts from the newest entry. A leader counts on from the last
-// entry before its term, because it would lose the time that each of its own entries takes.
-// A node must call Now every few seconds, since it counts only from the next call.
+// Now returns the running time at a moment on the monotonic clock. The argument `applied` is the running time
+// of the newest log entry that the node has applied. `term` is the term in which the node leads, or 0. A
+// follower counts from the newest entry. A leader counts from the last entry before its term; otherwise it
+// would lose the time that each of its own entries takes. A node must call Now every few seconds, because
+// counting from an entry begins only with the first call after it.
 func (c *Counter) Now(applied int64, term uint64, moment time.Time) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

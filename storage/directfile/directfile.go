@@ -31,7 +31,7 @@ type File struct {
 	direct bool
 }
 
-// Create creates a file. reserve is the maximum number of bytes for one call of Reserve.
+// Create creates a file. The argument `reserve` is the maximum number of bytes for one call of Reserve.
 func Create(fs vfs.FS, path string, reserve int) (*File, error) {
 	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {

@@ -58,8 +58,8 @@ func Check(fs vfs.FS, dir string) error {
 	return fmt.Errorf("manifest: bad chunk at %d of %d: %w", end, len(b), ErrCorrupt)
 }
 
-// torn reports whether power loss cut off the end of a file. The parameter end has the bytes from
-// the first bad chunk on.
+// torn reports whether power loss cut off the end of a file. Its argument is the file's tail,
+// starting at the first bad chunk.
 func torn(end []byte) bool {
 	const zeros = 16 // so many zeros in a row mean that a page was not written
 	if len(end) < headerBytes || bytes.Contains(end, make([]byte, zeros)) {
