@@ -144,7 +144,7 @@ func (s *Spool) grow(customer share.Customer, n int64) error {
 	defer s.mu.Unlock()
 	for name := range customer.Counted {
 		held := s.held[name] + n
-		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // until the customer's other uploads end
+		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // full until its other uploads end
 			return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", RetryAfter: time.Second}
 		}
 	}
