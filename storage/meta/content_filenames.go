@@ -13,21 +13,21 @@ import (
 // account and leads to one upload. An upload may have any number of them, because a folder may
 // contain equal files. So one command can't remove them all.
 //
-// The filenames of an upload therefore form a set, whose number is in the reference. When the
-// reference goes, they lead nowhere at once, and sweeps remove their rows. A later upload of the
-// same content gets a new set.
+// The filenames of an upload therefore form a set, whose number is stored in the upload's
+// reference. When the reference is removed, the filenames stop resolving at once, and sweeps remove
+// their rows. A later upload of the same content gets a new set.
 
 // FilenameMax is the length of the longest filename in bytes.
 const FilenameMax = 1024
 
-// filenamesAtOnce is the number of filenames that are removed in one step with their upload.
+// filenamesAtOnce is the most filenames that are removed together with their upload. A larger set is left to sweeps.
 const filenamesAtOnce = 4
 
 // filenameRecord is what is stored about a filename.
 type filenameRecord struct {
 	CID        storage.CID `cbor:"1,keyasint"`
 	Set        uint64      `cbor:"2,keyasint"`
-	References int64       `cbor:"3,keyasint,omitempty"` // how many it counts in the account's quotas
+	References int64       `cbor:"3,keyasint,omitempty"` // how many references it counts as in the account's quotas
 }
 
 // ValidFilename reports whether an upload may have this filename: a relative path in UTF-8, whose
@@ -68,11 +68,11 @@ func levelOfFilename(name string) Level {
 	return LevelReleased
 }
 
-// admitFilename checks the filename of an upload and returns its record. set is the number of
-// the upload's set, or 0 if it needs one. held is false if the upload adds a reference.
+// admitFilename checks the filename of an upload and returns its record. `set` is the number of the
+// upload's set of filenames, or 0 if it has none yet. `held` is false if the upload adds a reference.
 //
-// A filename is part of two keys, so its bytes count twice. The first filename of an upload
-// shares the room of the reference, as the key of an object does.
+// A filename is stored in two database keys, so its bytes count twice towards the quota. The first
+// filename of an upload costs one reference less: it shares the upload's own, as an S3 object's name does.
 func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) filenameRecord {
 	invalidIf(c.Account == anonymous || !ValidFilename(c.Filename), "filename", "a relative path")
 	invalidIf(strings.HasSuffix(c.Filename, "/") && c.CID.Size() > 0, "filename", "ends with a slash only if the content is empty")
@@ -95,9 +95,9 @@ func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) fil
 	return f
 }
 
-// giveFilename writes a filename that admitFilename has checked. first means that it begins a
-// set. If other content had the filename, that content loses it and stays stored. giveFilename
-// then returns its CID.
+// giveFilename writes a filename that admitFilename has checked. `first` is true if the filename
+// begins a new set. If other content had the filename, that content loses it but stays stored, and
+// giveFilename returns its CID.
 func (t *tx) giveFilename(account, name string, f filenameRecord, first bool) (former *storage.CID) {
 	if old, taken := table.Get[filenameRecord](t, filenameKey(account, name)); taken {
 		if old == f {
@@ -146,8 +146,8 @@ func (t *tx) dropFilenames(account string, set uint64) {
 	}
 }
 
-// endFilenames removes up to limit filenames of a set. After the last one it also removes row,
-// which scheduled the removal.
+// endFilenames removes up to limit filenames of a set. After the last one it also removes `row`,
+// the row of tableDue that scheduled the removal.
 func (t *tx) endFilenames(row, id []byte, limit int) int {
 	damagedIf(len(id) <= 8, "removal of filenames without their account")
 	names := filenamesIn(t, binary.BigEndian.Uint64(id), limit)
@@ -192,7 +192,7 @@ func splitFilenameKey(k []byte) (account, name string) {
 	return parts[0], parts[1]
 }
 
-// filenames counts the references that filenames take in each account.
+// filenames adds the references that filenames count as to the usage of each account.
 func (a *audit) filenames(r table.Reader) {
 	table.Scan(r, []byte{tableFilenames}, func(k, v []byte) bool {
 		account, _ := splitFilenameKey(k)

@@ -12,7 +12,7 @@ import (
 // content has none left. So if a record contains the only reference, its References is
 // 1, and the content has no rows in tableRefs and in those indexes.
 
-// onlyRef is a reference without its CID. With Kind 0 there is no reference.
+// onlyRef is a content's only reference, stored in the content's record without the CID. Kind 0 means none.
 type onlyRef struct {
 	Kind   byte      `cbor:"1,keyasint"`
 	Holder string    `cbor:"2,keyasint,omitempty"`

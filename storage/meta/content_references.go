@@ -21,8 +21,7 @@ const (
 // refKinds are all kinds of reference.
 var refKinds = []byte{refUpload, refPaste, refBin, refNote, refObject}
 
-// namesAccount reports whether the record of a reference names the account whose quota
-// the content uses.
+// namesAccount reports whether this kind of reference stores the account that is charged in refRecord.Account.
 func (id refID) namesAccount() bool {
 	return id.kind == refBin || id.kind == refNote || id.kind == refObject
 }
@@ -50,14 +49,14 @@ type refRecord struct {
 	// stored records, not in those that are computed from a paste, a bin or a note.
 	Class usageClass `cbor:"5,keyasint,omitempty"`
 
-	// Filenames is the number of the set with an upload's filenames. 0: it never had any.
+	// Filenames is the number that identifies the upload's set of filenames, or 0 if it never had any.
 	Filenames uint64 `cbor:"6,keyasint,omitempty"`
-	// Unnamed is set if an upload with filenames was also made without one. A program may know it
-	// by its CID alone, so it outlasts its last filename.
+	// Unnamed is set if content with filenames was also uploaded without one. A client may know that
+	// upload by its CID alone, so it stays when its last filename is removed.
 	Unnamed bool `cbor:"7,keyasint,omitempty"`
 }
 
-// extended returns the reference of an upload that is kept for more days.
+// extended returns a copy of an upload's reference that expires the given number of days later.
 func (r refRecord) extended(days int) refRecord {
 	return refRecord{Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed}
 }
@@ -191,9 +190,9 @@ func heldRef(held bool, r refRecord) *refRecord {
 	return &r
 }
 
-// addReference writes the reference next and charges the account a for it. b is the
-// record of the CID; known is false if there is none yet. old is the reference that
-// next replaces, or nil. The caller has made all other checks.
+// addReference writes the reference `next` and charges the account `a` for it. b is the record of
+// the CID; `known` is false if there is none yet. `old` is the reference that is replaced, or nil.
+// The caller has made all other checks.
 //
 //nolint:revive // the parts of one decision; a struct of them would have no other use
 func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *refRecord, next refRecord, e Entry) {
@@ -275,9 +274,9 @@ func (t *tx) dropRef(id refID, r refRecord) {
 	t.putBlob(id.cid, b)
 }
 
-// uncount subtracts a reference from the counters of its account. If last is true, the
-// content has no other reference. The account then counts it as deleted content, and
-// uncount returns where it is counted.
+// uncount subtracts a reference from the counters of its account. If `last` is true, the content
+// has no other reference. The account then counts it as deleted content, and uncount returns that
+// account and the usage class.
 func (t *tx) uncount(id refID, r refRecord, last bool) deletedBy {
 	account := id.holder
 	if id.namesAccount() {

@@ -20,11 +20,11 @@ const (
 	endOfCollection byte = 'b' // the bins of a deleted collection move to the list of bins without one
 	endOfNote       byte = 'n' // the record of an expired note is removed
 	endOfSession    byte = 's' // a session expires
-	endOfUpload     byte = 'u' // the parts of an upload that is over are removed
+	endOfUpload     byte = 'u' // the parts of an ended multipart upload are removed
 	endOfBucket     byte = 'm' // the unfinished uploads of a deleted bucket end
-	endOfCall       byte = 'r' // the answer to a client's call is dropped
-	endOfEvents     byte = 'e' // the events of a removed target go
-	endOfActivity   byte = 'a' // an entry of what happened is removed
+	endOfCall       byte = 'r' // the stored answer to an S3 request (see Call) is dropped
+	endOfEvents     byte = 'e' // the events of a removed event target are removed
+	endOfActivity   byte = 'a' // an entry of the cluster's activity log is removed
 	endOfFilenames  byte = 'f' // the filenames of an upload that is gone are removed
 )
 
@@ -146,8 +146,8 @@ func (t *tx) end(row []byte, limit int) int {
 	return 0
 }
 
-// endRows removes up to limit rows under the prefixes. After the last one it also
-// removes row, which scheduled the removal in tableDue.
+// endRows removes up to limit rows under the prefixes. After the last one it also removes `row`,
+// the row of tableDue that scheduled the removal.
 func (t *tx) endRows(row []byte, limit int, prefixes ...[]byte) int {
 	n := 0
 	for _, p := range prefixes {
@@ -163,7 +163,7 @@ func (t *tx) endRows(row []byte, limit int, prefixes ...[]byte) int {
 	return n + 1
 }
 
-// overdue reports whether the time of any scheduled removal is over at the time now.
+// overdue reports whether any scheduled removal is due at the time `now`.
 func overdue(r table.Reader, now int64) bool {
 	return slices.ContainsFunc([]byte{tableExpiry, tableDue}, func(letter byte) bool {
 		return len(table.Keys(r, []byte{letter}, key(letter).time(now+1), 1)) > 0
@@ -198,8 +198,8 @@ func (c *check) ends() {
 	})
 }
 
-// endsAt reports whether a removal in tableDue is right: the record that it names must
-// exist, and must end at the time at.
+// endsAt reports whether a removal in tableDue is valid: the record that it names must exist, and
+// must be due for removal at the time `at`.
 func (c *check) endsAt(at int64, end byte, id []byte) bool {
 	if d := endingWith(end); d != nil {
 		return d.endsAt(c.r, at, string(id))

@@ -27,13 +27,13 @@ func (c CreateNote) needs() Level       { return levelIf(c.Imported) }
 func (c CreateCollection) needs() Level { return levelIf(c.Imported != nil) }
 func (c CreateSchemaDoc) needs() Level  { return levelIf(c.Imported != nil) }
 
-// checkImporter refuses an import that is not the operator's, or that is for no account.
+// checkImporter refuses an import unless the operator sent it and it names an account.
 func checkImporter(h Header, account string, imported bool) {
 	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, "not_authorized")
 }
 
-// identify returns the id and the time of creation of a new bin, collection or schema doc.
-// from is nil unless the record is imported. The caller writes has.
+// identify returns the id and the creation time of a new bin, collection or schema doc. `from` is nil
+// unless the record is imported. identify changes the account record `has`, which the caller must store.
 func (t *tx) identify(h Header, account string, has *binAccount, random RandomID, from *Origin) (id string, created int64) {
 	if from == nil {
 		return has.newID(t.now.Date, random)
@@ -45,8 +45,8 @@ func (t *tx) identify(h Header, account string, has *binAccount, random RandomID
 	return from.ID, from.Created
 }
 
-// retiredBin returns the name under which tableIssued has the id of a deleted bin. No id of a
-// paste, link or note has a slash.
+// retiredBin returns the name under which tableIssued records the id of a deleted bin. It contains
+// a slash, so it cannot collide with the id of a paste, link or note.
 func retiredBin(id string) string { return "b/" + id }
 
 // retireBin keeps imports from giving the id of a deleted bin to another account.
@@ -66,7 +66,7 @@ func (f *FSM) Issued(id string) (issued bool) {
 	return err == nil && issued
 }
 
-// ListBins calls each with the id of every bin of an account, XL bins included.
+// ListBins calls `each` with the id of every bin of an account, including extra-large (XL) bins.
 func (f *FSM) ListBins(account string, each func(id string)) error {
 	return f.viewAtOnce("ListBins", func(r table.Reader) {
 		table.Scan(r, key(tableBinsOf).str(account), func(k, _ []byte) bool {
@@ -76,8 +76,8 @@ func (f *FSM) ListBins(account string, each func(id string)) error {
 	})
 }
 
-// ListSchemaDocs calls each with the id of every schema doc of an account. It reads those of
-// all accounts, because they have no index.
+// ListSchemaDocs calls `each` with the id of every schema doc of an account. It scans the schema
+// docs of all accounts, because there is no index by account.
 func (f *FSM) ListSchemaDocs(account string, each func(id string)) error {
 	return f.view("ListSchemaDocs", func(r table.Reader) {
 		countRecords(r, tableSchemaDocs, func(d SchemaDoc) {

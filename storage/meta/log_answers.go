@@ -54,7 +54,7 @@ func answeredAt(r table.Reader, id RequestID) (storedResult, bool) {
 	}
 	p := table.ParsePlace(b)
 	row, ok := table.Value(r, answersKey(p.Index))
-	if !ok { // the row was dropped between two reads of a state that goes on
+	if !ok { // a concurrent Apply dropped the row between the two reads
 		return storedResult{}, false
 	}
 	return parseResult(table.ReplyAt(row, p, id)), true
@@ -89,8 +89,8 @@ func (t *tx) remember(d decoded, r Result) {
 // belongs.
 func scopeOfAge(k []byte) string { return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)]) }
 
-// uncountAnswer stops counting an answer in its account. k and v are its row of tableIdemAge,
-// which has a value if the answer is counted.
+// uncountAnswer subtracts a stored answer from its account's counters. k and v are the answer's row
+// in tableIdemAge. v is empty if the answer was never counted.
 func (t *tx) uncountAnswer(k, v []byte) {
 	if len(v) > 0 {
 		t.countAnswer(scopeOfAge(k), -1)
@@ -120,7 +120,7 @@ func (t *tx) forgetIdem(scope string, k [32]byte) {
 	t.Del(age)
 }
 
-// answerQueues are the rows of tableAnswers and tableIdemAge, by age.
+// answerQueues caches the position of the oldest row in tableAnswers and in tableIdemAge.
 type answerQueues struct{ answers, idem table.Queue }
 
 // forget drops stored answers that are old enough: n of each table, or a few more to

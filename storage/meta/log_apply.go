@@ -86,13 +86,13 @@ func (t *tx) carryOut(d decoded) Result {
 	if !ok {
 		table.Ensure(fmt.Errorf("%s: %w", d.spec.name, err))
 	}
-	if replay { // a test with this bug must detect the repeated command; a refusal would hide it
+	if replay { // with BugNoRequestIDs injected, a test must detect the repeated command; a refusal would hide it
 		return known
 	}
 	return Result{Err: as(d.spec.name, refused)}
 }
 
-// as names the operation of a refusal that has none.
+// as sets the Op of a refusal to "meta."+op, unless Op is already set.
 func as(op string, refused *storage.Error) *storage.Error {
 	refused.Op = cmp.Or(refused.Op, "meta."+op)
 	return refused

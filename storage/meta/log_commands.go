@@ -31,8 +31,8 @@ type Header struct {
 	Idem     *Idempotency `cbor:"4,keyasint,omitempty"`
 }
 
-// Command is one change of the replicated metadata: a value of a type that log_types.go lists. Other
-// files define those of one subject.
+// Command is one change of the replicated metadata: a value of a type that log_types.go lists. The
+// commands of one subject, such as notes, are defined in that subject's files.
 type Command any
 
 // Result is the outcome of a command. If Err is set, nothing was changed.
@@ -45,7 +45,7 @@ type Result struct {
 
 // Tick is the first command of a leader's term. Once the leader has applied it,
 // its state contains everything that earlier leaders committed. A leader also
-// commits ticks to move the cluster's times on when there are no other commands.
+// commits ticks to advance the cluster's times when there are no other commands.
 type Tick struct{}
 
 // CreateAccount makes an account; applying it returns an [Account].
@@ -176,8 +176,8 @@ type ExtendResult struct {
 type DeleteReference struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`
-	// Filename, if set, is the one filename to remove. The upload goes with its last filename,
-	// unless the account has also uploaded the content without one.
+	// Filename, if set, is the one filename to remove. Removing the last filename deletes the upload,
+	// unless the account has also uploaded the content without a filename.
 	Filename string `cbor:"3,keyasint,omitempty"`
 }
 
@@ -196,7 +196,7 @@ type BlockContent struct {
 	CID    storage.CID `cbor:"1,keyasint"`
 	Block  bool        `cbor:"2,keyasint"`
 	Reason string      `cbor:"3,keyasint"`
-	Name   string      `cbor:"4,keyasint,omitempty"` // of what showed the content, for the record
+	Name   string      `cbor:"4,keyasint,omitempty"` // name of the file or paste that showed the content
 }
 
 // BlockResult is the result of BlockContent.
@@ -309,8 +309,8 @@ type CondemnResult struct {
 	More      bool `cbor:"3,keyasint"` // some of the CIDs still have references: repeat the command for them
 }
 
-// DropCondemned deletes the records of up to Limit CIDs that were erased after a
-// Condemn. A record is dropped only after all receipts that it had to refuse have
+// DropCondemned deletes the records of up to Limit CIDs that were erased after a Condemn. Such a
+// record serves to refuse receipts from before the Condemn, so it is dropped only after those have
 // expired. Applying it returns a [DropResult].
 type DropCondemned struct {
 	Limit int `cbor:"1,keyasint"`

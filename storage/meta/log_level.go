@@ -48,9 +48,9 @@ const (
 	// LevelBuckets adds limits for clusters on the open internet, and reports of abuse.
 	LevelBuckets Level = 2
 
-	// LevelDates separates the date, which may be set back, from the time that only counts.
-	// It also bounds what an account may store as metadata, and brings versions, locks,
-	// configurations and events of buckets, and the record of what happened.
+	// LevelDates separates the date, which may be set back, from the running time, which only advances.
+	// It also limits an account's metadata, and adds the activity log and S3 versioning, object locks,
+	// bucket configurations and events.
 	LevelDates Level = 3
 
 	// LevelNewest is the highest level that this program knows.
@@ -151,8 +151,8 @@ func (f *FSM) readable(r table.Reader) error {
 	})
 }
 
-// versionOf returns a version of the program that knows a level, according to the
-// members in the state. It skips records that this program cannot decode.
+// versionOf names a program version that supports a level, for an error message. It takes the
+// version from the members' records, and skips records that this program cannot decode.
 func versionOf(r table.Reader, level Level) string {
 	versions := map[string]bool{}
 	table.Scan(r, []byte{tableNodes}, func(_, v []byte) bool {

@@ -7,8 +7,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// The state has the three times of package clock. Below the level [LevelDates] all three
-// are the largest timestamp in the log.
+// The state has the three times of package clock: running time, date and settled date. Below the
+// level [LevelDates] all three are the largest timestamp in the log.
 
 // setTimes sets the times of an entry from the times that its leader wrote into it.
 func (t *tx) setTimes(s clock.Stamp) {
@@ -28,13 +28,13 @@ func (t *tx) setTimes(s clock.Stamp) {
 // weekend.
 const clockProofDefault = 3 * 24 * 60 * 60 // seconds
 
-// ClockProofMillis returns the length of a proof period in milliseconds. The settled date
-// follows a jump of the clocks after one to two periods.
+// ClockProofMillis returns the length of a proof period in milliseconds. When the clocks jump, the
+// settled date follows only after one to two such periods.
 func (s Settings) ClockProofMillis() int64 {
 	return 1000 * cmp.Or(s.ClockProofSeconds, clockProofDefault)
 }
 
-// dateOf returns the date that belongs to a running time; 0 means never.
+// dateOf converts a running time to a date. It returns 0, which means never, unchanged.
 func (s *state) dateOf(running int64) int64 {
 	if running == 0 {
 		return 0

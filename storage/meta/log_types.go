@@ -125,7 +125,7 @@ var byCommand = func() map[reflect.Type]*spec {
 func index(all ...*spec) (known [256]*spec) {
 	for _, s := range all {
 		if known[s.typ] != nil {
-			panic("two commands have one type") // found by every test
+			panic("two commands have one type") // happens at package initialization, so any test catches it
 		}
 		known[s.typ] = s
 	}

@@ -108,7 +108,7 @@ func noteKey(hash string) []byte { return key(tableNotes).str(hash) }
 
 func noteCodeKey(code string) []byte { return key(tableNoteCodes).str(code) }
 
-// ref returns the reference to the note's content, and record its stored form.
+// ref returns the id of the note's reference to its content. The method record returns that reference's stored form.
 func (n Note) ref() refID { return refID{cid: n.CID, kind: refNote, holder: n.Hash} }
 
 func (n Note) record() refRecord {
@@ -161,9 +161,9 @@ func (t *tx) noteIDsFree(n Note) {
 	refuseIf(n.Hash == n.Code, storage.KindConflict, "id_taken")
 }
 
-// putNote writes a note and the reference to its content. was is the former note, or
-// nil for a new one. b is the record of the content's CID; known is false if there is
-// none yet. The caller has checked that the note is allowed.
+// putNote writes a note and the reference to its content. `was` is the former note, or nil for a
+// new one. b is the record of the content's CID; `known` is false if there is none yet. The caller
+// has checked that the note is allowed.
 func (t *tx) putNote(a Account, n Note, was *Note, b blobRecord, known bool) {
 	if was != nil && was.CID == n.CID {
 		old := was.record()
@@ -179,8 +179,8 @@ func (t *tx) putNote(a Account, n Note, was *Note, b blobRecord, known bool) {
 	table.Put(t, noteKey(n.Hash), n)
 }
 
-// noteOf returns the note that its owner or an admin wants to change. For all others a
-// private note does not exist.
+// noteOf returns a note that an account wants to change. It refuses unless the account is the owner
+// or an admin. To other accounts, a private note is reported as not found.
 func (t *tx) noteOf(hash, account string, admin bool) Note {
 	n, ok := noteAt(t, hash)
 	own := admin || n.Account == account

@@ -11,9 +11,8 @@ type BurnNote struct {
 	Revision uint64 `cbor:"2,keyasint"` // revision of the content that the reader's node has fetched
 }
 
-// Burn is the result of BurnNote: the note afterwards, without the fields that
-// CreateNote omits. Won is true if this request burned the note, so that its sender may
-// read the content.
+// Burn is the result of BurnNote: the note afterwards, without title, password, CID and encrypted
+// key. Won is true if this request burned the note, so that its sender may read the content.
 type Burn struct {
 	Note Note `cbor:"1,keyasint"`
 	Won  bool `cbor:"2,keyasint,omitempty"`
@@ -46,8 +45,8 @@ func (t *tx) burnNote(h Header, c BurnNote) Burn {
 	return Burn{Note: n, Won: true}
 }
 
-// resealNote also changes notes that are taken down, because the operator might allow
-// them again.
+// resealNote replaces the encrypted content key of a note. It does so even if the note is taken
+// down, because the operator might allow it again.
 func (t *tx) resealNote(_ Header, c ResealNote) Note {
 	n, ok := table.Get[Note](t, noteKey(c.Hash))
 	missingIf(!ok)
@@ -61,11 +60,10 @@ func (t *tx) resealNote(_ Header, c ResealNote) Note {
 	return n.redacted()
 }
 
-// SealedNotes calls each for every note that has an encrypted content key, including
-// notes whose content is taken down. The caller uses it to encrypt the keys again after
-// the encryption key has changed. It stops at the first error that each returns. each
-// must not wait for a command to be applied: that could block forever while a snapshot
-// is restored.
+// SealedNotes calls `each` for every note that has an encrypted content key, including notes whose
+// content is taken down. The caller uses it to encrypt the keys again after the encryption key has
+// changed. It stops at the first error from the callback. The callback must not wait for a command
+// to be applied: that could block forever while a snapshot is restored.
 func (f *FSM) SealedNotes(each func(Note) error) error {
 	return f.view("SealedNotes", func(r table.Reader) {
 		table.Scan(r, []byte{tableNotes}, func(k, v []byte) bool {

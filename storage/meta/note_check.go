@@ -27,7 +27,7 @@ func (c *check) content(n Note) {
 	}
 }
 
-// ended checks that the fields of a note fit the way in which it ended.
+// ended checks that a note's fields are consistent with its state: live, burned or expired.
 func (c *check) ended(n Note) {
 	switch {
 	case n.Burned != 0 && (!n.Burn || n.HasContent() || len(n.Sealed) > 0 || n.Title != "" || n.Password != "" || n.Ends != 0):

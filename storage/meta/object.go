@@ -22,21 +22,20 @@ type Object struct {
 	Parts    int64          `cbor:"6,keyasint,omitempty"` // number of parts; 0: uploaded in one piece
 	Header   ObjectHeader   `cbor:"7,keyasint,omitzero"`
 	Checksum ObjectChecksum `cbor:"8,keyasint,omitzero"`
-	// Taken means that the operator took the content down, and that its bytes are erased.
-	// It is never set for an object with parts: the part has the mark.
+	// Taken means that the operator took the content down, and that its bytes are erased. In a
+	// multipart object the flag is set on the affected Part instead.
 	Taken bool `cbor:"9,keyasint,omitempty"`
-	// References is how many references the object counts as in its account, in addition to
-	// those of its content, because of a long name and headers. It is 0 for objects from
-	// below LevelDates.
+	// References is how many extra references the object counts as in its account's quota, because of a
+	// long name and headers. It is 0 for objects written below the feature level LevelDates.
 	References int64 `cbor:"10,keyasint,omitempty"`
 
 	Traits ObjectTraits `cbor:"11,keyasint,omitzero"`
 
-	// Sequence is the place of the version among all writes to its bucket. It is 0 for objects
-	// from before the bucket had versions.
+	// Sequence numbers this version among all writes to its bucket. It is 0 for objects written before
+	// the bucket had versioning.
 	Sequence int64 `cbor:"12,keyasint,omitempty"`
 	Null     bool  `cbor:"13,keyasint,omitempty"` // written while versioning was suspended
-	Marker   bool  `cbor:"14,keyasint,omitempty"` // says that the name was deleted; it has no content
+	Marker   bool  `cbor:"14,keyasint,omitempty"` // a delete marker: the name was deleted; it has no content
 }
 
 // ObjectHeader is what a client stored beside the bytes of an object.
@@ -68,7 +67,7 @@ type ObjectChecksum struct {
 	Value     string `cbor:"2,keyasint,omitempty"`
 }
 
-// ObjectMatch is the condition of a change. The zero value is no condition.
+// ObjectMatch is the precondition of a conditional write or delete. The zero value is no condition.
 type ObjectMatch struct {
 	Absent bool   `cbor:"1,keyasint,omitempty"` // there must be no object of that name
 	ETag   string `cbor:"2,keyasint,omitempty"` // the object must have this ETag
@@ -112,12 +111,12 @@ type CopyObject struct {
 	FromVersion  string        `cbor:"11,keyasint,omitempty"` // empty: the current one
 	Bucket       string        `cbor:"5,keyasint"`
 	Key          string        `cbor:"6,keyasint"`
-	Header       *ObjectHeader `cbor:"7,keyasint,omitempty"` // nil: that of the other object
+	Header       *ObjectHeader `cbor:"7,keyasint,omitempty"` // nil: copy the header of the source
 	Match        ObjectMatch   `cbor:"8,keyasint,omitzero"`
 	Call         Call          `cbor:"9,keyasint,omitzero"`
-	// Traits are all that the copy has. It gets none from the other object.
+	// Traits are the lock, tags and ACL of the copy. It inherits none from the source.
 	Traits   ObjectTraits    `cbor:"10,keyasint,omitzero"`
-	Checksum *ObjectChecksum `cbor:"30,keyasint,omitempty"` // nil: that of the other object
+	Checksum *ObjectChecksum `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
 }
 
 // ObjectWritten is the result of a command that has written an object.
@@ -131,13 +130,13 @@ type ObjectWritten struct {
 }
 
 // DeleteObjects deletes up to 1000 objects of a bucket. Objects that do not exist count
-// as deleted. In a bucket with versions, a deletion without a Version hides the object
-// behind a marker. Applying it returns an [ObjectsDeleted].
+// as deleted. In a versioned bucket, a deletion without a Version hides the object behind a delete
+// marker. Applying it returns an [ObjectsDeleted].
 type DeleteObjects struct {
 	Bucket  string           `cbor:"1,keyasint"`
 	Objects []ObjectDeletion `cbor:"2,keyasint"`
 	Call    Call             `cbor:"3,keyasint,omitzero"`
-	Bypass  bool             `cbor:"4,keyasint,omitempty"` // the client wants to delete versions that LockGovernance keeps
+	Bypass  bool             `cbor:"4,keyasint,omitempty"` // delete versions despite a lock in governance mode
 }
 
 func (c DeleteObjects) needs() Level {
@@ -152,7 +151,7 @@ type ObjectDeletion struct {
 	Version string `cbor:"3,keyasint,omitempty"`
 }
 
-// act returns what a policy must allow for the deletion.
+// act returns the action that a bucket policy must allow for the deletion.
 func (d ObjectDeletion) act() ObjectActs {
 	if d.Version != "" {
 		return ActDeleteVersions
@@ -172,14 +171,14 @@ func (c DeleteObjects) names() []string {
 type ObjectsDeleted struct {
 	// Refused has the error codes of objects that were not deleted, by their position in
 	// the command: no_such_key, precondition_failed, append_only, access_denied, object_locked or
-	// insufficient_storage (a marker for a name that is not there has no room).
+	// insufficient_storage (the quota has no room for a delete marker on a name that does not exist).
 	Refused map[int64]string `cbor:"1,keyasint,omitempty"`
 	// Versions has the versions that were deleted, or the markers that were made, by the same
 	// positions. It is empty if the bucket never had versions.
 	Versions map[int64]DeletedVersion `cbor:"2,keyasint,omitempty"`
 }
 
-// DeletedVersion is what a deletion has done in a bucket with versions.
+// DeletedVersion identifies the version that a deletion removed, or the delete marker that it created.
 type DeletedVersion struct {
 	ID     string `cbor:"1,keyasint"`
 	Marker bool   `cbor:"2,keyasint,omitempty"` // the version is a marker
@@ -215,8 +214,8 @@ func (b Bucket) content(name string, o Object) heldContent {
 	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.Account, cid: o.CID, taken: o.Taken}
 }
 
-// splitObjectHolder returns the key of the record to which a holder of refObject
-// belongs. The holder of a version stays the same when another one becomes current.
+// splitObjectHolder returns the database key of the object version or part that holds a reference
+// of kind refObject. A version keeps its holder name when another version becomes current.
 func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 	id, err := holder[min(len(holder), 1):], errors.New("no such holder")
 	var number int64
@@ -261,8 +260,8 @@ func (m ObjectMatch) check(o *Object) {
 	refuseIf(m.Absent && o != nil || m.ETag != "" && o.ETag != m.ETag, storage.KindPrecondition, "precondition_failed")
 }
 
-// Check returns the error with which Apply would refuse a change of an object in this
-// state.
+// Check returns the error with which Apply would refuse a change because the object in s does not
+// meet the condition. It returns nil if the condition is met.
 func (m ObjectMatch) Check(s ObjectState) error {
 	var o *Object
 	if s.Found {
@@ -301,10 +300,10 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	})
 }
 
-// writeObject makes o the current version of its name. old is the one until now, and
-// replaced the version that o replaces, see newVersion. Both may be nil. The function refer
-// makes the references of the new object. It also removes the reference was, which is
-// that of the replaced version, or nil.
+// writeObject makes o the current version of its name. `old` is the current version so far, and
+// `replaced` is the version that o overwrites, see newVersion. Both may be nil. The callback
+// `refer` must add the references of o, and remove `was`: the reference of the replaced version, or
+// nil.
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
 	var was *heldContent
 	if replaced != nil && replaced.Upload == "" && !replaced.Marker {
@@ -341,7 +340,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		source = t.visible(from, source)
 	}
 	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
-	// All copies of an object in parts count for the account of the upload.
+	// All copies of a multipart object count against the account of its upload, so no other account may own one.
 	refuseIf(b.Account != from.Account && source.Upload != "", storage.KindInvalid, "other_owner")
 	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified, storage.KindConflict, "source_changed")
 	old := currentVersion(t, b, c.Key)
@@ -397,7 +396,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 			if d.Version != "" && o != nil {
 				t.mayErase(h, *o, c.Bypass)
 			}
-			if versions != nil && d.Version == "" && o == nil { // the marker hides nothing, and stays for ever
+			if versions != nil && d.Version == "" && o == nil { // the marker would hide nothing and stay for ever
 				t.withinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
 			}
 		})
@@ -429,7 +428,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	return ObjectsDeleted{Versions: versions}
 }
 
-// furtherReferences returns the value of [Object].References for a new object.
+// furtherReferences returns how many extra references an object counts as because of its name, headers and tags.
 func (t *tx) furtherReferences(o Object) int64 {
 	if t.level() < LevelDates {
 		return 0
@@ -437,9 +436,8 @@ func (t *tx) furtherReferences(o Object) int64 {
 	return referencesFor(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1
 }
 
-// roomForObject refuses an object with size stored bytes that would exceed a quota of
-// the bucket's account. It sets how many references the object counts as. old is the object
-// that it replaces, or nil.
+// roomForObject refuses an object of `size` stored bytes if it would exceed a quota of the bucket's
+// account. It also sets o.References. `old` is the object that o replaces, or nil.
 func (t *tx) roomForObject(b Bucket, size int64, o, old *Object) {
 	a := t.owner(b.Account)
 	o.References = t.furtherReferences(*o)
@@ -457,7 +455,7 @@ func (t *tx) roomForObject(b Bucket, size int64, o, old *Object) {
 	t.withinQuotas(a, size, 1+o.References, true)
 }
 
-// ObjectState is an object with its bucket, in the same state.
+// ObjectState is an object and its bucket, read from one consistent view of the metadata.
 type ObjectState struct {
 	Bucket  Bucket        // zero if there is no such bucket
 	Object  Object        // a marker if the name was deleted in a bucket with versions; Found is false then

@@ -10,19 +10,19 @@ import (
 	"ringbin/storage/table"
 )
 
-// Bucket is a space of names for objects. One account owns it.
+// Bucket is an S3 bucket: a namespace for objects. One account owns it.
 type Bucket struct {
 	Name    string `cbor:"1,keyasint"`
 	Account string `cbor:"2,keyasint"`
 	Created int64  `cbor:"3,keyasint"`
-	// Number identifies the bucket in the rows of its objects and uploads. It is never
-	// reused, so a new bucket of the same name has nothing of a deleted one.
+	// Number identifies the bucket in the rows of its objects and uploads. It is never reused, so a new
+	// bucket inherits no rows from a deleted one of the same name.
 	Number  int64 `cbor:"4,keyasint"`
 	Objects int64 `cbor:"5,keyasint,omitempty"`
 	Bytes   int64 `cbor:"6,keyasint,omitempty"` // sizes of all objects, each in full
-	Uploads int64 `cbor:"7,keyasint,omitempty"` // that are not completed, including expired ones that are not removed yet
-	// Public is the ACL of the bucket: everybody can read its objects, but not list them. The
-	// ACL of a single object wins, and BlockPublic suspends the right.
+	Uploads int64 `cbor:"7,keyasint,omitempty"` // unfinished uploads, including expired ones not yet removed
+	// Public is the bucket's ACL: everybody can read its objects, but not list them. An object's own
+	// ACL overrides it, and BlockPublic suspends it.
 	Public bool         `cbor:"8,keyasint,omitempty"`
 	Rules  []ExpiryRule `cbor:"9,keyasint,omitempty"`
 	// Search is the time from which the leader searches the bucket for expired objects.
@@ -30,18 +30,18 @@ type Bucket struct {
 	Search int64 `cbor:"10,keyasint,omitempty"`
 
 	Versioning Versioning `cbor:"11,keyasint,omitempty"`
-	Sequence   int64      `cbor:"12,keyasint,omitempty"` // the last one that a version got
+	Sequence   int64      `cbor:"12,keyasint,omitempty"` // the last Sequence that was given to a version
 	Versions   int64      `cbor:"13,keyasint,omitempty"` // old versions and markers
 	OldBytes   int64      `cbor:"14,keyasint,omitempty"` // sizes of all old versions, each in full
 	Lock       BucketLock `cbor:"15,keyasint,omitzero"`
 
-	Grants []Grant     `cbor:"20,keyasint,omitempty"` // of the policy
+	Grants []Grant     `cbor:"20,keyasint,omitempty"` // what the bucket policy allows
 	Block  PublicBlock `cbor:"21,keyasint,omitempty"`
 
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
 }
 
-// Plain marks records that no copy changes, see [table.Plain].
+// Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
 func (Bucket) Plain() {}
 
 // CreateBucket makes a bucket; applying it returns a [Bucket].
@@ -50,7 +50,7 @@ type CreateBucket struct {
 	Account string `cbor:"2,keyasint"`
 	Public  bool   `cbor:"3,keyasint,omitempty"`
 	Lock    bool   `cbor:"4,keyasint,omitempty"` // its versions can be locked
-	Tags    []byte `cbor:"5,keyasint,omitempty"` // its text of the kind TextTags
+	Tags    []byte `cbor:"5,keyasint,omitempty"` // the bucket's tags, stored as a BucketText of kind TextTags
 }
 
 func (c CreateBucket) needs() Level { return levelIf(c.Lock || len(c.Tags) > 0) }
@@ -72,7 +72,7 @@ func (c UpdateBucket) needs() Level {
 	return levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil)
 }
 
-// levelIf returns the level for a command that may use what came after LevelBuckets.
+// levelIf returns LevelDates if `newer` is true, that is, if a command uses a feature added after LevelBuckets.
 func levelIf(newer bool) Level {
 	if newer {
 		return LevelDates
@@ -102,7 +102,7 @@ func IsBucketName(name string) bool {
 		strings.Contains(edge, name[:1]) && strings.Contains(edge, name[len(name)-1:])
 }
 
-// codeBucketState is the code of a refusal because versions must be enabled, and stay so, for locks.
+// codeBucketState is the error code for a change that would leave a bucket with object locks but without versioning.
 const codeBucketState = "bucket_state"
 
 // isAddress reports whether a name is an IPv4 address. Other addresses have colons.
@@ -144,11 +144,12 @@ var buckets = declare(records[Bucket]{
 	removed: (*tx).removeBucketTexts,
 })
 
-// putBucket writes a bucket with other numbers, which are in no index. That is quicker than buckets.put.
+// putBucket writes a bucket whose indexed fields have not changed. It skips the indexes, so it is
+// faster than buckets.put.
 func (t *tx) putBucket(b Bucket) { table.Put(t, bucketKey(b.Name), b) }
 
-// bucket returns the bucket that a command wants to change as a whole. It refuses the
-// command if the client's key belongs to another account, or is only for other names.
+// bucket returns the bucket that a command wants to change as a whole. It refuses the command if
+// the client's key belongs to another account, or is restricted to other buckets or to a prefix.
 func (t *tx) bucket(h Header, name string) Bucket {
 	b := t.anyBucket(name)
 	h.mustOwn(b)
@@ -238,8 +239,8 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 // bucketID identifies a deleted bucket in the schedule of tableDue.
 func bucketID(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }
 
-// endBucket ends up to limit unfinished uploads of a deleted bucket, and returns their
-// number. After the last one it also removes row, which scheduled this in tableDue.
+// endBucket ends up to limit unfinished uploads of a deleted bucket, and returns their number.
+// After the last one it also removes `row`, the row of tableDue that scheduled this.
 func (t *tx) endBucket(row, id []byte, limit int) int {
 	prefix := key(tableUploadsOf).raw(id)
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)

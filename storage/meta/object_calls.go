@@ -4,11 +4,10 @@ import (
 	"ringbin/storage/table"
 )
 
-// Call identifies a call of a client of the S3 API, for example by a hash of the id that
-// SDKs send with every try. If a conditional write is repeated with the same Call, it
-// gets the first answer, and has no second effect. Otherwise a client that lost the
-// answer would find that its condition is false, because of its own write. The zero value
-// is no Call. Answers are stored for 10 minutes.
+// Call identifies an S3 request across its retries, for example by a hash of the id that SDKs send
+// with every attempt. A conditional write that is retried with the same Call gets the first answer,
+// and has no second effect. Otherwise a client that lost the answer would fail its own condition,
+// because of its first write. The zero value is no Call. Answers are stored for 10 minutes.
 type Call [32]byte
 
 // callRecord is the stored answer to a call.

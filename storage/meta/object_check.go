@@ -6,7 +6,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// objectCheck counts what objects and lists say about buckets and uploads.
+// objectCheck holds the totals that the check computes from rows, to compare with the counters of buckets and uploads.
 type objectCheck struct {
 	buckets map[int64]*bucketCheck // by number
 	users   map[string]int64       // upload -> objects that have its parts
@@ -18,9 +18,9 @@ type bucketCheck struct {
 	objects, bytes, uploads, versions, oldBytes, sequence int64
 }
 
-// objectsOf checks that each bucket counts its objects and uploads, and that the content
-// of each object has its reference. The check declared compares configurations of buckets with
-// what objectsOf found.
+// objectsOf checks each bucket's counters of objects and uploads, and that the content of each
+// object has its reference. It fills c.objects, which check.declared later uses to check bucket
+// configurations.
 func (c *check) objectsOf() {
 	c.objects = objectCheck{buckets: map[int64]*bucketCheck{}, users: map[string]int64{}}
 	each(c, tableBuckets, func(_ []byte, b Bucket) { c.objects.buckets[b.Number] = &bucketCheck{Bucket: b} })
@@ -107,8 +107,8 @@ func (c *check) objectVersions() {
 	c.rowsAre(tableNulls, nulls, "the index of null versions")
 }
 
-// uploads checks that each upload counts its objects or waits for its end, and that each
-// part has its reference. The check objectsOf must run before.
+// uploads checks that each multipart upload has the right count of objects or is scheduled for
+// removal, and that each part has its reference. objectsOf must run first.
 func (c *check) uploads() {
 	now := timesIn(c.r)
 	each(c, tableUploads, func(_ []byte, u Upload) {
@@ -165,7 +165,7 @@ func (c *check) objectHolderOf(id refID) {
 	}
 }
 
-// objects counts the references that objects count as because of their names and headers.
+// objects adds to each account's usage the extra references that its objects count as for long names and headers.
 func (a *audit) objects(r table.Reader) {
 	owners := map[int64]string{} // by the number of the bucket
 	table.Scan(r, []byte{tableBuckets}, func(k, v []byte) bool {
@@ -184,8 +184,8 @@ func (a *audit) objects(r table.Reader) {
 	}
 }
 
-// uploads counts unfinished uploads, and the objects that have the parts of an upload in
-// common. The references of the parts count for the first of them only.
+// uploads adds unfinished uploads and copies of multipart objects to each account's usage. The references
+// of the parts cover only the first object that uses them, so each further copy is added here.
 func (a *audit) uploads(r table.Reader) {
 	table.Scan(r, []byte{tableUploads}, func(k, v []byte) bool {
 		u := table.Decode[Upload](k, v)

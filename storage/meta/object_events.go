@@ -24,18 +24,18 @@ type EventTarget struct {
 	URL    string `cbor:"2,keyasint"`
 	Sealed []byte `cbor:"3,keyasint,omitempty"` // the encrypted token; empty: none
 	// Number identifies the target in the rows of its events. It is never reused, so a new
-	// target of the same name gets nothing of a removed one.
+	// target inherits no events from a removed one of the same name.
 	Number  int64      `cbor:"4,keyasint"`
 	Waiting int64      `cbor:"5,keyasint,omitempty"` // events that it has not accepted yet
 	Passed  EventPlace `cbor:"6,keyasint,omitzero"`  // all events up to here are removed
 	Lost    int64      `cbor:"7,keyasint,omitempty"` // events that were removed before the target accepted them, ever
-	Told    int64      `cbor:"8,keyasint,omitempty"` // value of Lost that the target knows
+	Told    int64      `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the target
 }
 
-// Plain marks records that no copy changes, see [table.Plain].
+// Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
 func (EventTarget) Plain() {}
 
-// EventPlace is the place of an event in the log: the index of the entry, and a number from 0 in it.
+// EventPlace is an event's position in the Raft log: the entry's index, and the event's number in that entry, from 0.
 type EventPlace struct {
 	Index uint64 `cbor:"1,keyasint"`
 	N     uint32 `cbor:"2,keyasint,omitempty"`
@@ -44,7 +44,7 @@ type EventPlace struct {
 // EventChange is what has happened to an object.
 type EventChange uint8
 
-// The changes of objects. They are stored.
+// Kinds of change to an object. Their numbers are stored, so they must not change.
 const (
 	EventPut      EventChange = iota + 1 // uploaded in one piece
 	EventCopy                            // copied from another object
@@ -55,7 +55,7 @@ const (
 
 func (c EventChange) removes() bool { return c == EventDelete || c == EventMarker }
 
-// Event is a change of an object that waits for a target.
+// Event is a change of an object that is queued for delivery to a target.
 type Event struct {
 	Place       EventPlace  `cbor:"-"` // part of the key of the stored record
 	Change      EventChange `cbor:"1,keyasint"`
@@ -67,7 +67,7 @@ type Event struct {
 	Version     string      `cbor:"7,keyasint,omitempty"` // its id; empty if the bucket never had versions
 	ContentType string      `cbor:"8,keyasint,omitempty"` // empty if it is longer than eventTypeMax
 	Date        int64       `cbor:"9,keyasint"`
-	Running     int64       `cbor:"10,keyasint"` // the running time, by which events get too old
+	Running     int64       `cbor:"10,keyasint"` // the cluster's running time, from which the event's age is measured
 }
 
 // EventRule says which changes of a bucket's objects a target gets.
@@ -91,18 +91,19 @@ func (r EventRule) wants(c EventChange, name string) bool {
 const (
 	EventTargetsMax   = 100       // of the cluster
 	EventTargetURLMax = 1024      // bytes
-	EventsMax         = 1_000_000 // that wait for one target; beyond that, the oldest go
+	EventsMax         = 1_000_000 // events queued for one target; beyond that, the oldest are dropped
 	EventsPassedMax   = 1000      // events that one command removes
 	eventTargetMax    = 64        // bytes of a name
 	eventTypeMax      = 100       // bytes of [Event].ContentType: all nodes keep events in their metadata
 )
 
-// SetEventTarget makes a target, or changes the one of this name. Its events stay. Applying it returns nothing.
+// SetEventTarget creates or updates the target of this name, and keeps its queued events. Applying it returns nothing.
 type SetEventTarget struct {
 	Name   string `cbor:"1,keyasint"`
 	URL    string `cbor:"2,keyasint"`
 	Sealed []byte `cbor:"3,keyasint,omitempty"`
-	// Was is set to encrypt the token again. The command is refused if the target has another one by now.
+	// Was is the old value of Sealed, set when the token is re-encrypted. The command is refused if the
+	// target's token has changed since.
 	Was []byte `cbor:"4,keyasint,omitempty"`
 }
 
@@ -181,9 +182,9 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	return none{}
 }
 
-// dropEvents removes the oldest events of a target, up to a place and at most EventsPassedMax. It returns their number. The
-// caller writes the target. The search begins behind the events that are gone, whose keys slow it down until the next
-// compaction.
+// dropEvents removes a target's oldest events, up to the position `through` and at most
+// EventsPassedMax. It returns their number. The caller stores the target. The scan starts after
+// v.Passed, because the tombstones of removed events would slow it down until the next compaction.
 func (t *tx) dropEvents(v *EventTarget, through EventPlace) int64 {
 	from, to := table.Past(eventKey(v.Number, v.Passed)), table.Past(eventKey(v.Number, through))
 	if bytes.Compare(from, to) >= 0 {
@@ -198,7 +199,7 @@ func (t *tx) dropEvents(v *EventTarget, through EventPlace) int64 {
 	return int64(len(keys))
 }
 
-// notify writes an event for each target that wants to know of a change of an object.
+// notify queues an event for each target whose rule in the bucket matches a change of an object.
 func (t *tx) notify(b Bucket, o Object, c EventChange) {
 	for i, r := range b.Events {
 		again := func(before EventRule) bool { return before.Target == r.Target && before.wants(c, o.Key) }
@@ -266,7 +267,7 @@ func (f *FSM) EventTarget(name string, limit int) (v EventTarget, waiting []Even
 	return v, waiting, err
 }
 
-// events checks that each target counts its events, and that those of removed targets will go.
+// events checks each target's count of queued events, and that events of removed targets are scheduled for removal.
 func (c *check) events() {
 	waiting := map[int64]int64{} // by the number of the target
 	c.scan(tableEvents, func(k, v []byte) {

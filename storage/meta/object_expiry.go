@@ -18,29 +18,28 @@ import (
 //
 // New rules start a search at once.
 
-// ExpiryRule says when the objects of a bucket expire whose names begin with Prefix. If
-// several rules are in force for an object, the earliest expiry counts.
+// ExpiryRule is a lifecycle rule: it sets when objects whose names begin with Prefix expire. If
+// several rules apply to an object, the earliest expiry counts.
 type ExpiryRule struct {
 	ID         string `cbor:"1,keyasint"`
 	Prefix     string `cbor:"2,keyasint,omitempty"`
 	Disabled   bool   `cbor:"3,keyasint,omitempty"` // stored for its owner, without any effect
 	Days       int64  `cbor:"4,keyasint,omitempty"` // 0: objects do not expire
 	UploadDays int64  `cbor:"5,keyasint,omitempty"` // after which unfinished uploads end; 0: only [S3Settings].UploadDays counts
-	// Filter records how the client wrote the rule, which gets it back in the same form:
-	// with the prefix in a filter, or directly in the rule.
+	// Filter is true if the client put the prefix in a filter, and false if directly in the rule. The
+	// rule is returned to the client in the same form.
 	Filter bool `cbor:"6,keyasint,omitempty"`
 
-	// OldDays is after how many days an old version is deleted for good, counted from when the
-	// next one was written. 0: never. The newest OldKept old versions of a name stay.
+	// OldDays is the number of days until an old version is deleted for good, counted from when the
+	// next version was written. 0: never. The newest OldKept old versions of a name stay.
 	OldDays int64 `cbor:"7,keyasint,omitempty"`
 	OldKept int64 `cbor:"8,keyasint,omitempty"`
-	Markers bool  `cbor:"9,keyasint,omitempty"` // delete markers that have no version behind them
+	Markers bool  `cbor:"9,keyasint,omitempty"` // remove delete markers that hide no version
 }
 
 func (r ExpiryRule) needsVersions() bool { return r.OldDays != 0 || r.OldKept != 0 || r.Markers }
 
-// Limits of the rules of a bucket. The record of a bucket is written with each of its
-// objects, so it must stay small.
+// Limits of a bucket's rules. The bucket's record is rewritten with every write of an object, so it must stay small.
 const (
 	RulesMax     = 100
 	RulesTextMax = 4096 // bytes of all ids and prefixes
@@ -52,15 +51,14 @@ const (
 	expireTextMax = 48 << 10 // bytes of names in one ExpireObjects, which is shorter than [CommandMax]
 )
 
-// ExpireObjects deletes objects and ends uploads of a bucket whose time is over. It skips
-// the others. Applying it returns nothing.
+// ExpireObjects deletes the listed objects and ends the listed uploads if they have expired. It
+// skips those that have not. Applying it returns nothing.
 type ExpireObjects struct {
 	Bucket  string   `cbor:"1,keyasint"`
 	Keys    []string `cbor:"2,keyasint,omitempty"`
 	Uploads []string `cbor:"3,keyasint,omitempty"`
-	// Search is the field of that name of the [Bucket] when the search began, at the time
-	// Began. The last command of a search has both, and schedules the next search. In
-	// other commands they are 0.
+	// Search is the value of [Bucket].Search when the search began, and Began is the time when it
+	// began. Only the last command of a search sets them, and so schedules the next search.
 	Search int64 `cbor:"4,keyasint,omitempty"`
 	Began  int64 `cbor:"5,keyasint,omitempty"`
 
@@ -91,9 +89,9 @@ func checkRules(rules []ExpiryRule) {
 // midnightAfter returns the first midnight (UTC) after a time.
 func midnightAfter(ms int64) int64 { return (ms/dayMillis + 1) * dayMillis }
 
-// expiry returns when something expires, and the id of the rule that says so. Its name is
-// key, and it was written or begun at the time since. days returns the field of a rule
-// that counts for it. The expiry is 0 if no rule is in force.
+// expiry returns when an object or upload expires, and the id of the rule that decides it. `key` is
+// its name, and `since` is when it was written or begun. `days` picks the field of a rule that
+// applies. The expiry is 0 if no rule is in force.
 func (b Bucket) expiry(key string, since int64, days func(ExpiryRule) int64) (at int64, rule string) {
 	for _, r := range b.Rules {
 		n := days(r)
@@ -132,7 +130,7 @@ func (t *tx) visible(b Bucket, o *Object) *Object {
 	return o
 }
 
-// oldExpired reports whether a rule deletes a version in tableVersions. Locked versions go once their lock has ended.
+// oldExpired reports whether a rule deletes a version in tableVersions. A locked version stays until its lock ends.
 func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
 	if o.Traits.Lock.keeps(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
@@ -142,13 +140,13 @@ func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
 		if rule.Disabled || !strings.HasPrefix(o.Key, rule.Prefix) {
 			continue
 		}
-		// Most versions are too young for any rule. That needs no look at the others of their name.
+		// Most versions are too young for any rule. Skip those without reading the other versions of the name.
 		if !over(rule.OldDays, o.Modified) && (!o.Marker || !rule.Markers && !over(rule.Days, o.Modified)) {
 			continue
 		}
 		age, days := o.Modified, rule.OldDays
 		switch next, newer, last := b.placeOf(r, o, int(rule.OldKept)); {
-		case next != nil: // it is an old version since then
+		case next != nil: // o became an old version when next was written
 			age = next.Modified
 			if newer < int(rule.OldKept) {
 				continue
@@ -167,8 +165,8 @@ func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
 	return false
 }
 
-// placeOf returns the next version after o of the same name, which is nil if o is the newest one. newer is
-// how many old versions are newer than o, counted up to limit. last reports that none is older.
+// placeOf locates o among the versions of its name. `next` is the next newer version, or nil if o is the newest.
+// `newer` counts the old versions that are newer than o, up to limit. `last` is true if o is the oldest.
 func (b Bucket) placeOf(r table.Reader, o Object, limit int) (next *Object, newer int, last bool) {
 	of := oldVersionsOf(b.Number).str(o.Key)
 	it := table.Iterate(r, of, table.Past(of))
@@ -240,10 +238,10 @@ type ExpirySearch struct {
 	old           string // the last row of tableVersions that was read; empty while the search is among the objects
 }
 
-// ExpiredObjects returns a page of expired objects at the time now, in Unix milliseconds,
-// as a command. If the command is empty, there is nothing to propose for this page.
-// ExpiredObjects moves s on to the next page, and after the last one of a bucket to the
-// next bucket. It returns false if no search is due.
+// ExpiredObjects returns a command that deletes the next page of objects that have expired at
+// `now`, in Unix milliseconds. If the command is empty, there is nothing to propose for this page.
+// It advances s to the next page, or to the next bucket after the last page. `due` is false if no
+// search is due.
 func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due bool, err error) {
 	err = f.viewAtOnce("ExpiredObjects", func(r table.Reader) {
 		if s.bucket == "" {
@@ -321,7 +319,7 @@ func (s *ExpirySearch) page(r table.Reader, b Bucket, now int64) ExpireObjects {
 	return c
 }
 
-// end ends a search with its last page.
+// end marks c as the last command of the search, and resets s.
 func (s *ExpirySearch) end(c *ExpireObjects) {
 	c.Search, c.Began = s.search, s.began
 	*s = ExpirySearch{}

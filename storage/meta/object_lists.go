@@ -9,7 +9,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// ObjectList selects a part of the names in a bucket.
+// ObjectList is a request for one page of the object names in a bucket.
 type ObjectList struct {
 	Bucket, Prefix string
 	Delimiter      string // names that contain it behind Prefix are folded into a common prefix, which ends with it; empty: none
@@ -27,8 +27,7 @@ type ObjectPage struct {
 	Last     string // the last name or common prefix of the page
 }
 
-// Objects returns a page of the names in a bucket. A common prefix costs one step,
-// however many names begin with it.
+// Objects returns a page of the names in a bucket. A common prefix costs one seek, however many names begin with it.
 func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 	err = f.viewAtOnce("Objects", func(r table.Reader) {
 		b, ok := buckets.Get(r, l.Bucket)
@@ -90,7 +89,7 @@ func foldName(name string, l ObjectList) string {
 	return name[:len(l.Prefix)+i+len(l.Delimiter)]
 }
 
-// UploadList selects a part of the unfinished uploads of a bucket.
+// UploadList is a request for one page of a bucket's unfinished multipart uploads.
 type UploadList struct {
 	Bucket, Prefix string
 	AfterKey       string // begin behind all uploads with this key, or behind AfterID if that is set

@@ -7,14 +7,14 @@ import (
 	"ringbin/storage/table"
 )
 
-// Locks end by the settled date, which follows a jump of the clocks only after days. So a lock
-// may end late, but never early because of a wrong clock.
+// Object locks expire by the settled date, which follows a jump of the clocks only after days. So a
+// wrong clock may make a lock end late, but never early.
 
 // BucketLock says how the versions of a bucket are locked. The zero value is a bucket without locks.
 type BucketLock struct {
-	On   bool     `cbor:"1,keyasint,omitempty"` // versions can be locked; never off again
-	Mode LockMode `cbor:"2,keyasint,omitempty"` // of new versions whose client says nothing
-	Days int64    `cbor:"3,keyasint,omitempty"` // for which those are locked
+	On   bool     `cbor:"1,keyasint,omitempty"` // versions can be locked; it cannot be switched off again
+	Mode LockMode `cbor:"2,keyasint,omitempty"` // default mode for new versions whose client sets none
+	Days int64    `cbor:"3,keyasint,omitempty"` // default retention period, used with Mode
 }
 
 const lockDaysDefault = 3650
@@ -27,7 +27,7 @@ func (l ObjectLock) keeps(settled int64) bool {
 	return l.Hold || l.Mode != LockNone && l.Until > settled
 }
 
-// checkRetention refuses a mode without a date, and dates that are over or too late.
+// checkRetention refuses a mode without a date, and a date in the past or more than LockDays ahead.
 func (t *tx) checkRetention(l ObjectLock) {
 	invalidIf(l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Until == 0), "lock", "a mode with a date")
 	if l.Until == 0 {
@@ -39,7 +39,7 @@ func (t *tx) checkRetention(l ObjectLock) {
 	}
 }
 
-// mustHaveLocks refuses a lock in a bucket without them.
+// mustHaveLocks refuses the command unless object locks are enabled in the bucket.
 func (b Bucket) mustHaveLocks() { refuseIf(!b.Lock.On, storage.KindInvalid, "no_object_lock") }
 
 // checkLock refuses a lock that a new version in a bucket can't have.
@@ -50,7 +50,7 @@ func (t *tx) checkLock(b Bucket, l ObjectLock) {
 	}
 }
 
-// lockNew locks a new version as its client or the bucket says.
+// lockNew checks the tags and lock of a new version. If the client set no lock mode, it applies the bucket's default.
 func (t *tx) lockNew(b Bucket, o *Object) {
 	o.Traits.checkTags()
 	t.checkLock(b, o.Traits.Lock)
@@ -64,8 +64,8 @@ func (t *tx) lockByDefault(b Bucket, o *Object) {
 	t.lockParts(o.Upload, ObjectLock{}, o.Traits.Lock)
 }
 
-// lockParts tells the upload of a version about its lock. Parts can't be erased while any version
-// with them is locked.
+// lockParts updates a multipart upload when the lock of a version that uses its parts changes from
+// `was` to `now`. Parts can't be erased while any such version is locked.
 func (t *tx) lockParts(upload string, was, now ObjectLock) {
 	if upload == "" || was == now {
 		return
@@ -82,7 +82,7 @@ func (t *tx) lockParts(upload string, was, now ObjectLock) {
 	t.putUpload(u)
 }
 
-// isKept reports whether the lock of a version forbids to erase the content of a reference.
+// isKept reports whether an object lock forbids erasing the content of a reference.
 func (t *tx) isKept(id refID) bool {
 	if id.kind != refObject {
 		return false
@@ -96,8 +96,8 @@ func (t *tx) isKept(id refID) bool {
 	return u.Holds > 0 || u.LockedUntil > t.now.Settled
 }
 
-// UpdateObject changes traits of a version. Only the owner of the bucket may do so. Fields that are nil stay. Applying it returns an
-// [ObjectWritten].
+// UpdateObject changes the lock, tags or ACL of a version; nil fields stay unchanged. Only the
+// owner of the bucket may do so. Applying it returns an [ObjectWritten].
 type UpdateObject struct {
 	Bucket  string `cbor:"1,keyasint"`
 	Key     string `cbor:"2,keyasint"`
@@ -107,7 +107,7 @@ type UpdateObject struct {
 	Hold      *bool         `cbor:"5,keyasint,omitempty"`
 	Tags      *[]Tag        `cbor:"6,keyasint,omitempty"`
 	Access    *ObjectAccess `cbor:"7,keyasint,omitempty"`
-	Bypass    bool          `cbor:"8,keyasint,omitempty"` // the client wants to shorten a lock with LockGovernance
+	Bypass    bool          `cbor:"8,keyasint,omitempty"` // the client asks to shorten a lock in governance mode
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
@@ -150,7 +150,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	return b.written(*o)
 }
 
-// setRetention changes until when a version is locked. Everybody who may write can choose a later date.
+// setRetention changes the mode and end date of a version's lock. Any client that may write can extend the lock.
 func (t *tx) setRetention(h Header, o *Object, l ObjectLock, bypass bool) {
 	t.checkRetention(l)
 	if was := o.Traits.Lock; was.Mode != LockNone && was.Until > t.now.Settled && (l.Mode != was.Mode || l.Until < was.Until) {

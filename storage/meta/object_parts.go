@@ -14,16 +14,16 @@ import (
 // bytes for each.
 const partsKeptMax = 32 << 10
 
-// completeParts is the content of all parts of a completed upload. The parts never change.
-// Whether one of them was taken down changes only with a new record of a takedown.
+// completeParts caches the CIDs of all parts of a completed upload. The parts never change.
+// `blocked` stays valid until a new takedown is recorded.
 type completeParts struct {
 	cids     []storage.CID
 	blocked  bool   // one of them was taken down
-	takedown uint64 // log index of the newest takedown when blocked was found
+	takedown uint64 // log index of the newest takedown at the time `blocked` was computed
 }
 
-// partCache keeps the parts of completed uploads by upload id. Clients read large objects
-// in many ranges, and would need a row for each part each time.
+// partCache caches the parts of completed uploads by upload id. Clients read large objects in many
+// range requests, and without the cache each request would read one row for every part.
 type partCache struct {
 	mu    sync.Mutex
 	kept  *simplelru.LRU[string, completeParts]

@@ -7,10 +7,10 @@ import (
 	"ringbin/storage"
 )
 
-// ObjectActs is a set of things that a client of S3 can do, as bits. Grants are stored with them.
+// ObjectActs is a bit set of the actions of an S3 client. Its values are stored in each [Grant].
 type ObjectActs uint16
 
-// The acts of clients of S3. The first ones depend on the scopes of the client's key.
+// The actions of S3 clients. The first group is granted by the scopes of the client's key.
 const (
 	ActGet     ObjectActs = 1 << iota // read objects
 	ActList                           // list buckets, objects and uploads
@@ -19,7 +19,7 @@ const (
 	ActDelete                         // delete objects
 	ActLocks                          // replace and delete objects in folders called locks
 	ActManage                         // delete buckets, and change their settings
-	ActBypass                         // end locks that are not for compliance
+	ActBypass                         // bypass object locks in governance mode
 
 	// Only policies of buckets use the acts below. A key needs ActGet, ActDelete, ActList or
 	// ActAdd for the same requests.
@@ -78,8 +78,8 @@ type ObjectRights struct {
 	Buckets []string // see [Key].Buckets
 }
 
-// OwnerRights are those of logins, and of commands without a key. Only a key can have
-// ActBypass.
+// OwnerRights are the rights of web sessions, and of commands without a key. They lack ActBypass,
+// which only a key can have.
 var OwnerRights = ObjectRights{Acts: ActGet | ActList | ActAdd | ActReplace | ActDelete | ActLocks | ActManage}
 
 // ObjectRights returns the rights of a key of S3.
@@ -128,9 +128,9 @@ func (t *tx) objectRights(h Header) ObjectRights {
 	return k.ObjectRights()
 }
 
-// bucketFor returns the bucket in which a command does one of the acts with names. It
-// refuses the command if the client's account or key has no right to do so with each of
-// them. Without names, any right in the bucket is enough.
+// bucketFor returns the bucket in which a command acts on the objects in `names`. It refuses the
+// command unless the client's account and key allow one of `acts` on each of them. If `names` is
+// empty, any right in the bucket is enough.
 func (t *tx) bucketFor(h Header, acts ObjectActs, bucket string, names ...string) Bucket {
 	b := t.anyBucket(bucket)
 	refuseIf(h.Actor != (Actor{}) && !b.IsSharedWith(h.Actor.Account), storage.KindForbidden, codeDenied)
@@ -141,8 +141,8 @@ func (t *tx) bucketFor(h Header, acts ObjectActs, bucket string, names ...string
 	return b
 }
 
-// mustReach refuses a command if the client's key may do none of the acts, or not with all of the
-// names.
+// mustReach refuses a command if the client's key allows none of `acts`, or if any of `names` is
+// outside the key's buckets and prefixes.
 func (t *tx) mustReach(h Header, acts ObjectActs, bucket string, names ...string) {
 	if t.level() < LevelDates {
 		return
@@ -160,7 +160,7 @@ const (
 	codeAppendOnly = "append_only" // the key can add objects, but not make this change
 )
 
-// onlyAdds reports whether the client's key may not change the settings of buckets.
+// onlyAdds reports whether the client's key lacks ActManage, the right to change the settings of buckets.
 func (t *tx) onlyAdds(h Header) bool { return !t.objectRights(h).Allow(ActManage) }
 
 // isLock reports whether a name is in a folder called locks. Backup programs keep their
@@ -186,5 +186,5 @@ func (t *tx) mayDelete(h Header, o *Object) {
 	refuseIf(o != nil && !t.objectRights(h).change(ActDelete, o.Key), storage.KindForbidden, codeAppendOnly)
 }
 
-// mayBypass reports whether the client's key may end locks that are not for compliance.
+// mayBypass reports whether the client's key may bypass object locks in governance mode.
 func (t *tx) mayBypass(h Header) bool { return t.objectRights(h).Allow(ActBypass) }

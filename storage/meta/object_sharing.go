@@ -12,10 +12,10 @@ import (
 //
 //	policy               the grants in the record of the bucket. Their text is a [BucketText]
 //	ACL                  everybody reads the objects of a public bucket, and public objects
-//	public access block  takes every right from everybody, and leaves those of single accounts
+//	public access block  suspends all public rights, and leaves the grants to single accounts
 //
-// Reads ask [Bucket.Allows] and [Bucket.Shows], and so does Apply for each write. A command
-// that is applied after the end of a right is therefore refused.
+// Reads check [Bucket.Allows] and [Bucket.Shows], and so does Apply for each write. A command is
+// therefore refused if its right was revoked before it is applied.
 
 // Grant lets an account do something with the objects whose names begin with Prefix. A list needs a
 // grant for the prefix that the client asks for.
@@ -26,7 +26,7 @@ type Grant struct {
 	Exact   bool       `cbor:"4,keyasint,omitempty"` // only Prefix itself
 }
 
-// PublicBlock says whether a bucket has rights for everybody.
+// PublicBlock is a bucket's public access block: it can suspend the rights that are granted to everybody.
 type PublicBlock uint8
 
 const (
@@ -34,12 +34,11 @@ const (
 	BlockUnset PublicBlock = iota
 	// BlockNothing lets everybody use the rights that the policy and the ACLs give.
 	BlockNothing
-	// BlockPublic suspends all rights of everybody and refuses new ones.
+	// BlockPublic suspends all public rights and refuses new ones.
 	BlockPublic
 )
 
-// Limits of the grants of a bucket. The record of a bucket is written with each of its
-// objects, so it must stay small.
+// Limits of a bucket's grants. The bucket's record is rewritten with every write of an object, so it must stay small.
 const (
 	GrantsMax     = 100
 	GrantsTextMax = 4096 // bytes of all accounts and prefixes
@@ -64,7 +63,7 @@ func (b Bucket) IsSharedWith(account string) bool {
 	return b.grants(account, func(Grant) bool { return true })
 }
 
-// grants reports whether an account owns the bucket or has a grant that fits.
+// grants reports whether an account owns the bucket, or has a grant for which `fits` returns true.
 func (b Bucket) grants(account string, fits func(Grant) bool) bool {
 	return account != "" && account == b.Account || slices.ContainsFunc(b.Grants, func(g Grant) bool {
 		return (g.Account == account || g.Account == "") && !b.refusesPublic(g.Account == "") && fits(g)
@@ -77,9 +76,9 @@ func (b Bucket) IsPublic(o Object) bool {
 	return o.Traits.Access == AccessPublic || o.Traits.Access == AccessAsBucket && b.Public
 }
 
-// Shows reports whether an account may read an object. account is empty for a client without a
-// key. version is the id by which the client names the object, or empty. By their ids, others read objects only if a
-// policy says so: owners do not expect that old versions become public with a bucket.
+// Shows reports whether an account may read an object. `account` is empty for a client without a
+// key. `version` is the version id that the client asks for, or empty. Only a policy, never an ACL,
+// lets others read by version id: owners do not expect a public bucket to expose old versions.
 func (b Bucket) Shows(account string, o Object, version string) bool {
 	if version != "" {
 		return b.Allows(account, ActGetVersions, o.Key)
@@ -93,7 +92,7 @@ func (b Bucket) AllowsUpload(a Actor, acts ObjectActs, u Upload) bool {
 	return b.Allows(a.Account, acts, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActAdd, u.Key)
 }
 
-// refusesPublic reports whether the bucket refuses a right because it is for everybody.
+// refusesPublic reports whether the public access block denies a right. `everybody` is true if the right is public.
 func (b Bucket) refusesPublic(everybody bool) bool { return everybody && b.Block == BlockPublic }
 
 // CheckTraits returns KindForbidden if a client can't give an object these traits. Only the owner of the
@@ -115,7 +114,7 @@ func (h Header) mustOwn(b Bucket) {
 	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != b.Account, storage.KindForbidden, codeDenied)
 }
 
-// mustHave refuses a command whose client may do none of the acts with a name.
+// mustHave refuses a command unless the client's account may do one of `acts` with the named object.
 func (h Header) mustHave(b Bucket, acts ObjectActs, name string) {
 	refuseIf(h.Actor != (Actor{}) && !b.Allows(h.Actor.Account, acts, name), storage.KindForbidden, codeDenied)
 }

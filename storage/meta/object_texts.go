@@ -7,8 +7,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// BucketText is a configuration of a bucket as its owner wrote it. It has a record of its own, because the record
-// of the bucket is written with each of its objects.
+// BucketText is a bucket configuration, such as CORS rules or a policy, as its owner wrote it. It
+// is stored separately, because the bucket's record is rewritten with every write of an object.
 type BucketText struct {
 	Number int64  `cbor:"1,keyasint"` // of the bucket
 	Kind   string `cbor:"2,keyasint"`
@@ -32,9 +32,9 @@ type SetBucketText struct {
 	Bucket string `cbor:"1,keyasint"`
 	Kind   string `cbor:"2,keyasint"`
 	Text   []byte `cbor:"3,keyasint,omitempty"`
-	// Grants is what a policy says. The bucket gets it in the same step as the text.
+	// Grants is the parsed form of a policy. It is stored in the bucket's record together with the text.
 	Grants []Grant `cbor:"4,keyasint,omitempty"`
-	// Events is what a configuration of events says. The bucket gets it in the same way.
+	// Events is the parsed form of an event configuration. It is stored like Grants.
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
 }
 

@@ -22,7 +22,7 @@ func (s ObjectTraits) tagBytes() (n int) {
 	return n
 }
 
-// objectTagsMax is the length of all tags of an object in bytes. Ten of the longest fit.
+// objectTagsMax limits the total length of an object's tags, in bytes. Ten tags of the maximum length fit.
 const objectTagsMax = 16 << 10
 
 func (s ObjectTraits) checkTags() {
@@ -49,16 +49,16 @@ func (c BeginUpload) needs() Level { return max(c.Traits.needs(), levelIf(c.Sums
 type ObjectLock struct {
 	Mode  LockMode `cbor:"1,keyasint,omitempty"`
 	Until int64    `cbor:"2,keyasint,omitempty"` // 0: there is no Mode
-	Hold  bool     `cbor:"3,keyasint,omitempty"` // until somebody removes it
+	Hold  bool     `cbor:"3,keyasint,omitempty"` // legal hold: the object is locked until somebody removes the hold
 }
 
 // LockMode says who may shorten a lock.
 type LockMode uint8
 
 const (
-	// LockNone is the mode without a date.
+	// LockNone means that no retention date is set.
 	LockNone LockMode = iota
-	// LockGovernance lets keys with the scope for it shorten the lock.
+	// LockGovernance lets only keys with the scope S3Bypass shorten the lock.
 	LockGovernance
 	// LockCompliance lets nobody shorten the lock.
 	LockCompliance
@@ -74,10 +74,10 @@ type Tag struct {
 type ObjectAccess uint8
 
 const (
-	// AccessAsBucket is that of the bucket.
+	// AccessAsBucket means that the bucket's ACL applies to the object.
 	AccessAsBucket ObjectAccess = iota
 	// AccessPublic lets everybody read the object.
 	AccessPublic
-	// AccessPrivate lets only those read the object who have a right by the policy.
+	// AccessPrivate lets other accounts read the object only if the bucket policy allows it.
 	AccessPrivate
 )

@@ -9,11 +9,11 @@ import (
 	"ringbin/storage/table"
 )
 
-// An upload in parts becomes an object without any copying: the rows of its parts stay,
-// and the object names the upload. Copies of the object name the same upload. When no
-// object names it any more, sweeps remove the parts page by page.
+// A multipart upload becomes an object without any copying: the rows of its parts stay, and the
+// object refers to the upload. Copies of the object refer to the same upload. When no object refers
+// to it, sweeps remove the parts page by page.
 
-// Upload is an upload in parts.
+// Upload is an S3 multipart upload.
 type Upload struct {
 	ID      string `cbor:"1,keyasint"`
 	Bucket  string `cbor:"2,keyasint"`
@@ -30,17 +30,17 @@ type Upload struct {
 	Size    int64 `cbor:"10,keyasint,omitempty"` // of all parts, once it is complete
 	Objects int64 `cbor:"11,keyasint,omitempty"` // number of objects that have its parts
 
-	// By is the id of the key that began the upload. It is empty for uploads from below
-	// LevelDates, and once the upload is complete.
+	// By is the id of the API key that began the upload. It is empty for uploads begun below the
+	// feature level LevelDates, and once the upload is complete.
 	By string `cbor:"12,keyasint,omitempty"`
-	// References is how many references of its account the upload counts as while it is in
-	// the list of its bucket. It is 0 for uploads from below LevelDates.
+	// References is how many references the upload counts as in its account's quota, while its bucket
+	// lists it as unfinished. It is 0 for uploads begun below the feature level LevelDates.
 	References int64 `cbor:"13,keyasint,omitempty"`
 
 	Traits ObjectTraits `cbor:"14,keyasint,omitzero"` // of the object, until the upload is complete
 
-	// LockedUntil is the latest end of a lock that any object with its parts has had. Holds
-	// is how many of them have a hold.
+	// LockedUntil is the latest retention date that any object using these parts has had. Holds is how
+	// many of those objects have a legal hold.
 	LockedUntil int64 `cbor:"15,keyasint,omitempty"`
 	Holds       int64 `cbor:"16,keyasint,omitempty"`
 
@@ -50,7 +50,7 @@ type Upload struct {
 // UploadSums says which checksum the parts of an upload and its object have. The zero value is none.
 type UploadSums struct {
 	Algorithm string `cbor:"1,keyasint,omitempty"`
-	// Whole means that the object has the checksum of its bytes. Otherwise it has that of the checksums of its parts.
+	// Whole means that the object's checksum covers its bytes. Otherwise it is a checksum of the parts' checksums.
 	Whole bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -180,11 +180,11 @@ func (t *tx) openUpload(h Header, id string, acts ObjectActs) (Upload, Bucket) {
 	return u, b
 }
 
-// OpenTo reports whether a key that only adds objects may change the upload: it began the
-// upload, or could replace the object. Other keys may change all uploads of their account.
+// OpenTo reports whether an append-only key may change the upload. It may if it began the upload,
+// or could replace the object anyway. Other keys may change all uploads of their account.
 func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || isLock(u.Key) }
 
-// completed returns an upload of which an object has the parts.
+// completed returns a completed upload, whose parts at least one object must use.
 func (t *tx) completed(id string) Upload {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	damagedIf(!ok || u.Objects == 0, "object without its upload")
@@ -232,8 +232,8 @@ func (t *tx) countUpload(u *Upload) {
 	t.putAccount(a)
 }
 
-// unlist removes an upload from the list of its bucket, and from the numbers of its
-// account. The caller writes the upload, and updates the bucket.
+// unlist removes an upload from its bucket's list of unfinished uploads, and from its account's
+// counters. The caller writes the upload, and updates the bucket.
 func (t *tx) unlist(u *Upload) {
 	if u.References > 0 {
 		a := t.owner(u.Account)
@@ -304,7 +304,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
 	}
-	o.References = t.furtherReferences(o) // the upload counted as more, so there is room
+	o.References = t.furtherReferences(o) // no quota check: the upload counted as more references than this
 	replaced := t.newVersion(b, old, &o)
 	for _, n := range c.Drop {
 		t.dropPart(u, n)
@@ -346,17 +346,17 @@ func (t *tx) endUploadNow(u Upload) {
 	t.putUpload(u)
 }
 
-// countCopies adds n copies of an object with parts to the counters of its account. The
-// references of the parts count for one object. Each further object counts as one
-// reference to all bytes.
+// countCopies adds n copies of a multipart object to the counters of its account. The references of
+// the parts cover the first object. Each further copy counts as one reference, with the object's
+// full size.
 func (a *Account) countCopies(u Upload, n int64) {
 	a.UsedBytes += n * u.Size
 	a.Free.References += n
 	a.Free.Bytes += n * u.Size
 }
 
-// copied changes the number of objects that have the parts of an upload by n, which is 1
-// or -1. At least one such object must be left.
+// copied adds n, which is 1 or -1, to the number of objects that use an upload's parts, and updates
+// the account. At least one such object must be left.
 func (t *tx) copied(u Upload, n int64) {
 	a := t.owner(u.Account)
 	u.Objects += n
@@ -365,8 +365,8 @@ func (t *tx) copied(u Upload, n int64) {
 	t.putUpload(u)
 }
 
-// shareUpload counts a further object with the parts of an upload. It also removes the
-// reference was, which may be nil.
+// shareUpload counts one more object that uses the parts of an upload. It also removes the
+// reference `was`, unless that is nil.
 func (t *tx) shareUpload(id string, was *heldContent) {
 	u := t.completed(id)
 	t.copied(u, 1)
@@ -376,7 +376,7 @@ func (t *tx) shareUpload(id string, was *heldContent) {
 	t.dropContent(*was)
 }
 
-// leaveUpload counts one object less with the parts of an upload. After the last one it
+// leaveUpload counts one object fewer that uses the parts of an upload. If none is left, it
 // schedules the removal of the parts.
 func (t *tx) leaveUpload(id string) {
 	u := t.completed(id)
@@ -389,9 +389,9 @@ func (t *tx) leaveUpload(id string) {
 	t.putUpload(u)
 }
 
-// endUpload removes up to limit parts of an upload that is over, and returns the number
-// of removed records. After the last part it also removes the upload, and row, which
-// scheduled the removal in tableDue.
+// endUpload removes up to limit parts of an upload that has ended, and returns the number of
+// removed records. After the last part it also removes the upload and `row`, the row of tableDue
+// that scheduled the removal.
 func (t *tx) endUpload(row []byte, id string, limit int) int {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	damagedIf(!ok, "end of an upload that is not there")
@@ -434,7 +434,7 @@ func (t *tx) markObjectTakenDown(holder string) {
 	change(t, row, func(o *Object) { o.Taken = true })
 }
 
-// UploadState is an upload with parts, in the same state.
+// UploadState is an upload and a page of its parts, read from one consistent view of the metadata.
 type UploadState struct {
 	Upload Upload
 	Found  bool   // there is such an upload, and it has not ended
@@ -442,8 +442,8 @@ type UploadState struct {
 	More   bool   // there are further parts
 }
 
-// Upload returns an upload with up to limit parts whose numbers are above after. It
-// finds completed uploads, too: their Ends is 0.
+// Upload returns an upload with up to limit parts whose numbers are greater than `after`. It finds
+// completed uploads, too: their Ends is 0.
 func (f *FSM) Upload(id string, after int64, limit int) (s UploadState, err error) {
 	err = f.viewAtOnce("Upload", func(r table.Reader) {
 		s.Upload, s.Found = table.Get[Upload](r, uploadKey(id))
@@ -455,11 +455,10 @@ func (f *FSM) Upload(id string, after int64, limit int) (s UploadState, err erro
 	return s, err
 }
 
-// partsAt returns up to limit parts of an upload whose numbers are above after. more
-// reports whether further ones follow, and blocked whether one of those that it returns
-// was taken down.
+// partsAt returns up to limit parts of an upload whose numbers are greater than `after`. `more`
+// reports whether further parts follow. `blocked` reports whether a returned part was taken down.
 func partsAt(r table.Reader, upload string, after int64, limit int) (parts []Part, more, blocked bool) {
-	// Most clusters have no takedowns. They save a read for each part.
+	// Most clusters have no takedowns. Checking that once saves a read for each part.
 	takedowns := table.Keys(r, []byte{tableTakedowns}, []byte{tableTakedowns + 1}, 1)
 	prefix := partsOf(upload)
 	table.ScanRange(r, partKey(upload, after+1), table.Past(prefix), func(k, v []byte) bool {

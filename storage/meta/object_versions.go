@@ -17,8 +17,8 @@ import (
 //	tableVersions  everything else: older versions, and all markers of deleted names
 //	tableNulls     the Sequence of a version in tableVersions whose id is "null"
 //
-// So lists of objects cost the same however many old versions and deleted names there are. The
-// number of a bucket and the Sequence make the id of a version, which one read finds.
+// So listing objects costs the same however many old versions and deleted names there are. A
+// version id consists of the bucket's Number and the Sequence, so one read finds the version.
 
 // Versioning says whether a bucket keeps old versions of its objects.
 type Versioning uint8
@@ -32,7 +32,7 @@ const (
 	VersionsSuspended
 )
 
-// VersionNull is the id of a version that was written while its bucket made no ids.
+// VersionNull is the id of a version that was written before versioning was enabled, or while it was suspended.
 const VersionNull = "null"
 
 // sequenceDigits is the length of a Sequence in the id of a version.
@@ -160,8 +160,8 @@ func newestOld(r table.Reader, b Bucket, name string) (newest *Object) {
 	return newest
 }
 
-// newVersion gives a new version its Sequence. It returns the version that the new one replaces,
-// which is nil if all stay. current is the current one, or nil.
+// newVersion gives the new version o its Sequence. It returns the version that o overwrites, or nil
+// if all versions are kept. `current` is the current version, or nil.
 func (t *tx) newVersion(b Bucket, current, o *Object) (replaced *Object) {
 	if b.Versioning == VersionsNever {
 		return current
@@ -182,7 +182,7 @@ func (t *tx) putCurrent(b *Bucket, o Object) {
 	table.Put(t, b.objectKey(o.Key), o)
 }
 
-// takeCurrent is the opposite of putCurrent, without the row, which the caller replaces or deletes.
+// takeCurrent subtracts a current version from the counters. The caller replaces or deletes its row.
 func (t *tx) takeCurrent(b *Bucket, o Object) {
 	b.Objects--
 	b.Bytes -= o.Size
@@ -200,7 +200,7 @@ func (t *tx) putOld(b *Bucket, o Object) {
 	}
 }
 
-// takeOld is the opposite of putOld.
+// takeOld removes an old version or a delete marker, and subtracts it from the bucket's counters.
 func (t *tx) takeOld(b *Bucket, o Object) {
 	b.Versions--
 	b.OldBytes -= o.Size
@@ -210,10 +210,10 @@ func (t *tx) takeOld(b *Bucket, o Object) {
 	}
 }
 
-// setAside makes room for a new version of a name. current is the newest one so far, and replaced
-// the one that the new version replaces. They may be the same, and each may be nil. If current
-// is not replaced, it is kept as an old version. The caller overwrites or deletes its row in
-// tableObjects.
+// setAside makes room for a new version of a name. `current` is the newest version so far, and
+// `replaced` is the one that the new version overwrites. They may be the same, and each may be nil.
+// If `current` is not overwritten, it is kept as an old version. The caller overwrites or deletes
+// its row in tableObjects.
 func (t *tx) setAside(b *Bucket, current, replaced *Object) {
 	if current != nil {
 		t.takeCurrent(b, *current)
@@ -226,7 +226,7 @@ func (t *tx) setAside(b *Bucket, current, replaced *Object) {
 	}
 }
 
-// hideObject puts a marker in the place of a name's current version, which may be nil. It
+// hideObject puts a delete marker in the place of a name's current version, which may be nil. It
 // returns the marker. The caller writes the bucket.
 func (t *tx) hideObject(b *Bucket, name string, current *Object) Object {
 	m := Object{Key: name, Modified: t.now.Date, Marker: true, References: referencesFor(len(name))}
@@ -239,13 +239,13 @@ func (t *tx) hideObject(b *Bucket, name string, current *Object) Object {
 		t.release(*b, *replaced)
 	}
 	t.putOld(b, m)
-	t.countReferences(b.Account, m.References) // without a check: a full account can delete what it has
+	t.countReferences(b.Account, m.References) // no quota check: a full account must still be able to delete
 	t.notify(*b, m, EventMarker)
 	return m
 }
 
 // eraseVersion deletes a version for good. If it was the newest one, the next one becomes current,
-// unless that is a marker. The caller has asked [tx.mayErase], and writes the bucket.
+// unless that is a delete marker. The caller has checked the version's lock, and writes the bucket.
 func (t *tx) eraseVersion(b *Bucket, o Object) {
 	current := currentVersion(t, *b, o.Key)
 	if current != nil && current.Sequence == o.Sequence {
@@ -278,7 +278,7 @@ func (t *tx) release(b Bucket, o Object) {
 	}
 }
 
-// VersionList selects a part of the versions in a bucket.
+// VersionList is a request for one page of the object versions in a bucket.
 type VersionList struct {
 	Bucket, Prefix string
 	Delimiter      string // as in [ObjectList]
@@ -307,7 +307,7 @@ type ListedVersion struct {
 	Latest bool // it is the newest one of its name
 }
 
-// ObjectVersions returns a page of the versions in a bucket. A common prefix costs one step.
+// ObjectVersions returns a page of the versions in a bucket. A common prefix is skipped with one seek in each table.
 func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 	err = f.viewAtOnce("ObjectVersions", func(r table.Reader) {
 		b, ok := buckets.Get(r, l.Bucket)
@@ -356,7 +356,7 @@ func (w *versionWalk) start(r table.Reader, l VersionList) {
 			after, ok = null.Sequence, true
 		}
 	}
-	if !ok { // nobody knows its place any more: begin with the name again
+	if !ok { // the version's position is unknown: restart at the first version of the name
 		w.its[0].SeekGE(name)
 		w.its[1].SeekGE(versions.str(l.AfterKey))
 		return
@@ -369,8 +369,8 @@ func (w *versionWalk) start(r table.Reader, l VersionList) {
 	w.its[1].SeekGE(table.Past(versionKey(w.bucket.Number, l.AfterKey, after)))
 }
 
-// next returns the version at which the walk is, and a function that goes on to the one behind it. It
-// returns nil at the end.
+// next returns the version at the walk's position, and a function that advances to the following
+// one. It returns nil at the end.
 func (w *versionWalk) next() (o *Object, latest bool, step func()) {
 	objects, versions := w.its[0], w.its[1]
 	if versions.Valid() {
@@ -387,7 +387,7 @@ func (w *versionWalk) next() (o *Object, latest bool, step func()) {
 	return o, o != nil && o.Key != w.last, step
 }
 
-// skip goes behind all versions whose names begin with a prefix.
+// skip advances past all versions whose names begin with a prefix.
 func (w *versionWalk) skip(prefix string) {
 	w.its[0].SeekGE(table.Past(objectsOf(w.bucket.Number).raw([]byte(prefix))))
 	w.its[1].SeekGE(table.Past(oldVersionsOf(w.bucket.Number).raw([]byte(prefix))))
@@ -432,7 +432,7 @@ func sequenceIn(k []byte) int64 { return int64(^binary.BigEndian.Uint64(k[len(k)
 // codeLocked is the code of a refusal to delete a version before its lock ends, or to shorten the lock.
 const codeLocked = "object_locked"
 
-// mayErase refuses the deletion of a locked version. All ways to delete a version ask it.
+// mayErase refuses a client's deletion of a locked version, unless the client bypasses a lock in governance mode.
 func (t *tx) mayErase(h Header, o Object, bypass bool) {
 	free := !o.Traits.Lock.keeps(t.now.Settled) ||
 		!o.Traits.Lock.Hold && o.Traits.Lock.Mode == LockGovernance && bypass && t.mayBypass(h)

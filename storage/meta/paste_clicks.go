@@ -25,8 +25,8 @@ type ViewCount struct {
 	N  int64  `cbor:"2,keyasint"`
 }
 
-// ClickCount contains the clicks on one short link on one day. If its visitors, referrers
-// and the like are too many for one ClickCount, further ones have the rest, and an N of 0.
+// ClickCount contains the clicks on one short link on one day. If its visitors, referrers and so on
+// do not fit into one ClickCount, the rest goes into further ones whose N is 0.
 type ClickCount struct {
 	ID        string           `cbor:"1,keyasint"`
 	Day       int32            `cbor:"2,keyasint"` // days since 1970-01-01, UTC
@@ -151,8 +151,8 @@ func (t *tx) addVisitors(d *dayRecord, c ClickCount) {
 	t.setEnd(eraseAt(c.Day), endOfDay, dayID(c.Day))
 }
 
-// addNames adds the clicks for each referrer, country and browser. It leaves out new
-// names beyond namesMax.
+// addNames adds the clicks for each referrer, country and browser. Once a day has namesMax names of
+// one kind, it ignores new ones.
 func (t *tx) addNames(d *dayRecord, c ClickCount) {
 	for i, names := range [len(nameSorts)]map[string]int64{c.Referrers, c.Countries, c.Browsers} {
 		for _, name := range slices.Sorted(maps.Keys(names)) {

@@ -8,8 +8,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// clicks checks the counters of each short link: the sum of its days, the names,
-// and the visitors that are not erased yet.
+// clicks checks each short link's counters: total clicks, the numbers of referrers, countries and
+// browsers, and the visitors that are not erased yet.
 func (c *check) clicks() {
 	now := timesIn(c.r)
 	var rows int64
@@ -21,7 +21,7 @@ func (c *check) clicks() {
 	table.Scan(c.r, []byte{tableDue}, func(k, _ []byte) bool {
 		_, end, id := splitDueKey(k)
 		if end != endOfClicks {
-			return true // the check ends reports this row
+			return true // not a removal of clicks; check.ends checks the row
 		}
 		n := c.below(key(tableClicks).str(string(id)))
 		rows += n

@@ -44,8 +44,8 @@ const (
 	splitName = 16 // for each name or visitor in an item
 )
 
-// room makes room for size more bytes. If the last command would become too large, or
-// its list is full, room begins a new one and returns true.
+// room reserves `size` more bytes in the last command. If the command would become too large, or
+// its list of `listed` items is full, room begins a new command and returns true.
 func (s *splitter) room(size, listed int) (fresh bool) {
 	s.size += size
 	if s.size <= splitBytes && listed < CountsMax {

@@ -29,8 +29,8 @@ func withinOwned(owned int64) {
 	refuse(storage.KindInvalid, "owned_limit_reached", map[string]any{"limit": int64(ownedMax)})
 }
 
-// made returns the log index that a new paste or short link stores. Several of them can be created in
-// one second, and lists sort those by it.
+// made returns the log index to store in a new paste or short link. Lists use it to order items
+// that were created in the same second.
 func (t *tx) made() uint64 {
 	if t.level() < LevelBuckets {
 		return 0

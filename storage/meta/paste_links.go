@@ -16,9 +16,9 @@ type Link struct {
 	DeleteKey [32]byte `cbor:"7,keyasint"`           // SHA-256 of the delete key
 	Clicks    int64    `cbor:"8,keyasint,omitempty"`
 	LastClick int64    `cbor:"9,keyasint,omitempty"`  // 0: none yet
-	Index     uint64   `cbor:"10,keyasint,omitempty"` // like that of a Paste
-	// References is how many references of its account the link counts as. It is 0 for
-	// links from below the feature level LevelDates.
+	Index     uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below LevelBuckets
+	// References is how many references the link counts as in its account's quota. It is 0 for links
+	// created below the feature level LevelDates.
 	References int64 `cbor:"11,keyasint,omitempty"`
 }
 
@@ -31,7 +31,7 @@ type CreateLink struct {
 	Created   int64    `cbor:"5,keyasint"`
 	Expires   int64    `cbor:"6,keyasint"` // 0: never
 	DeleteKey [32]byte `cbor:"7,keyasint"`
-	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id, which earlier versions would not find
+	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; older programs would not find it
 	Imported  bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
 }
 
@@ -82,7 +82,7 @@ var links = declare(records[Link]{
 	},
 })
 
-// countLink adds a link n times to the counters of its account.
+// countLink adds a link to its account's counters if n is 1, and subtracts it if n is -1.
 func (t *tx) countLink(l Link, n int64) {
 	a := t.owner(l.Account)
 	a.Links += n

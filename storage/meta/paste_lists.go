@@ -9,23 +9,23 @@ import (
 	"ringbin/storage/table"
 )
 
-// The replicated indexes tablePastesOf and tableLinksOf contain ids only, and notes have no such index.
-// To sort and count a list by ids, a node would look up each of up to ownedMax records. So each node also
-// keeps an index of its own, whose rows contain everything that lists need:
+// The replicated indexes tablePastesOf and tableLinksOf contain ids only, and notes have no such
+// index. To sort or count a list with them, a node would have to read up to ownedMax records. So
+// each node also keeps a local, unreplicated index, whose rows contain everything that lists need:
 //
-//	table of the record, account, newest first, id -> end, size, uses, tag, file name
+//	table of the record, account, newest first, id -> expiry, size, uses, takedown tag, file name
 
-// lists declares this index.
+// lists declares the local index that is used to list pastes, notes and short links.
 var lists = &table.Derived{
-	What: "the index for lists of pastes, notes and short links", Format: 2, // since 2 with notes
+	What: "the index for lists of pastes, notes and short links", Format: 2, // format 2 added notes
 	Tables: []byte{tablePastes, tableNotes, tableLinks}, Row: listRow,
 }
 
 // listedBytes is the size of a row without the file name.
 const listedBytes = 4 * 8
 
-// Listed is one entry in a list of pastes, notes, short links or objects. ID and Filename are valid only during
-// the call that gets the entry.
+// Listed is one entry in a list of pastes, notes, short links or objects. ID and Filename are valid
+// only until the callback that receives the entry returns.
 type Listed struct {
 	ID       []byte
 	Expires  int64  // Unix milliseconds; math.MaxInt64: never
@@ -74,7 +74,7 @@ func listValue(expires, size, uses int64, content []byte, filename string) []byt
 
 var takedownTable = crc64.MakeTable(crc64.ECMA)
 
-// takedownTag returns a short hash of a CID or of the hash of a target.
+// takedownTag returns a 64-bit checksum that identifies a CID, or the hash of a link's target, in the list index.
 func takedownTag(content []byte) uint64 { return crc64.Checksum(content, takedownTable) }
 
 // ListPastes calls each for every paste of an account, newest first. It leaves out pastes that have
@@ -128,8 +128,8 @@ func (f *FSM) list(op string, prefix []byte, now int64, each func(Listed), find 
 	})
 }
 
-// takedownTags returns the tags of all content and targets that were ever taken down. The values are
-// nil.
+// takedownTags returns a map whose keys are the takedownTag of all content and link targets that
+// were ever taken down. The values are nil; the caller fills them in.
 func takedownTags(r table.Reader) map[uint64]*bool {
 	tags := map[uint64]*bool{}
 	table.Scan(r, []byte{tableTakedowns}, func(k, _ []byte) bool {
@@ -142,7 +142,7 @@ func takedownTags(r table.Reader) map[uint64]*bool {
 	return tags
 }
 
-// lists compares the index for lists with the records.
+// lists checks that the local list index matches the records of pastes, notes and short links.
 func (c *check) lists() {
 	if !lists.Complete(c.r) {
 		return // the node will build it

@@ -40,8 +40,8 @@ func targetHash(target string) [32]byte {
 	return sha256.Sum256([]byte(host + path))
 }
 
-// asciiLower does not depend on Unicode's tables, which change with the version of
-// Go. All nodes must get the same hash.
+// asciiLower converts only A-Z to lower case. Unicode's tables change with the version of Go, and
+// all nodes must get the same hash.
 func asciiLower(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {

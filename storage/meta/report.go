@@ -15,9 +15,8 @@ type Reported struct {
 	Reports []Report `cbor:"2,keyasint,omitempty"` // of different people, the oldest first; empty once the operator has dismissed them
 	Hidden  bool     `cbor:"3,keyasint,omitempty"` // visitors cannot see it until the operator decides; no effect if the setting HideAfterReports is 0
 
-	// Dismissed is the time when the operator last decided to leave the item online; 0:
-	// never. Content is what the item showed at that time. While it still shows the
-	// same, new reports do not hide it.
+	// Dismissed is when the operator last decided to leave the item online; 0: never. Content is the
+	// item's CID at that time. While the item still has this content, new reports do not hide it.
 	Dismissed int64       `cbor:"4,keyasint,omitempty"`
 	Content   storage.CID `cbor:"5,keyasint"`
 }
@@ -45,7 +44,7 @@ type AddReport struct {
 // reports.
 type DismissReports struct {
 	Items []Item `cbor:"1,keyasint"`           // at most [DismissMax]
-	Gone  bool   `cbor:"2,keyasint,omitempty"` // only for items that no longer show anything; skip all others
+	Gone  bool   `cbor:"2,keyasint,omitempty"` // dismiss only items that are gone or taken down; skip all others
 }
 
 // Limits of reports.
@@ -139,7 +138,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 	return dismissed
 }
 
-// Waiting is a reported item that waits for the operator, with what it shows.
+// Waiting is a reported item that awaits the operator's decision, with a description of its content.
 type Waiting struct {
 	Reported
 	Shown Shown

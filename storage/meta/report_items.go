@@ -19,7 +19,7 @@ const (
 	ItemLink    ItemKind = 'l' // the short link's id
 	ItemNote    ItemKind = 'n' // the note's hash
 	ItemBin     ItemKind = 'b' // the bin's id, a slash and the number of a version; 0 is the base
-	ItemXLBin   ItemKind = 'x' // the XL bin's id
+	ItemXLBin   ItemKind = 'x' // the id of an extra-large (XL) bin
 )
 
 // itemKinds has all kinds of items.
@@ -64,14 +64,14 @@ func (v BinVersion) Item() Item {
 	return BinItem(v.Bin.ID, v.Version)
 }
 
-// Shown is what an item shows, also while it is taken down.
+// Shown describes the content or link target behind an [Item], even while it is taken down.
 type Shown struct {
 	Item Item
 
 	CID    storage.CID // CID of the item's content; zero for a short link
 	Target string      // target URL of a short link; empty for other items
 
-	Name    string // file name, title, name of a bin, or type of content by its CID; empty: none
+	Name    string // file name, title, name of a bin, or content type for ItemContent; empty: none
 	Account string // id of the owner's account; empty if the owner is anonymous, and for ItemContent, which can have several owners
 	Created int64
 	Expires int64 // 0: never
@@ -79,9 +79,9 @@ type Shown struct {
 	Blocked bool  // content or target is taken down
 }
 
-// Title names what an item shows, for its operator.
+// Title returns a label for the item to show to the operator.
 func (s Shown) Title() string {
-	if s.Item.Kind == ItemContent { // whose Name is a type of content
+	if s.Item.Kind == ItemContent { // its Name is only a content type
 		return s.Item.ID
 	}
 	return cmp.Or(s.Name, s.Target, s.Item.ID)
@@ -160,9 +160,9 @@ func noteShown(r table.Reader, i *Item, now int64) (Shown, bool) {
 	}, ok && n.HasContent() && !n.Expired(now)
 }
 
-// binShown finds one version of a bin, or an XL bin. If i contains [Latest], binShown
-// replaces it by the number of the newest version. If i is a version of an XL bin, because
-// a link does not tell the two apart, binShown replaces i by the XL bin.
+// binShown finds one version of a bin, or an extra-large (XL) bin, and normalizes *i. It replaces
+// [Latest] by the number of the newest version. A URL does not reveal whether a bin is XL, so *i
+// may name a version of an XL bin; binShown then replaces it by the XL bin's item.
 func binShown(r table.Reader, i *Item) (Shown, bool) {
 	id, text, numbered := strings.Cut(i.ID, "/")
 	if i.Kind == ItemXLBin && !numbered {

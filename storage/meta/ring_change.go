@@ -339,7 +339,7 @@ func (t *tx) releaseRing() {
 type RingChange struct {
 	Since int64 // date in Unix milliseconds when the ring last changed; 0: never
 	Left  int   // partitions still to be handed over; 0 without a change
-	Mixed bool  // the current ring has owners from a change that goes on, or that was dropped half-way
+	Mixed bool  // the current ring has owners from a change that is in progress, or was aborted half-way
 	Held  bool  // the operator has stopped ring changes
 }
 

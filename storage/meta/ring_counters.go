@@ -16,10 +16,10 @@ type counters struct {
 	since [storage.Partitions]uint64         // log index that appointed the member, or at which this node loaded its state
 }
 
-// appoint chooses the counting members after a change of ring or members. For each
-// partition it takes the first owner that is a member and not leaving. If there is
-// none, it takes the member with the lowest id that is not leaving. If no partition
-// gets another member, appoint returns was, the former choice.
+// appoint chooses the members that count requests, after a change of ring or members. For each
+// partition it takes the first owner that is a member and not leaving. If there is none, it takes
+// the member with the lowest id that is not leaving. If nothing changes, it returns the former
+// choice `was`.
 func (c *cached) appoint(was *counters, index uint64) *counters {
 	stays := func(id storage.NodeID) bool {
 		_, known := c.nodes[id]
@@ -59,9 +59,9 @@ func (c *cached) appoint(was *counters, index uint64) *counters {
 }
 
 // Counter returns the member that counts requests against rate limits for a partition,
-// or "" if there is none. since is the log index that appointed the member. If since
-// has changed, another member might have counted in between, even if the id is the
-// same. The counts of this member are then incomplete.
+// or "" if there is none. `since` is the log index at which the member was appointed. If that index
+// has changed, another member might have counted in between, even if the id is the same. The counts
+// of this member are then incomplete.
 func (f *FSM) Counter(partition int) (id storage.NodeID, since uint64) {
 	c := f.state.Load().counters
 	return c.ids[partition], c.since[partition]

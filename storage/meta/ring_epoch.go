@@ -21,8 +21,8 @@ type NewEpoch struct {
 	Reason string `cbor:"3,keyasint"`
 	// Others are further nodes to remove that are not in the address book.
 	Others []storage.NodeID `cbor:"4,keyasint,omitempty"`
-	// Former is the id of the cluster to which the state belonged, if a new cluster
-	// was made of it; otherwise empty.
+	// Former is the id of the cluster that the state came from, if the state is used to start a new
+	// cluster. Otherwise it is empty.
 	Former string `cbor:"5,keyasint,omitempty"`
 }
 

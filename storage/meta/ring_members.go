@@ -26,7 +26,7 @@ type cached struct {
 // reload replaces the cache after one of the cached records was written.
 func (t *tx) reload() { t.cache, t.cacheChanged = cachedIn(t, t.cache.counters, t.index), true }
 
-// cachedIn reads the cached records of a state. was and index are those of [cached.appoint].
+// cachedIn reads the cached records of a state. It passes `was` and `index` on to [cached.appoint].
 func cachedIn(r table.Reader, was *counters, index uint64) *cached {
 	c := &cached{
 		nodes: map[storage.NodeID]Node{}, draining: map[storage.NodeID]Drain{}, replaced: map[storage.NodeID]storage.NodeID{},
@@ -97,7 +97,7 @@ func (t *tx) setSettings(_ Header, c SetSettings) Settings {
 	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {
 		table.Put(t, single(singleGraceSince), t.now.Running)
 	}
-	if t.cache.whole { // else a new cluster stores its first ones
+	if t.cache.whole { // a new cluster's first settings are not logged as a change
 		t.recordSettings(&t.cache.settings, &s)
 	}
 	table.Put(t, single(singleSettings), s)

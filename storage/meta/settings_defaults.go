@@ -134,23 +134,23 @@ func NewClusterSettings(at Level, volumeBytes int64) Settings {
 	return s
 }
 
-// Patch returns the patch that turns the released settings into s, so that a
-// SetSettings command can store s. The patch omits settings that are zero and were added
-// after the first release.
+// Patch returns the patch that turns the defaults of the first release into s, so that a
+// SetSettings command can store s. The patch omits settings that are zero and were added after the
+// first release.
 func (s Settings) Patch() (p SettingsPatch) {
 	recode(s, &p)
 	return p
 }
 
-// with returns the settings with those of a patch. It shares no memory with s.
+// with returns a copy of the settings with a patch applied. The copy shares no memory with s.
 func (s Settings) with(p SettingsPatch) (changed Settings) {
 	recode(s, &changed)
 	recode(p, &changed)
 	return changed
 }
 
-// recode sets the fields of to that from has. [Settings] and [SettingsPatch] have the same fields
-// under the same CBOR numbers.
+// recode copies the fields that are set in `from` into `to`, through CBOR. This works because
+// [Settings] and [SettingsPatch] have the same fields under the same CBOR numbers.
 func recode(from, to any) {
 	b, err := table.Marshal(from)
 	if err = errors.Join(err, table.Unmarshal(b, to)); err != nil {
@@ -158,8 +158,8 @@ func recode(from, to any) {
 	}
 }
 
-// completed fills settings that are missing in s with the released defaults. It reports
-// whether s was complete already. stored is false if the state has no settings.
+// completed fills the settings that are missing in s with the defaults of the first release. It
+// reports whether s was complete already. `stored` is false if the state has no settings.
 func completed(s Settings, stored bool) (Settings, bool) {
 	released := ReleasedSettings()
 	if !stored {

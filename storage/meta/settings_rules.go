@@ -16,15 +16,15 @@ import (
 // settings_defaults.go.
 type settingRule struct {
 	name string // as in "ringbin settings set NAME=VALUE"
-	// least and most are the range of a number, or of the length of a text or list. With a most of 0 there is none.
+	// least and most bound a number, or the length of a text or list. If most is 0, no range is checked.
 	least, most int64
 	level       Level                  // the setting is stored from this feature level on
-	wrong       func(*Settings) string // returns valid values if the setting has another; nil: the range is all
+	wrong       func(*Settings) string // if the setting is invalid, describes valid values; nil: check the range
 	text        string                 // what it does
 }
 
-// settingRules are checked in this order. The first setting that is wrong is in the answer, which all members must
-// store alike. So rules are only added at the end.
+// settingRules are checked in this order. The refusal names the first invalid setting, and all
+// members must store the same refusal. So new rules are only added at the end.
 var settingRules = []settingRule{
 	{name: "max_upload_bytes", most: storage.ContentMax, text: "Largest content that HashBin accepts."},
 	{name: "price_cents_per_gib_month", most: priceMax, text: "What an account pays for 1 GiB kept for a month, in cents. Each upload costs at least 1 cent; with 0 everything is free."},
@@ -177,8 +177,8 @@ func oneOf(v string, all ...string) string {
 // burst checks the size of a token bucket. One of size 0 would let no request through.
 func (r Rate) burst() string { return between(r.Burst, min(r.PerSecond, 1), rateMax) }
 
-// eachSetting calls each with the name and value of all settings in a [Settings], or of those that a [SettingsPatch]
-// sets.
+// eachSetting calls `each` with the name and value of every setting in a [Settings], or of every
+// setting that a [SettingsPatch] sets.
 func eachSetting(prefix string, v reflect.Value, each func(name string, v reflect.Value)) {
 	for i := range v.NumField() {
 		name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
@@ -266,8 +266,8 @@ func DescribeSettings() (all []SettingInfo) {
 	return all
 }
 
-// rangeOf returns the values that a setting accepts. checkSettings names them when it refuses a value, so
-// the description can't differ from what the cluster does. v is the setting in s.
+// rangeOf describes the values that a setting accepts. It briefly sets v, the setting's field in s, to an invalid
+// value and reads the error of checkSettings. So the description can't differ from what the cluster does.
 func rangeOf(s *Settings, name string, v reflect.Value) string {
 	was := reflect.ValueOf(v.Interface())
 	defer v.Set(was)

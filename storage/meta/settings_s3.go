@@ -8,7 +8,7 @@ type S3Settings struct {
 	UploadDays int64 `cbor:"1,keyasint,omitempty" json:"upload_days"`
 	// LockDays is for how long a version of an object can be locked at most. 0: 3650 days.
 	LockDays int64 `cbor:"2,keyasint,omitempty" json:"lock_days"`
-	// EncryptedVolumes is the operator's word that the volumes of all nodes are encrypted.
+	// EncryptedVolumes is the operator's declaration that the volumes of all nodes are encrypted.
 	EncryptedVolumes bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes"`
 }
 

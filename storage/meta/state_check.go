@@ -48,10 +48,10 @@ type check struct {
 	objects objectCheck
 }
 
-// Check compares each table with its hash, each index with its records, and the ledger with
-// the balances. Unlike Audit it goes on after a problem, and calls problem with one line
-// for each. If that is all, it returns nil. It returns an error of KindCorrupt if it cannot continue to read, and one
-// of KindUnavailable when ctx ends.
+// Check compares each table with its hash, each index with its records, and the ledger with the
+// balances. Unlike Audit it continues after a problem. It passes each problem as one line to the
+// callback, and still returns nil. It returns KindCorrupt if it cannot continue to read, and
+// KindUnavailable when ctx ends.
 func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 	const op = "meta.Check"
 	err := f.db.ViewAtOnce(func(r table.Reader) {
@@ -83,7 +83,7 @@ func (c *check) report(format string, args ...any) {
 	c.problem("metadata: " + fmt.Sprintf(format, args...))
 }
 
-// try reports what look can't read, and goes on.
+// try calls `look`. If that finds damaged data, try reports the problem and the check continues.
 func (c *check) try(look func()) {
 	if err := table.Try(look); errors.Is(err, table.ErrDamaged) {
 		c.report("%v", err)
@@ -104,9 +104,8 @@ func (c *check) must(k, value []byte, format string, args ...any) {
 	}
 }
 
-// rowsAre reports a problem if a table has more rows than it should. The caller has
-// already checked that every required row exists, so a different number means surplus
-// rows.
+// rowsAre reports a problem unless a table has `want` rows. The caller has already checked that
+// every required row exists, so a different number means surplus rows.
 func (c *check) rowsAre(letter byte, want int64, what string) {
 	if got := c.rows[letter]; got != want {
 		c.report("%s has %d rows, want %d", what, got, want)
@@ -122,7 +121,7 @@ func (c *check) hashes() {
 	}
 }
 
-// scan calls look for each row of a table. It reports and skips a row that look cannot read.
+// scan calls `look` for each row of a table. It reports and skips a damaged row.
 func (c *check) scan(letter byte, look func(k, v []byte)) {
 	table.Scan(c.r, []byte{letter}, func(k, v []byte) bool {
 		c.try(func() { look(k, v) })
@@ -130,7 +129,7 @@ func (c *check) scan(letter byte, look func(k, v []byte)) {
 	})
 }
 
-// each is like scan, with the records of a table.
+// each is like check.scan, but decodes each row into a record of type T.
 func each[T any](c *check, letter byte, look func(k []byte, v T)) {
 	c.scan(letter, func(k, v []byte) { look(k, table.Decode[T](k, v)) })
 }
@@ -171,7 +170,7 @@ func (c *check) references() {
 	each(c, tableBlobs, func(k []byte, b blobRecord) {
 		cid, err := storage.CIDFromBinary(k[1:])
 		if err != nil || b.Only.Kind == 0 {
-			return // the check blobs reports this key
+			return // check.blobs reports an invalid key
 		}
 		id := b.Only.id(cid)
 		c.refs[cid]++

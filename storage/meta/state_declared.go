@@ -8,9 +8,9 @@ import (
 	"ringbin/storage/table"
 )
 
-// records declares the records of one type. A new type needs a letter in state_tables.go, its
-// declaration, and an entry in declaredRecords. If its records expire or are counted, it also
-// needs a kind of end, or a field of [Counts].
+// records declares how the records of one type are stored, counted and expired. A new type needs a
+// table byte in state_tables.go, its declaration, and an entry in declaredRecords. If its records
+// expire, it also needs an endOf constant. If they are counted, it needs a field of [Counts].
 type records[T any] struct {
 	table.Table[T]
 
@@ -18,11 +18,11 @@ type records[T any] struct {
 	end   byte                 // kind of their removal in tableDue; 0: they do not expire
 	ends  func(T) int64        // when a record expires; 0: never
 
-	removed func(*tx, T)    // what else goes with a record; nil: nothing
-	looked  func(*check, T) // what else a check looks at; nil: nothing
+	removed func(*tx, T)    // cleans up after a record was removed; may be nil
+	looked  func(*check, T) // runs further checks on a record; may be nil
 }
 
-// declared is what sweeps and checks need to know of any records.
+// declared is the view of a records declaration that sweeps and checks use, whatever its record type.
 type declared interface {
 	ending() byte
 	remove(t *tx, id string)
@@ -33,7 +33,7 @@ type declared interface {
 // declaredRecords lists all declarations.
 var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, eventTargets, activities}
 
-// endingWith returns the records with a kind of removal, or nil.
+// endingWith returns the declaration whose records are removed with the given kind of removal in tableDue, or nil.
 func endingWith(end byte) declared {
 	for _, d := range declaredRecords {
 		if d.ending() == end {
@@ -81,7 +81,7 @@ func (d *records[T]) endsAt(r table.Reader, at int64, id string) bool {
 	return ok && d.ends(v) == at
 }
 
-// check compares all records with their other rows and their number.
+// check verifies the index rows and scheduled removal of each record, and the number of records in [Counts].
 func (d *records[T]) check(c *check) {
 	indexed := map[byte]int64{}
 	each(c, d.Letter, func(_ []byte, v T) {
@@ -109,12 +109,12 @@ func (d *records[T]) check(c *check) {
 	}
 }
 
-// owned returns the key of the row of a record in an index by account.
+// owned returns a record's row in an index by account.
 func owned(letter byte, account, id string) []table.Row {
 	return []table.Row{{Key: key(letter).str(account).str(id)}}
 }
 
-// shownID returns an id for messages. Some ids are hashes.
+// shownID returns an id in printable form for messages. Binary ids, such as hashes, are shown in hexadecimal.
 func shownID(id string) string {
 	if strings.ContainsFunc(id, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return hex.EncodeToString([]byte(id))

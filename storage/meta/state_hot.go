@@ -16,9 +16,9 @@ type recordCache struct {
 	shown    table.Recent[storage.CID, shown]
 }
 
-// shown is the cached metadata of content that has an unexpired upload. It is valid
-// while from <= now < until. In this period no upload expires on which Uploaded or
-// Expires depends.
+// shown is the cached metadata of content that has an unexpired upload. It is valid while from <=
+// now < until, because the uploads that determine Uploaded and Expires do not expire in this
+// period.
 type shown struct {
 	Blob
 	from, until int64

@@ -12,7 +12,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// view calls look to read from the database. Log entries can be applied between two reads.
+// view calls `look` to read from the database. It takes no snapshot: log entries can be applied between two reads.
 func (f *FSM) view(op string, look func(r table.Reader)) error { return viewed(op, f.db.View(look)) }
 
 // viewAtOnce is like view, but all reads see the same state.
@@ -27,7 +27,7 @@ func viewed(op string, err error) error {
 	return failed(op, err)
 }
 
-// text returns the value of a key that is an id.
+// text returns the value of a row as a string. It is used for index rows whose value is an id.
 func text(r table.Reader, key []byte) (string, bool) {
 	b, ok := table.Value(r, key)
 	return string(b), ok
@@ -92,22 +92,21 @@ func decodeCursor(cursor string) (position []byte, ok bool) {
 
 func encodeCursor(position []byte) string { return base64.RawURLEncoding.EncodeToString(position) }
 
-// unknownCursor is the error for a cursor that no answer has contained. Without this
-// error, a client that invents a cursor would get the first page again and again.
+// unknownCursor is the error for a cursor that the server never returned. Without this error, a
+// client that invents a cursor would get the first page again and again.
 func unknownCursor() *storage.Error {
 	return invalid("cursor", "one that a former answer gave")
 }
 
-// isRow returns a function that reports whether a row exists. It recognizes the cursors
-// of tables whose rows are never removed.
+// isRow returns a function that reports whether a row exists. list uses it to validate cursors in
+// tables whose rows are never removed.
 func isRow(r table.Reader) func(row []byte) bool {
 	return func(row []byte) bool { return table.Has(r, row) }
 }
 
-// list returns one page of the rows under a prefix. A cursor is the key of the
-// last item, without the prefix. So rows that are added or removed between two
-// pages neither repeat nor hide others. list refuses a cursor if known returns false for
-// the key.
+// list returns one page of the rows under a prefix. A cursor is the key of the last item, without
+// the prefix. So adding or removing rows between two pages never repeats or skips other rows. list
+// refuses a cursor if `known` returns false for its key.
 func list[T any](
 	r table.Reader, prefix []byte, cursor string, limit int, known func(row []byte) bool, item func(k, v []byte) (T, bool),
 ) ([]T, string) {
@@ -254,7 +253,7 @@ func referenceAt(r table.Reader, account string, cid storage.CID, now int64) (Re
 	return ref, live
 }
 
-// uploadAt is like referenceAt, but returns the number of the set of filenames instead of them.
+// uploadAt returns an account's unexpired upload of a CID, without filenames, and the number of its set of filenames.
 func uploadAt(r table.Reader, account string, cid storage.CID, now int64) (ref Reference, set uint64, live bool) {
 	b, ok := blobIn(r, cid)
 	if !ok || b.Blocked {
@@ -281,9 +280,9 @@ func (f *FSM) References(account, cursor string, limit int, now int64) (page []R
 	return page, next, err
 }
 
-// isUploadRow reports whether b can be the end of a row in tableRefsOf: a time up to now
-// and a CID. The row may have been removed. Clocks of nodes differ, so times up to a
-// minute ahead of now are accepted.
+// isUploadRow reports whether b is a valid cursor for tableRefsOf: an upload time that is not in
+// the future, and a CID. The row itself may have been removed. Clocks of nodes differ, so times up
+// to a minute ahead of `now` are accepted.
 func isUploadRow(b []byte, now int64) bool {
 	if len(b) < 8 {
 		return false
@@ -338,10 +337,9 @@ func (e Entry) asHistory(account string) HistoryEntry {
 	return HistoryEntry{ID: e.ID, Type: e.Kind, AmountCents: amount, BalanceAfterCents: e.Balance, CID: e.CID, Created: e.Time}
 }
 
-// Blobs lists up to limit stored blobs that have a reference of any kind that has not
-// expired. It sorts them by CID. If after is not nil, the list contains only CIDs above
-// *after. Content that was taken down is included, because it was paid for and the
-// operator might allow it again.
+// Blobs lists up to limit stored blobs that have an unexpired reference of any kind, sorted by CID.
+// If `after` is not nil, the list contains only CIDs above it. Content that was taken down is
+// included, because it was paid for and the operator might allow it again.
 func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err error) {
 	from := []byte{tableBlobs}
 	if after != nil {

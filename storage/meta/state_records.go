@@ -38,7 +38,7 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	// It keeps the uploads of one second in order. It is stored from the feature level
 	// LevelBuckets on.
 	LastUpload int64 `cbor:"18,keyasint,omitempty"`
-	// Strangers counts what requests without a key have written to its public bins. It is
+	// Strangers counts what requests without a key have written to the account's public bins. It is
 	// stored from the feature level LevelDates on.
 	Strangers Usage `cbor:"19,keyasint,omitzero"`
 }
@@ -62,7 +62,7 @@ type Key struct {
 
 	Number int64 `cbor:"13,keyasint,omitempty"` // id of a token in PasteWizard, from 1, never reused
 
-	// CreatedWith is the id of the key that created this one, directly or in a login.
+	// CreatedWith is the id of the key that created this one, directly or in a web session.
 	// It is empty if the operator created the key, and for all keys from before the
 	// feature level LevelBuckets.
 	CreatedWith string `cbor:"14,keyasint,omitempty"`
@@ -70,8 +70,8 @@ type Key struct {
 	// orders keys of the same second. It is 0 for keys from before the feature level
 	// LevelBuckets.
 	Index uint64 `cbor:"15,keyasint,omitempty"`
-	// Buckets has the places for which an S3 key is: BUCKET, or BUCKET/PREFIX for the names
-	// that begin with PREFIX. If it is empty, the key is for all buckets of the account.
+	// Buckets restricts an S3 key. Each entry is BUCKET, or BUCKET/PREFIX for the names that begin with
+	// PREFIX. If it is empty, the key works for all buckets of the account.
 	Buckets []string `cbor:"16,keyasint,omitempty"`
 }
 
@@ -141,9 +141,9 @@ type Settings struct {
 	// it, in seconds of running time.
 	DeletionGraceSeconds int64 `cbor:"45,keyasint" json:"deletion_grace_seconds"`
 
-	// ClockProofSeconds is how long the clocks must agree on a date before anything that
-	// ended by it is removed, in seconds of running time. 0: three days. It is stored from
-	// the feature level LevelDates on.
+	// ClockProofSeconds is how long the clocks must agree on a date before anything that expired by
+	// that date is removed, in seconds of running time. 0: three days. It is stored from the feature
+	// level LevelDates on.
 	ClockProofSeconds int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds"`
 
 	Paste69 Paste69Settings `cbor:"46,keyasint" json:"paste69"`

@@ -118,7 +118,7 @@ const (
 	singleTargetNumber  = "target-number"  // the last number that was given to a target of events
 	singleFilenameSet   = "filename-set"   // the last number that was given to a set of filenames
 
-	singleActivityNumber = "activity-number" // the number of the last Activity; with a hyphen and a kind: how many of that kind there were
+	singleActivityNumber = "activity-number" // the number of the last Activity; the name plus "-" and a kind holds the count of that kind
 	singleObserved       = "observed"        // what the leader has last reported
 	singleBackup         = "backup"          // the last backup
 )
@@ -199,7 +199,7 @@ type takedown struct {
 	Reason string `cbor:"2,keyasint"`
 	Time   int64  `cbor:"3,keyasint"`
 	Target string `cbor:"4,keyasint,omitempty"` // target of short links; empty: content was taken down, whose CID is in the key of this row
-	Name   string `cbor:"5,keyasint,omitempty"` // of what showed the content
+	Name   string `cbor:"5,keyasint,omitempty"` // name of the file or paste that showed the content
 }
 
 // Counts are the numbers of records in the state.

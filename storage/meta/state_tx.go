@@ -15,13 +15,13 @@ type tx struct {
 	now    clock.Times // the times of that entry
 	clocks clock.Record
 	newest Level  // the highest level that this program knows
-	stored Counts // what the last entry has written
+	stored Counts // the counts as last written to the database
 
 	answers []table.Reply // answers to the commands of the entry that is being applied
 	queues  answerQueues
 }
 
-// outcome is what commands have changed besides the rows.
+// outcome is the in-memory state that commands change in addition to the rows. A refusal restores it.
 type outcome struct {
 	ordinal uint32 // number of ledger entries that this log entry has written
 	events  uint32 // number of events that it has written
@@ -34,8 +34,8 @@ type outcome struct {
 	condemned []storage.CID // stored content that nodes may erase since this batch
 }
 
-// attempt carries out a command. If the command is refused, or a read fails, everything is as it was before, and
-// attempt returns the error.
+// attempt runs a command. If the command is refused, or a read fails, attempt rolls back all its
+// changes and returns the error.
 func (t *tx) attempt(do func()) error {
 	was := t.outcome
 	err := t.Attempt(do)
@@ -50,7 +50,7 @@ func refusal(kind storage.Kind, code string, details map[string]any) *storage.Er
 	return &storage.Error{Kind: kind, Code: code, Details: details}
 }
 
-// refuse ends a command that is not allowed, and takes back what it has written.
+// refuse aborts a command that is not allowed, and rolls back its writes. It does not return.
 func refuse(kind storage.Kind, code string, details map[string]any) {
 	table.Ensure(refusal(kind, code, details))
 }
