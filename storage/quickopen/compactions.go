@@ -21,16 +21,16 @@ func Open(path string, o *pebble.Options) (*pebble.DB, error) {
 	return db, err //nolint:wrapcheck // callers look for Pebble's own errors
 }
 
-// compactions admits as many compactions of one database as Pebble allows. Pebble's own scheduler
-// looks for work ten times a second, so an idle node would never sleep. compactions looks only when
-// something has changed.
+// compactions is a scheduler that runs as many compactions of one database as Pebble allows.
+// Pebble's own scheduler polls for work ten times a second, so an idle node would never sleep. This
+// one looks for work only when something has changed.
 type compactions struct {
 	db  pebble.DBForCompaction // set by Register, before all other calls
 	due chan struct{}          // has an element if a compaction that was refused may be possible now
 	end chan struct{}
 	wg  sync.WaitGroup
 
-	mu      sync.Mutex // protects the fields below; not held during calls of db that lock
+	mu      sync.Mutex // protects the fields below; not held while calling methods of db that take Pebble's locks
 	opened  bool
 	running int
 }
@@ -85,8 +85,8 @@ func (c *compactions) Unregister() {
 	c.wg.Wait()
 }
 
-// TrySchedule implements pebble.CompactionScheduler. Pebble calls it with its own locks held, so
-// no other call changes the number in between.
+// TrySchedule implements pebble.CompactionScheduler. Pebble calls it with its own locks held, so no
+// other compaction can start between the check and the increment.
 func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	if !c.free() {
 		return false, nil

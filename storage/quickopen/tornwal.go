@@ -28,18 +28,18 @@ func (fs tornFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 // Unwrap implements vfs.FS.
 func (fs tornFS) Unwrap() vfs.FS { return fs.FS }
 
-// The format of a WAL: blocks of 32 KiB with chunks, each a part of a record. A chunk begins with a
-// checksum of all that follows it, a length and a format, which says how long the header is.
+// A WAL consists of 32 KiB blocks, which contain chunks. Each chunk is a part of a record. It
+// begins with a checksum, a length, and a format byte that determines the length of the header.
 const (
 	walBlock     = 32 << 10
 	walLengthAt  = 4
 	walFormatAt  = 6
 	walHeadMin   = 7
 	walSearchMin = 1 << 10 // the search in a shorter chunk takes less than a millisecond
-	walInvalid   = 0xff    // a format that Pebble does not know
+	walInvalid   = 0xff    // Pebble's search for a flipped bit takes less than a millisecond in a shorter chunk
 )
 
-// walHeads has the length in bytes of a header by its format. 0 is a format without content.
+// walHeads maps a chunk's format byte to the length of its header in bytes. Format 0 has no content.
 var walHeads = [...]int{0, 7, 7, 7, 7, 11, 11, 11, 11, 19, 19, 19, 19}
 
 // tornWAL is a WAL that is read from its start to its end.
@@ -64,8 +64,8 @@ func (w *tornWAL) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// markTorn gives the first chunk with a wrong checksum a format that Pebble does not know. Pebble
-// treats both faults alike, and reads nothing behind them in this block.
+// markTorn finds the first chunk with a wrong checksum and gives it an invalid format. Pebble
+// treats both faults alike: it reads nothing after that chunk in this block.
 func markTorn(block []byte) {
 	for at := 0; at+walHeadMin <= len(block); {
 		chunk := block[at:]
@@ -90,7 +90,7 @@ func markTorn(block []byte) {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// walChecksum returns the checksum of a chunk: its CRC-32C, changed as LevelDB does it.
+// walChecksum returns the checksum of a chunk: its CRC-32C, masked as in LevelDB.
 func walChecksum(b []byte) uint32 {
 	sum := crc32.Checksum(b, castagnoli)
 	return (sum>>15 | sum<<17) + 0xa282ead8
