@@ -10,7 +10,7 @@ import (
 	"ringbin/storage"
 )
 
-// Limits and times of bundles.
+// Limits and times of bundles. A bundle is several small blobs that are sent to one owner in one call.
 const (
 	bundleWaitingMax   = 1024                   // blobs that wait for one owner
 	bundlesInFlightMax = 4                      // bundles that are being sent to one owner
@@ -139,7 +139,7 @@ func (b *bundles) sendAll(l *ownerQueue) {
 }
 
 // take removes the next batch of blobs from an owner's queue and returns it. If the batch is empty,
-// the calling sender must exit. take deletes a queue that has no senders left.
+// the calling goroutine must exit. When the last such goroutine exits, take deletes the queue.
 func (b *bundles) take(l *ownerQueue) []parcel {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,13 +9,13 @@ import (
 
 // Limits and times of checking new commits.
 const (
-	// settleFor is the time between a commit and the moment when this node fetches the copy that it
-	// lacks. An upload succeeds when W (the write quorum) of R copies are stored. The other copies
-	// may still be in transfer.
+	// settleFor is how long this node waits after a commit before it fetches a copy that it lacks. An
+	// upload succeeds when W (the write quorum) of R copies are stored, so the other copies may still
+	// be in transfer.
 	settleFor = 2 * time.Second
-	// settleFirst is the time between a commit and the first look for the copy. By then nearly all
-	// copies are here, and still in Pebble's memtable. Later each look would read a block of its
-	// table, which costs an eighth of the CPU of an upload of 64 KiB.
+	// settleFirst is how long this node waits after a commit before it first checks for its copy. By
+	// then nearly all copies have arrived, and are still in Pebble's memtable. A later check would read
+	// an sstable block, which costs an eighth of the CPU time of a 64 KiB upload.
 	settleFirst = 100 * time.Millisecond
 )
 
@@ -29,8 +29,8 @@ func (r *Replicator) Committed(cids []storage.CID) {
 	}
 }
 
-// look checks whether this node has its copies of a batch. Commits whose copy is missing go to the
-// queue for fetch.
+// look checks whether this node has its copies for a batch of commits. It queues the missing ones
+// in r.lacking, to be fetched later.
 func (r *Replicator) look(_ context.Context, batch []queued) {
 	var missing []storage.CID
 	for _, c := range batch {

@@ -33,9 +33,9 @@ type Erased struct {
 
 // collector erases the copies that this node does not need to keep any more.
 type collector struct {
-	// running is locked for reading by each goroutine that erases a copy, before the goroutine
-	// reads the metadata about the copy. Before this node reports which copies it has under a ring,
-	// it waits for these goroutines; see awaitErasing.
+	// running is read-locked by each goroutine that erases a copy, before it reads the copy's metadata.
+	// This node waits for these goroutines before it reports its copies for a ring change; see
+	// awaitErasing.
 	running sync.RWMutex
 
 	kick      chan struct{} // a full collection is requested
@@ -89,9 +89,8 @@ func (r *Replicator) awaitErasing() {
 // RunCollect handles the content that was passed to Condemned.
 //
 // RunCollect must not run before this node has applied everything that was committed when it
-// started. After a crash, the node's metadata may be older than its last report that it has all
-// copies which a ring assigned to it. With such metadata, the node could erase copies that it has
-// reported.
+// started. Before a crash, the node may have reported that it has all copies for a new ring. Its
+// metadata after the crash may be older than that report, and would let it erase those copies.
 func (r *Replicator) RunCollect(ctx context.Context) {
 	every := cmp.Or(r.o.CollectEvery, collectEvery)
 	var wg sync.WaitGroup
@@ -181,7 +180,7 @@ func (r *Replicator) collectPage(ctx context.Context, page []storage.BlobInfo) e
 	return g.Wait() //nolint:wrapcheck // an error of this package
 }
 
-// standing returns the present facts in the metadata about one CID.
+// standing returns the current metadata that decides whether this node must keep its copy of a CID.
 func (r *Replicator) standing(cid storage.CID) (storage.Standing, error) {
 	s, err := r.o.Standings([]storage.CID{cid})
 	if err != nil {
@@ -253,7 +252,8 @@ func (r *Replicator) ownersShow(ctx context.Context, cid storage.CID, owners []s
 	return len(owners) > 0
 }
 
-// referenced reports whether a reference names the content. If not, its copies are not fetched. The result is also true if the metadata can't be read.
+// referenced reports whether the content has a reference; copies of other content are not fetched.
+// It also returns true if the metadata can't be read.
 func (r *Replicator) referenced(cid storage.CID) bool {
 	if r.o.Standings == nil {
 		return true

@@ -13,8 +13,8 @@ import (
 
 // Timeouts after which a read moves on from one holder of a copy to the next.
 const (
-	// othersAfter applies while there are other holders to ask. A holder that was skipped after
-	// this time is asked again if no other one has a good copy.
+	// othersAfter is the timeout for a holder's first answer while other holders are left to ask. A
+	// holder that timed out is asked again if no other one has a good copy.
 	othersAfter      = 250 * time.Millisecond
 	firstByteTimeout = 2 * time.Second
 	nextByteTimeout  = 5 * time.Second
@@ -56,7 +56,7 @@ func (r *Replicator) holders(cid storage.CID) []storage.NodeID {
 }
 
 // others returns the other nodes to ask for a blob. Owners that seem alive come first, then the
-// other owners. Nodes that were late within lateAgain come last.
+// other owners. Nodes that timed out during the last lateAgain come last.
 func (r *Replicator) others(cid storage.CID) []storage.NodeID {
 	cur, next := r.o.Placement.Rings()
 	var ids []storage.NodeID
@@ -92,7 +92,7 @@ type get struct {
 	errs     []error
 }
 
-// advance opens the copy of the next holder that has one. why is the error of the previous holder.
+// advance opens the copy of the next holder that has one. `why` is the error of the previous holder.
 func (g *get) advance(why error) error {
 	const op = "replica.Open"
 	g.leave(why)
@@ -217,7 +217,7 @@ func (p *peerReader) Close() error {
 	return p.framed.Close() //nolint:wrapcheck // a reader returns errors unchanged
 }
 
-// leave closes the current holder's reader. why is the error of that holder, or nil.
+// leave closes the current holder's reader. `why` is the error of that holder, or nil.
 func (g *get) leave(why error) {
 	if g.reader == nil {
 		return

@@ -34,8 +34,8 @@ func (p *pass) countLost(cid storage.CID) {
 }
 
 // setLost records the lost blobs that a pass over the live content has found, and puts their number
-// into st. whole is true if the pass has finished and knows for certain which blobs are lost.
-// Otherwise setLost never lowers the number.
+// into st. `whole` is true if the pass finished and its result is certain. Otherwise setLost never
+// lowers the number.
 func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

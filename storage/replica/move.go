@@ -17,8 +17,8 @@ const (
 	// moveMissingMax bounds the missing CIDs that one pass over the live content remembers. The
 	// next pass finds the others.
 	moveMissingMax = 1 << 18
-	// reportEvery is how often a node reports complete partitions. A restart loses at most the work
-	// of this time.
+	// reportEvery is how often a node reports complete partitions. A restart loses at most the work of
+	// one such interval.
 	reportEvery = time.Second
 )
 

@@ -9,8 +9,8 @@ import (
 	"ringbin/storage"
 )
 
-// HolderState is the state of a node that it puts into a receipt: its confirmation that it stores a
-// blob.
+// HolderState is the part of a node's state that goes into its receipts. A receipt is the node's
+// confirmation that it stores a blob.
 type HolderState struct {
 	Incarnation uint64
 	Generation  uint64 // the node's applied Raft index
@@ -69,9 +69,9 @@ func (o *Owner) receiveVerified(ctx context.Context, cid storage.CID, body io.Re
 	return o.receive(ctx, cid, body, o.store.PutVerified)
 }
 
-// receive stores a body with put. It reads the node's state before it writes the bytes, so that the
-// receipt's generation is never newer than the bytes. While receive runs, the copy is not erased
-// for the lack of a reference.
+// receive stores a body with the function `put`. It reads the node's state before it writes the
+// bytes, so that the receipt's generation (the applied Raft index) is never newer than the bytes.
+// While receive runs, the copy is not erased as unreferenced.
 func (o *Owner) receive(
 	ctx context.Context, cid storage.CID, body io.Reader,
 	put func(context.Context, storage.CID, io.Reader, storage.Mark) (storage.BlobInfo, error),
@@ -118,7 +118,7 @@ func (o *Owner) remember(cid storage.CID) {
 	o.newest[cid] = time.Now()
 }
 
-// forget must be called before a copy is erased.
+// forget removes a blob from the cache of recently stored copies. It must be called before the copy is erased.
 func (o *Owner) forget(cid storage.CID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

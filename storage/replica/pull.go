@@ -48,9 +48,9 @@ func (r *Replicator) Pulled() Pulled {
 	return Pulled{Blobs: r.pulls.blobs.Load(), Bytes: r.pulls.bytes.Load()}
 }
 
-// alone waits until no other goroutine fetches a CID, and then reserves the CID until done is
-// called. So a pass, a ring change and the check of a commit do not fetch the same copy twice. When
-// alone returns, the copy may have arrived already.
+// alone waits until no other goroutine fetches a CID, and then reserves the CID until `done` is
+// called. So repair, a ring change and the check after a commit never fetch the same copy twice.
+// When it returns, the copy may have arrived already.
 func (p *pulls) alone(ctx context.Context, cid storage.CID) (done func(), err error) {
 	for {
 		p.mu.Lock()

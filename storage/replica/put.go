@@ -17,8 +17,8 @@ import (
 const (
 	piecesQueued  = 4                      // pieces that an owner may lag behind: 1 MiB
 	lagMax        = 2 * time.Second        // an owner without progress for so long is dropped, if W others remain
-	beginTimeout  = 500 * time.Millisecond // lagMax before the first piece is accepted
-	lagAgainMax   = 100 * time.Millisecond // lagMax for an owner that was late for an upload before
+	beginTimeout  = 500 * time.Millisecond // replaces lagMax until the owner has accepted its first piece
+	lagAgainMax   = 100 * time.Millisecond // replaces lagMax for an owner that was late for an upload before
 	decideTimeout = 10 * time.Second       // from the body's end until W copies are confirmed
 	lateTimeout   = 30 * time.Second       // for the remaining copies after success
 	stragglersMax = 256                    // successful puts whose last copies are still being sent
@@ -389,8 +389,8 @@ func (p *put) abort(err error) {
 	}
 }
 
-// await waits until the remaining copies are complete. places bounds the number of puts that wait,
-// and lateTimeout bounds the time, because a frozen owner would never finish.
+// await waits until the remaining copies are complete. The semaphore `places` bounds the number of
+// puts that wait. lateTimeout bounds the time, because a frozen owner would never finish.
 func (p *put) await(ctx context.Context, places chan struct{}, stop context.CancelCauseFunc) {
 	settled := func() bool { return len(p.got)+len(p.failed) == len(p.sends) }
 	if p.collect(); settled() {
