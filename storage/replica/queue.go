@@ -8,13 +8,13 @@ import (
 	"ringbin/storage"
 )
 
-// Limits of a queue. If more content waits, a pass over everything takes its place.
+// Limits of a queue. If more than queueMax CIDs wait, a Reconcile pass over all content runs instead.
 const (
 	queueMax   = 1 << 16
 	queueBatch = 256
 )
 
-// queue has content that must be checked, the oldest first.
+// queue holds the CIDs of content that must be checked, the oldest first.
 type queue struct {
 	after time.Duration // how long each CID waits in this queue
 
@@ -81,7 +81,7 @@ func (q *queue) len() int {
 }
 
 // run calls check for the content that has waited long enough, until ctx ends. After the last batch
-// it calls check without content.
+// it calls check once more, with an empty batch.
 func (q *queue) run(ctx context.Context, check func(context.Context, []queued)) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -7,17 +7,18 @@ import (
 	"ringbin/storage"
 )
 
-// rebuildKeep is the minimum time for which a replaced database is kept, in running time. Receipts,
-// which confirm copies in it, count for 15 minutes. After that, no new reference can rely on them.
-// All content that was committed with them is then in the list of live content, and a pass over that
-// list moves it to the new database.
+// rebuildKeep is the minimum time for which a replaced blob database is kept, in running time. A
+// receipt, which confirms a copy in that database, is valid for 15 minutes. After that, no new
+// reference can rely on it. By then the list of live content includes all content that was
+// committed with such receipts. A pass over that list moves the content to the new database.
 const rebuildKeep = 16 * time.Minute
 
 // Rebuilding reports whether this node is replacing a corrupt blob database.
 func (r *Replicator) Rebuilding() bool { return r.o.Owner.store.Rebuilding() }
 
-// endsRebuild reports whether the pass that begins now may remove the old database, unless it finds
-// copies that are still missing. This node gave its last receipt for a copy there before its start.
+// endsRebuild reports whether the replaced database has been kept long enough. If so, the pass that
+// begins now may remove it, unless copies are still missing. The time counts from the first pass,
+// because this node gave all receipts for the old database before it started.
 func (r *Replicator) endsRebuild() bool {
 	keep := cmp.Or(r.o.RebuildKeep, rebuildKeep)
 	now := r.o.Owner.vouch().Time
@@ -29,8 +30,8 @@ func (r *Replicator) endsRebuild() bool {
 	return r.Rebuilding() && now-r.rebuildFrom >= keep.Milliseconds()
 }
 
-// hasOld reports whether a copy that the new database lacks is in the old one, and good as far as
-// is known.
+// hasOld reports whether the old, replaced database has a copy that the new one lacks. A copy that
+// is known to be corrupt does not count.
 func (r *Replicator) hasOld(cid storage.CID) bool {
 	status, err := r.o.Owner.store.CopyStatus(cid)
 	return err == nil && status == storage.CopyGood

@@ -27,8 +27,8 @@ type Status struct {
 	Missing int64 // owned blobs without a good copy here after the last pass, except lost ones
 	Corrupt int64 // copies here that failed a check
 	Checked int64 // owned blobs that the last pass has checked
-	// Unsettled counts commits that this node has applied but not checked yet,
-	// and single copies that wait for their repair.
+	// Unsettled counts newly committed content whose copy this node has not checked yet, and single
+	// copies that wait for repair.
 	Unsettled int64
 	Finished  time.Time // end of the last pass that did not fail; zero before the first
 	// Lost counts the blobs that this node owns and for which every owner reports that it has no
@@ -207,13 +207,13 @@ func (p *pass) run() error {
 }
 
 // owns reports whether this node owns a CID in the ring of the pass. The next ring does not count,
-// because the pass reports its result for the current ring; see SyncedFor. The method moving
-// fetches what the next ring assigns to this node.
+// because the pass reports its result for the current ring; see SyncedFor. [Replicator.moving]
+// fetches the blobs of the next ring.
 func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, cid) }
 
-// check adds a copy to the missing ones if this node should have it and has no good one. While a
-// corrupt database is being replaced, that includes copies there which this node does not own: each
-// may be the only one.
+// check queues a copy for restoring if this node should have it and has no good one. While a
+// corrupt database is being replaced, check also queues that database's copies of blobs that this
+// node does not own. Such a copy may be the only one left.
 func (p *pass) check(cid storage.CID) error {
 	owned := p.owns(cid)
 	if !owned && !p.r.Rebuilding() {
@@ -233,7 +233,8 @@ func (p *pass) check(cid storage.CID) error {
 	return p.restore(false)
 }
 
-// find skips the store's list forward to a CID, and returns the copy if there is one.
+// find returns this node's copy of a CID, if there is one. It advances through the store's sorted
+// list of copies, so callers must pass CIDs in ascending order.
 func (p *pass) find(cid storage.CID) (storage.BlobInfo, bool, error) {
 	for {
 		for len(p.held) > 0 && p.held[0].CID.Compare(cid) < 0 {

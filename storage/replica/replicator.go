@@ -43,7 +43,7 @@ type Options struct {
 type Replicator struct {
 	o Options
 
-	// Work that continues after its request, and the context that ends it.
+	// Transfers that continue after their request has returned, and the context that cancels them.
 	ctx        context.Context //nolint:containedctx // the lifetime of transfers that continue after their put has returned
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
@@ -54,8 +54,8 @@ type Replicator struct {
 	kick      chan struct{}
 	again     chan struct{} // a fetch failed: run a pass after the pause between retries
 	wants     wants
-	commits   queue // newly committed content, for look
-	lacking   queue // committed content that is missing here, for fetch
+	commits   queue // newly committed content; the method look checks for its copies
+	lacking   queue // committed content that is missing here; the method fetch gets it
 	collector *collector
 	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
 	pulls     *pulls
@@ -86,7 +86,7 @@ func New(o Options) *Replicator {
 	return r
 }
 
-// Close stops sending the remaining copies of finished puts, and waits until that has ended.
+// Close cancels the background transfers that finished uploads left running, and waits for them to end.
 func (r *Replicator) Close() {
 	r.cancel()
 	r.wg.Wait()

@@ -24,7 +24,7 @@ const (
 
 // ScrubStatus is the progress of the scrub, which reads and verifies all copies.
 type ScrubStatus struct {
-	Bytes    int64     // of good copies that were read, in all rounds
+	Bytes    int64     // size of the good copies that were read, in all rounds
 	Found    int64     // copies that were found corrupt, in all rounds
 	Since    time.Time // when the first round began
 	Finished time.Time // when the last complete round ended; zero before the first
@@ -169,7 +169,7 @@ func (s *scrubber) page(ctx context.Context) {
 // which requests another copy.
 func (s *scrubber) read(ctx context.Context, info storage.BlobInfo) {
 	held := false
-	if !info.Corrupt { // otherwise a pass restores it already
+	if !info.Corrupt { // a copy known to be corrupt is left to Reconcile
 		var err error
 		held, err = s.r.o.Owner.store.Verify(ctx, info.CID)
 		switch {

@@ -70,9 +70,9 @@ func (r *Replicator) survey(ctx context.Context, window []*missingCopy) error {
 	return nil
 }
 
-// ask sends one request to each node in the map. The request is for the state of that node's copies
-// of the listed blobs. ask records the replies in the list. owners is true if these nodes own the
-// blobs.
+// ask queries each node in the map `of`, with one request, for the state of its copies of the
+// listed blobs. It records the replies in the missingCopy values. owners is true if these nodes own
+// the blobs.
 func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCopy, owners bool) {
 	var mu sync.Mutex // protects the missingCopy values in the map
 	var g errgroup.Group
@@ -156,7 +156,7 @@ func (p *pass) restore(end bool) error {
 	for _, l := range window {
 		switch {
 		case l.lost() && p.r.o.Owner.store.Adopt(p.ctx, l.cid) == nil:
-			// The old database had the bytes, though not all of what it stored about them.
+			// The bytes were recovered from the old database, although its metadata about them was incomplete.
 		case l.lost() && current:
 			p.claimLost(l)
 		case len(l.good) == 0:
@@ -190,7 +190,7 @@ func (p *pass) current(window []*missingCopy) bool {
 	return !p.unsure
 }
 
-// claimLost counts a blob as lost, unless no reference names it any more.
+// claimLost counts a blob as lost if it is still referenced.
 func (p *pass) claimLost(l *missingCopy) {
 	switch {
 	case p.r.referenced(l.cid):

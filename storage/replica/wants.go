@@ -15,12 +15,12 @@ const (
 	wantPause = time.Minute
 )
 
-// wants has the single copies that must be repaired at once. They failed a check, or a peer or a
-// reader asked for them and they are missing here. Each copy is in the queue only once, however
-// often it is requested.
+// wants is the queue of copies to repair at once, without waiting for a Reconcile pass. They failed
+// a check, or a peer or a reader asked for them and they are missing here. Each copy is queued only
+// once, however often it is requested.
 type wants struct {
 	mu    sync.Mutex                // protects until
-	until map[storage.CID]time.Time // next possible request; zero while queued or being fetched
+	until map[storage.CID]time.Time // when a CID may be requested again; zero while queued or being fetched
 	queue chan storage.CID
 }
 
