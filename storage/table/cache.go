@@ -17,8 +17,8 @@ type Recent[K comparable, V any] struct {
 	drops      uint64 // number of removals
 }
 
-// Get returns a cached value. If there is none, the caller reads the value and passes
-// it to Put, with drops. Put then knows whether a value was removed in between.
+// Get returns a cached value. After a miss, the caller reads the value from the database and passes it to
+// Put, together with drops. drops counts removals, so Put can detect one that happened in between.
 func (r *Recent[K, V]) Get(k K) (v V, found bool, drops uint64) {
 	r.mu.RLock()
 	v, found = r.young[k]

@@ -33,8 +33,8 @@ type Options struct {
 	Derived *Derived // an index that each node computes from the records; nil: none
 	// Readable returns an error for a state that this program can't read.
 	Readable func(Reader) error
-	// Load is called with each state that becomes the present one, before anybody can read it. It gets the position of
-	// the last entry in the state, and the hash of the state.
+	// Load is called after opening the database and after restoring a snapshot, before anybody can read the
+	// new state. It gets the log position of the last applied entry, and the hash of the state.
 	Load func(r Reader, at Position, hash [32]byte) error
 }
 
@@ -73,8 +73,8 @@ func parsePosition(b []byte) Position {
 	return Position{Index: binary.BigEndian.Uint64(b), Term: binary.BigEndian.Uint64(b[8:])}
 }
 
-// DB is a database with its directory. One goroutine applies the log with Begin, Commit and Restore. All
-// other methods may be called from any.
+// DB is a database with its directory. One goroutine applies the Raft log with Begin, Commit and
+// Restore. Any goroutine may call the other methods.
 type DB struct {
 	opts Options
 	dir  string
@@ -148,7 +148,7 @@ func (d *DB) openDB(name string) (*pebble.DB, error) {
 	return db, nil
 }
 
-// load reads what is kept in memory of a newly opened database.
+// load checks a newly opened database, builds its derived index, and initializes the in-memory state from it.
 func (d *DB) load() error {
 	r := Of(d.db)
 	if err := d.opts.Readable(r); err != nil {
@@ -177,14 +177,14 @@ func (d *DB) load() error {
 	return d.opts.Load(r, at, d.hashes.combine())
 }
 
-// Hold keeps Restore and Close from ending the use of the present database, until release is called.
+// Hold blocks Restore and Close until release is called, so that the current database stays open.
 func (d *DB) Hold() (release func()) {
 	d.life.RLock()
 	return d.life.RUnlock
 }
 
-// View calls look with the present state, and returns the error with which [Ensure] has ended it. Log
-// entries can be applied between two reads.
+// View calls the function look with the current state. If [Ensure] aborts look, View returns that
+// error. Log entries can be applied between two reads.
 func (d *DB) View(look func(Reader)) error {
 	defer d.Hold()()
 	return Try(func() { look(Of(d.db)) })
@@ -197,7 +197,7 @@ func (d *DB) ViewAtOnce(look func(Reader)) error {
 	return errors.Join(Try(func() { look(Of(snap)) }), snap.Close())
 }
 
-// Begin begins a batch of changes. The caller holds the database until the batch is closed.
+// Begin starts a batch of changes. The caller must keep the database open with [DB.Hold] until the batch is closed.
 func (d *DB) Begin() *Tx {
 	h := d.hashes
 	return &Tx{db: d.db, b: d.db.NewBatch(), hashes: &h, memtables: &d.memtables, derived: d.opts.Derived, known: map[string]*row{}, room: []former{}}
@@ -262,7 +262,7 @@ func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 	return rows, wrong
 }
 
-// Flush makes the state durable that was applied before the call.
+// Flush makes all changes durable that were applied before the call.
 func (d *DB) Flush() error {
 	defer d.Hold()()
 	return d.db.Flush() //nolint:wrapcheck // wrapped by its caller
@@ -279,5 +279,5 @@ func (d *DB) Close() error {
 	return errors.Join(err, d.db.Close())
 }
 
-// Pebble returns the present database, for tests that change it behind the engine's back.
+// Pebble returns the current Pebble database, for tests that change it directly.
 func (d *DB) Pebble() *pebble.DB { return d.db }

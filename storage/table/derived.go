@@ -8,17 +8,17 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Derived declares an index that each node computes from the records. Its rows are in the table [Local], behind
-// [DerivedPrefix]. No other node depends on it, so it is neither in snapshots nor in the hash of the state.
+// Derived declares an index that each node computes from the records. Its rows are in the table [Local], under the key
+// prefix [DerivedPrefix]. No other node depends on it, so it is neither in snapshots nor in the hash of the state.
 //
-// The row under DerivedPrefix itself has the format and the position up to which the index is complete. If
-// that is not the last applied entry, the state was restored from a snapshot or written by an older program, and
-// the node builds the index again.
+// The row whose key is exactly DerivedPrefix stores the index's format and the log position up to
+// which it is complete. If that position is not the last applied entry, the node rebuilds the
+// index. This happens when the state was restored from a snapshot or written by an older program.
 type Derived struct {
-	What   string // names the index in the log
-	Format byte   // change it with the form of the rows
-	Tables []byte // whose records are in the index
-	// Row returns the row for a record of a table. The key is nil if the record has none.
+	What   string // name of the index in log messages
+	Format byte   // version of the rows' encoding; change it when the encoding changes
+	Tables []byte // the tables whose records are indexed
+	// Row returns the index row for a record of a table. The key is nil if the record is not indexed.
 	Row func(table byte, record []byte) (key, value []byte)
 }
 
@@ -63,7 +63,7 @@ func (d *Derived) Complete(r Reader) bool {
 	return found && string(at) == string(d.row(applied))
 }
 
-// build builds the index of a state that has none, or one of another position.
+// build rebuilds the index if it is missing, out of date, or in another format.
 func (d *Derived) build(db *pebble.DB, logger *slog.Logger) error {
 	if d == nil {
 		return nil

@@ -8,6 +8,6 @@
 //   - A [Table] declares where records of one type are, and the rows by which they are found.
 //   - A [DB] is the database with its directory, snapshots and hashes.
 //
-// A read that fails, and a command that is refused, end the function that [Try] has called.
-// So rules need no code for errors.
+// A failed read or a refused command aborts the function that was passed to [Try]. So the rules of
+// the metadata need no error handling.
 package table

@@ -16,13 +16,13 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// Marshal returns the one encoded form of a value.
+// Marshal encodes a value as deterministic CBOR.
 func Marshal(v any) ([]byte, error) { return encMode.Marshal(v) } //nolint:wrapcheck // as the library's
 
 // Unmarshal reads a value that [Marshal] has encoded.
 func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) } //nolint:wrapcheck // as the library's
 
-// Decode returns the record in the value b of a key.
+// Decode decodes the stored value b into a record. key is only used in the error message.
 func Decode[T any](key, b []byte) (v T) {
 	if err := decMode.Unmarshal(b, &v); err != nil {
 		Damaged("key %x: %w", key, err)

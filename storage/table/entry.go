@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// Versions of a log entry. Those without a date have the first one, so that older programs can read them.
+	// Format versions of a log entry. Entries without a date use version 1, so that older programs can read them.
 	entryVersion = 1
 	entryDated   = 2
 
@@ -21,8 +21,8 @@ const (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// Pack returns the data of one log entry: commands with the leader's times. A stamp without a date gives the form that
-// the first released version reads.
+// Pack encodes commands and the leader's timestamp as the data of one log entry. If the stamp has
+// no date, Pack uses the format that the first released version can read.
 func Pack(s clock.Stamp, commands [][]byte) []byte {
 	size := datedHead
 	for _, c := range commands {
@@ -80,7 +80,7 @@ func Unpack(b []byte) (s clock.Stamp, commands [][]byte, err error) {
 	return s, commands, nil
 }
 
-// CutBytes returns the bytes that follow their length, and the rest of b.
+// CutBytes reads a byte string with a uvarint length prefix from b. It returns the string and the rest of b.
 func CutBytes(b []byte) (v, rest []byte, err error) {
 	n, k := binary.Uvarint(b)
 	if k <= 0 || n > uint64(len(b)-k) {

@@ -11,13 +11,13 @@ import (
 type Reader interface {
 	value(key []byte) (v []byte, found bool)
 	rows() pebble.Reader
-	tx() *Tx // nil for all others
+	tx() *Tx // nil unless the Reader is a Tx
 }
 
 // view is the Reader of a database or a snapshot.
 type view struct{ pebble.Reader }
 
-// Of returns the state of a database or a snapshot.
+// Of returns a Reader for a Pebble database or snapshot.
 func Of(r pebble.Reader) Reader { return view{r} }
 
 func (v view) rows() pebble.Reader { return v.Reader }
@@ -68,13 +68,13 @@ func Get[T any](r Reader, key []byte) (v T, found bool) {
 	return v, true
 }
 
-// Scan calls each with the keys and values under a prefix, in key order, until
-// each returns false. each must copy what it keeps, and must not write.
+// Scan calls the function `each` with the keys and values under a prefix, in key order, until it
+// returns false. The function must copy any bytes that it keeps, and must not write to the state.
 func Scan(r Reader, prefix []byte, each func(key, value []byte) bool) {
 	ScanRange(r, prefix, Past(prefix), each)
 }
 
-// ScanRange is like [Scan], for the keys from <= key < to. A to of nil means the last key.
+// ScanRange is like [Scan], for the keys in the range [from, to). If `to` is nil, the range has no upper bound.
 func ScanRange(r Reader, from, to []byte, each func(key, value []byte) bool) {
 	it := Iterate(r, from, to)
 	defer Close(it)
@@ -83,14 +83,14 @@ func ScanRange(r Reader, from, to []byte, each func(key, value []byte) bool) {
 	}
 }
 
-// Iterate returns an iterator over the keys from <= key < to. The caller must [Close] it.
+// Iterate returns an iterator over the keys in the range [from, to). The caller must [Close] it.
 func Iterate(r Reader, from, to []byte) *pebble.Iterator {
 	it, err := r.rows().NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	readable(err)
 	return it
 }
 
-// Close closes an iterator, which tells whether one of its reads has failed.
+// Close closes an iterator. If one of its reads has failed, Close aborts with [ErrDamaged]; see [Try].
 func Close(it *pebble.Iterator) { readable(it.Close()) }
 
 // Keys returns up to limit keys of a range.

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// The answers to all requests of a log entry are in one row. Other rows name their place.
+// One row stores the answers to all requests of a log entry. Other rows point to an answer by its [Place].
 
 // Reply is the encoded answer to one request of a log entry.
 type Reply struct {
@@ -33,8 +33,8 @@ func ParsePlace(b []byte) Place {
 	return Place{Index: binary.BigEndian.Uint64(b), N: binary.BigEndian.Uint32(b[8:])}
 }
 
-// PackReplies returns the row of a log entry: the time from which its answers may be dropped, then each request id with
-// its answer.
+// PackReplies encodes the answers of a log entry as one row. The row begins with forget, the time
+// from which it may be dropped. Each request id follows with its answer.
 func PackReplies(forget int64, all []Reply) []byte {
 	b := binary.BigEndian.AppendUint64(nil, uint64(forget))
 	for _, a := range all {
@@ -80,13 +80,13 @@ type Queue struct {
 	from []byte // no row is before this key; nil: unknown
 	at   int64  // the first row must not be dropped before this time
 
-	inBatch int64 // time from which the first row that this batch wrote may be dropped; 0: it wrote none
+	inBatch int64 // earliest time to drop the first row that this batch wrote; 0: it wrote none
 }
 
 // Next returns the queue for the next batch.
 func (q *Queue) Next() Queue { return Queue{from: q.from, at: q.at} }
 
-// Added records a new row, which may be dropped from the time forget on.
+// Added records that a row was added. forget is the time from which the row may be dropped.
 func (q *Queue) Added(forget int64) {
 	q.at = min(q.at, forget)
 	if q.inBatch == 0 {
@@ -94,17 +94,17 @@ func (q *Queue) Added(forget int64) {
 	}
 }
 
-// Expire drops the oldest rows of a table, until it has dropped n things or the
-// next row is too young at the time now. It calls each with every row. each returns the time from which
-// the row may be dropped. If that time has come, each also drops what belongs to the row, and returns the number of
-// things that this was.
+// Expire drops the oldest rows of the table whose keys begin with the byte `letter`. It stops after
+// n items, or at a row that is not yet due at the time `now`. For every row it calls the function
+// `each`, which returns the time from which the row may be dropped. If that time has come, `each`
+// also drops the items that belong to the row, and returns their number.
 func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []byte) (forget int64, dropped int)) {
 	if q.from == nil {
 		q.from = []byte{letter}
 	}
 	for n > 0 && q.at <= now {
-		// Rows of this batch come after all others. One of them may already be dropped only if the time
-		// jumps within the batch.
+		// Rows of this batch sort after all others. They can be due already only if the clock jumps
+		// within the batch.
 		k, v := t.first(q.from, q.inBatch != 0 && q.inBatch <= now)
 		if k == nil { // no row is left, except those that this batch wrote
 			if q.at = q.inBatch; q.at == 0 {

@@ -211,7 +211,7 @@ func (s *Snapshot) Close() {
 func (s *Snapshot) Write(to io.Writer) error {
 	buffered := bufio.NewWriterSize(to, 1<<20)
 	sum := sha256.New()
-	w := io.MultiWriter(sum, buffered) // a file may change the bytes that it writes
+	w := io.MultiWriter(sum, buffered) // hash first, because a file's Write may modify the buffer
 	if _, err := io.WriteString(w, snapshotHead); err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
@@ -248,9 +248,9 @@ func (s *Snapshot) Write(to io.Writer) error {
 	return nil
 }
 
-// Restore replaces the whole state by a snapshot. If it fails, the old state stays. It
-// reads the snapshot into a new database, checks the trailer, syncs, and only then
-// replaces the old database. The error has [ErrReplace] in its chain if the snapshot is good.
+// Restore replaces the whole state by a snapshot. If it fails, the old state stays. It reads the
+// snapshot into a new database, checks the trailer, syncs, and only then replaces the old database.
+// If only this last step fails, the error wraps [ErrReplace].
 func (d *DB) Restore(from io.Reader) error {
 	name, err := d.nextName()
 	if err == nil {

@@ -11,7 +11,7 @@ var ErrDamaged = errors.New("state can't be read")
 // stop is the value with which Ensure panics, and which only Try recovers.
 type stop struct{ err error }
 
-// Try calls do, and returns the error with which [Ensure] has ended it.
+// Try calls the function `do`. If [Ensure] aborts it, Try returns the error that was passed to Ensure.
 func Try(do func()) (err error) {
 	defer func() {
 		switch p := recover().(type) {
@@ -26,19 +26,19 @@ func Try(do func()) (err error) {
 	return nil
 }
 
-// Ensure ends the function that [Try] has called, however deep, unless err is nil.
+// Ensure does nothing if err is nil. Otherwise it panics, and the enclosing [Try] recovers and returns err.
 func Ensure(err error) {
 	if err != nil {
 		panic(stop{err})
 	}
 }
 
-// Damaged ends the function that [Try] has called, because the state contradicts itself.
+// Damaged reports an inconsistent state: it aborts the enclosing [Try] with an error that wraps [ErrDamaged].
 func Damaged(format string, args ...any) {
 	Ensure(fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...))
 }
 
-// readable ends the function that [Try] has called if a read has failed.
+// readable aborts the enclosing [Try] with [ErrDamaged] if err, the result of a read, is not nil.
 func readable(err error) {
 	if err != nil {
 		Ensure(fmt.Errorf("%w: %w", ErrDamaged, err))

@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// Table declares where the records of one type are, and the rows by which they are found. Set and Delete keep
-// all of them in step.
+// Table declares the keys of one type of record, and the index rows that point to these records.
+// Set and Delete keep records and index rows consistent.
 type Table[T any] struct {
 	Name   string // of one record, for messages, such as "short link"
 	Letter byte   // first byte of the keys of the records
 	Key    func(id string) []byte
 	ID     func(T) string
-	// Rows returns the further rows of a record: in indexes, and in a schedule.
+	// Rows returns a record's secondary rows: its entries in indexes and in a schedule.
 	Rows func(T) []Row
-	// Indexes names the tables that have only Rows of these records.
+	// Indexes names, by the first byte of their keys, the tables that hold only secondary rows of these records.
 	Indexes map[byte]string
 }
 
@@ -24,7 +24,7 @@ type Row struct{ Key, Value []byte }
 // Get returns a record by its id.
 func (d *Table[T]) Get(r Reader, id string) (T, bool) { return Get[T](r, d.Key(id)) }
 
-// Must returns a record that other rows name. If there is none, the state is damaged.
+// Must returns a record that must exist, because other rows refer to it. If it is missing, Must calls [Damaged].
 func (d *Table[T]) Must(r Reader, id string) T {
 	v, ok := d.Get(r, id)
 	if !ok {
@@ -33,7 +33,7 @@ func (d *Table[T]) Must(r Reader, id string) T {
 	return v
 }
 
-// Listed returns the records whose ids follow a prefix, in the keys of an index.
+// Listed scans the index keys under a prefix and returns their records. The rest of each key is the record's id.
 func (d *Table[T]) Listed(r Reader, prefix []byte) (all []T) {
 	Scan(r, prefix, func(k, _ []byte) bool {
 		all = append(all, d.Must(r, string(bytes.TrimSuffix(k[len(prefix):], []byte{0}))))
@@ -42,7 +42,7 @@ func (d *Table[T]) Listed(r Reader, prefix []byte) (all []T) {
 	return all
 }
 
-// Set writes a record, in place of the one with its id. It reports whether there was none.
+// Set writes a record, replacing any record with the same id. It reports whether the record is new.
 func (d *Table[T]) Set(tx interface{ tx() *Tx }, v T) (created bool) {
 	t, id := tx.tx(), d.ID(v)
 	var was []Row
@@ -64,7 +64,8 @@ func (d *Table[T]) Delete(tx interface{ tx() *Tx }, id string) T {
 	return v
 }
 
-// replace removes the rows in was that are not in now, and writes the others in now.
+// replace updates a record's secondary rows from the old set `was` to the new set `now`. It writes
+// only the differences.
 func (t *Tx) replace(was, now []Row) {
 	for _, w := range was {
 		if !contains(now, w) {

@@ -18,7 +18,7 @@ import (
 // are written in key order, which is the cheapest.
 type Tx struct {
 	db        *pebble.DB
-	b         *pebble.Batch    // filled by write; indexed once rows was called
+	b         *pebble.Batch    // filled by the method write; becomes an indexed batch for the first scan
 	was       *pebble.Iterator // iterates over the state before the batch; opened when needed
 	tables    *pebble.Iterator // like was, but reads only sstables; opened when needed
 	hashes    *hashes          // hashes of the tables, including the rows that are in b
@@ -34,29 +34,29 @@ type Tx struct {
 	pair  []byte          // buffer for a key, or for a pair to be hashed
 }
 
-// row is what the batch knows about one key of the database. If now is nil, the key
-// does not exist. If now is empty but not nil, the key has an empty value.
+// row is the batch's cached state of one database key. The field `now` is the current value. It is
+// nil if the key does not exist, and empty but not nil if the key has an empty value.
 type row struct {
 	key     string
 	was     []byte // value after the last write, or else before the batch
 	now     []byte
-	record  any  // decoded form of now, for plain records
-	loaded  bool // the field was has been read
+	record  any  // decoded form of `now`, for [Plain] records
+	loaded  bool // `was` has been read from the database
 	written bool // changed since the last write
-	encoded bool // the field now is the encoding of record
+	encoded bool // `now` is up to date with `record`
 }
 
-// former is a row as it was before a change.
+// former is an entry of the undo log: a row as it was before a change.
 type former struct {
 	row     *row
 	now     []byte
 	record  any
 	encoded bool
-	unread  bool // the row was not read yet, so now is unknown
+	unread  bool // the row was not read yet, so `now` is unknown
 }
 
-// Plain marks records that nobody changes through a copy. A Tx keeps them in decoded
-// form, which saves decoding them again.
+// Plain marks record types whose copies share no memory that anybody modifies. A Tx caches such
+// records in decoded form, which saves decoding them again.
 type Plain interface{ Plain() }
 
 // Rows and their keys are allocated in blocks of these sizes, which saves allocations.
@@ -67,8 +67,8 @@ const (
 
 func (t *Tx) tx() *Tx { return t }
 
-// Attempt carries out a command. If [Ensure] ends do, Attempt returns the error, and the rows are
-// as they were before.
+// Attempt runs one command, the function `do`. If [Ensure] aborts it, Attempt rolls back its writes
+// and returns the error.
 func (t *Tx) Attempt(do func()) error {
 	t.undo = t.room[:0]
 	err := Try(do)
@@ -135,7 +135,7 @@ func (r *row) encode() {
 	r.now, r.encoded = b, true
 }
 
-// present brings the field now of a row up to date.
+// present loads or encodes a row as needed, so that r.now holds its current value.
 func (t *Tx) present(r *row) {
 	if !r.written {
 		t.load(r)
@@ -213,7 +213,7 @@ func (t *Tx) mark(r *row) {
 	}
 }
 
-// change prepares a row for a new value, and remembers the present one.
+// change prepares a row for a new value, and saves the current one in the undo log.
 func (t *Tx) change(r *row) {
 	if t.undo != nil {
 		t.undo = append(t.undo, former{r, r.now, r.record, r.encoded, !r.loaded && !r.written})
@@ -274,7 +274,7 @@ func Put[T any](tx interface{ tx() *Tx }, key []byte, v T) {
 // write writes all changed rows to the database batch and updates the hashes
 // of their tables.
 func (t *Tx) write() {
-	for i, f := range t.undo { // only of a command that scans what it has written
+	for i, f := range t.undo { // not empty only when a command scans rows after it has written some
 		if f.unread {
 			t.load(f.row)
 			t.undo[i].now, t.undo[i].unread = f.row.was, false
@@ -283,7 +283,7 @@ func (t *Tx) write() {
 	slices.SortFunc(t.dirty, func(a, b *row) int { return strings.Compare(a.key, b.key) })
 	for _, r := range t.dirty {
 		if !r.written {
-			continue // taken back, or listed twice
+			continue // rolled back, or listed twice
 		}
 		t.load(r)
 		r.encode()
@@ -332,9 +332,9 @@ func (t *Tx) rows() pebble.Reader {
 	return t.b
 }
 
-// first returns the first row from a key on that this batch has not removed, in the table of that key.
-// The key is nil if there is none. Rows that the batch has written count only if fresh is set, which
-// costs more.
+// first returns the first row at or after the key `from`, in the same table. It skips rows that
+// this batch has removed, and returns a nil key if no row is left. Rows that the batch has written
+// are included only if fresh is true, which is slower.
 func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
 	it := t.iter()
 	if fresh {
@@ -353,7 +353,8 @@ func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
 	return nil, nil
 }
 
-// Changed calls each with the keys of all rows that the batch changes. No change may follow.
+// Changed calls the function `each` with the key of every row that the batch changes. The batch
+// must not be changed afterwards.
 func (t *Tx) Changed(each func(key []byte)) {
 	t.write()
 	for r := t.b.Reader(); ; {
@@ -365,7 +366,7 @@ func (t *Tx) Changed(each func(key []byte)) {
 	}
 }
 
-// Scratch returns a Tx of a state that exists only in memory, for tests that try many states. db must be empty.
+// Scratch returns a Tx over the given in-memory state, for tests that try many states. db must be empty.
 func Scratch(db *pebble.DB, state map[string]string) *Tx {
 	t := &Tx{db: db, b: db.NewIndexedBatch(), hashes: &hashes{}, memtables: &memtableFilter{}, known: map[string]*row{}, room: []former{}}
 	for k, v := range state {

@@ -30,7 +30,7 @@ type memtableFilter struct {
 	youngMax int    // number of keys at which young becomes old, if old can be dropped
 }
 
-// Size of a filter. With many more keys it excludes fewer that are missing.
+// Size of a Bloom filter, in bytes and in keys. With many more keys, it has more false positives.
 const (
 	filterBytes = 256 << 10
 	filterKeys  = 1 << 16
@@ -49,7 +49,7 @@ func newKeyFilter() keyFilter {
 	return f
 }
 
-// hash returns what the filters know of a key.
+// hash returns the hash under which the Bloom filters record a key.
 func (m *memtableFilter) hash(key []byte) (h [rowfilter.HashBytes]byte) {
 	sum := maphash.Bytes(m.seed, key)
 	binary.LittleEndian.PutUint64(h[:], sum)
@@ -85,9 +85,9 @@ func (m *memtableFilter) needsUpdate() bool {
 	return m.ready && (m.flushed < m.floor || m.young.keys >= m.youngMax)
 }
 
-// update reads which batches are in sstables, from an iterator over sstables only. Each
-// batch writes its index, and memtables are flushed whole and in order. So the index in
-// the sstables is that of the last batch that they contain.
+// update finds the last batch that was flushed to sstables. The iterator must read sstables only.
+// Each batch stores its log index, and memtables are flushed whole and in order. So the index found
+// in the sstables belongs to the last flushed batch.
 func (m *memtableFilter) update(it *pebble.Iterator) {
 	if it.SeekPrefixGE(appliedKey) {
 		v, err := it.ValueAndErr()

@@ -8,9 +8,9 @@ type Waiters struct {
 	all map[chan struct{}]uint64
 }
 
-// Add returns a channel that closes when index is applied. Add calls applied while it
-// holds the lock mu. After the applied index has risen, Reached takes the same lock. So
-// Add misses no change.
+// Add returns a channel that closes when the log index is applied. The function `applied` returns
+// the last applied index. Add calls it under w.mu, and Reached takes the same lock after that index
+// has risen. So no wake-up is lost.
 func (w *Waiters) Add(index uint64, applied func() uint64) chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -26,7 +26,7 @@ func (w *Waiters) Add(index uint64, applied func() uint64) chan struct{} {
 	return ch
 }
 
-// Reached ends the waits for index, and for lower ones.
+// Reached wakes the callers that wait for this index or a lower one.
 func (w *Waiters) Reached(index uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -45,8 +45,8 @@ func (w *Waiters) Drop(ch chan struct{}) {
 	delete(w.all, ch)
 }
 
-// Answers are the callers that wait for the answer to one request each, by its id. The zero value is ready for
-// use.
+// Answers tracks the callers that wait for the answer to a request, by request id. The zero value
+// is ready for use.
 type Answers[ID comparable, A any] struct {
 	mu  sync.Mutex // protects the field all
 	all map[ID]*Pending[ID, A]
@@ -93,8 +93,8 @@ func (w *Answers[ID, A]) Resolve(id ID, a A) {
 	}
 }
 
-// Settle answers the requests whose answers are known otherwise: those in a restored state, whose log entries are
-// never applied here.
+// Settle answers each waiting request for which the function `known` has an answer. It is used after a
+// snapshot is restored, because this node never applies the log entries that the snapshot covers.
 func (w *Answers[ID, A]) Settle(known func(ID) (A, bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
