@@ -1,5 +1,5 @@
-// Package rowfilter remembers in a few MiB which keys a database may have, so that most look-ups of
-// missing keys need not search it.
+// Package rowfilter is a Bloom filter of a few MiB over the keys of a database. With it, most
+// look-ups of missing keys need not search the database.
 package rowfilter
 
 import (
@@ -9,14 +9,14 @@ import (
 
 // Filter is a Bloom filter for keys that are never removed. It is safe for concurrent use.
 //
-// Writers call Add before they write a key to the database. The keys from before the start are added
-// by a scan, which then calls Complete. Until then the filter excludes nothing.
+// Writers call Add before they write a key to the database. At startup, a scan adds the existing
+// keys and then calls Complete. Until then the filter excludes nothing.
 type Filter struct {
 	lines    []line
 	complete atomic.Bool
 }
 
-// line is what one key touches: a line of the processor's cache.
+// line is one CPU cache line of the filter. All bits of a key are in the same line.
 type line [8]atomic.Uint64
 
 // HashBytes is the length of a key's hash. All bits of the hash must be random.
@@ -43,7 +43,7 @@ func (f *Filter) Add(hash [HashBytes]byte) {
 	}
 }
 
-// Complete says that all keys of the database were added.
+// Complete records that all keys of the database were added. Only then can Excludes return true.
 func (f *Filter) Complete() { f.complete.Store(true) }
 
 // Excludes reports whether the database certainly lacks the key with this hash.

@@ -1,16 +1,16 @@
-// Package watch tells several goroutines that something has changed.
+// Package watch notifies several goroutines of a change.
 package watch
 
 import "sync"
 
-// List has the channels of all who watch one thing. The zero value is ready for use.
+// List holds the channels of all watchers of one thing. The zero value is ready for use.
 type List struct {
 	mu  sync.Mutex // protects the field all
 	all map[chan struct{}]struct{}
 }
 
-// Watch returns a channel that gets a tick after each change. Ticks that were not received
-// yet merge into one. stop ends them.
+// Watch returns a channel that gets a tick after each change. Ticks that were not received yet
+// merge into one. Calling stop unsubscribes the channel.
 func (l *List) Watch() (ticks <-chan struct{}, stop func()) {
 	ch := make(chan struct{}, 1)
 	l.mu.Lock()
@@ -26,7 +26,7 @@ func (l *List) Watch() (ticks <-chan struct{}, stop func()) {
 	}
 }
 
-// Tick tells all who watch that something has changed. It never blocks.
+// Tick notifies all watchers of a change. It never blocks.
 func (l *List) Tick() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
