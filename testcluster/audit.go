@@ -34,7 +34,7 @@ type Workload struct {
 	c *Cluster
 }
 
-// StartWorkload starts clients. The given number of them upload and extend content and deposit
+// StartWorkload starts clients. Of these, `spenders` clients upload and extend content and deposit
 // money. Half as many, at least one, repeatedly upload and delete the same few contents. One client
 // creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read.
 // StartWorkload turns off the rate limits per address and per key. The seed determines the clients'
@@ -53,7 +53,7 @@ type Audit struct {
 	Lost          int   `json:"lost"`          // of those blobs, unreadable through some node
 	LostWithout   int   `json:"lost_without"`  // of those blobs, unreadable while one node is stopped
 	Objects       int   `json:"objects"`       // in buckets of S3
-	ObjectsWrong  int   `json:"objects_wrong"` // lists and names that a node does not show as their client knows them
+	ObjectsWrong  int   `json:"objects_wrong"` // listings and objects that differ from what the client expects
 	Entries       int   `json:"ledger_entries"`
 	DoubleCharges int   `json:"double_charges"`
 	LostCharges   int   `json:"lost_charges"` // acknowledged, but not in the ledger
@@ -121,8 +121,8 @@ func (w *Workload) auditDurability(a *Audit, lines []client.Acknowledged) {
 	}
 }
 
-// auditBuckets compares each bucket through each running node with what its client knows
-// (invariants I1, I4): the list, all objects, and names whose object was deleted.
+// auditBuckets checks through each running node that every bucket holds what its client expects
+// (invariants I1, I4). It checks the listing, all objects, and the names of deleted objects.
 func (w *Workload) auditBuckets(a *Audit, how string) {
 	w.c.tb.Helper()
 	a.Objects = 0
@@ -159,9 +159,9 @@ func (w *Workload) auditBuckets(a *Audit, how string) {
 	a.ObjectsWrong += int(wrong.Load())
 }
 
-// answered is like persist, but it does not ask again after an answer, even if that is wrong.
+// answered calls ask until a node answers, for up to 30 seconds. It does not retry after a wrong answer.
 func answered(ask func() error) (err error) {
-	_ = persist(func() error { // it returns err, or nil after an answer
+	_ = persist(func() error { // the outcome is in err
 		if err = ask(); errors.Is(err, workload.ErrNoAnswer) {
 			return err
 		}
@@ -406,8 +406,8 @@ func (w *Workload) auditGarbage(a *Audit) {
 
 const auditPage = 1000
 
-// pages calls each for every item of a paginated list. page returns the items that follow the CID
-// after.
+// pages calls the function `each` for every item of a paginated list. The function `page` returns
+// the items that follow the given CID.
 func pages[T any](page func(after *storage.CID) ([]T, error), each func(T), cidOf func(T) storage.CID) error {
 	var after *storage.CID
 	for {

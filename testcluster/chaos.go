@@ -75,8 +75,8 @@ type Gap struct {
 // gapsShown is the number of longest gaps that Print lists.
 const gapsShown = 5
 
-// gapAfter is the longest time between the loss of a leader and the beginning of a gap that the
-// loss explains. Later gaps have another cause.
+// gapAfter is how soon after the loss of a leader a gap in writes must begin to be attributed to
+// that loss. Later gaps have another cause.
 const gapAfter = 3 * time.Second
 
 // RunChaos causes faults one after the other while clients work, and mends each of them. Then it
@@ -126,7 +126,7 @@ type chaosRun struct {
 	pauses    []workload.Span // in which clients were paused
 	outages   []workload.Span // in which no node was up
 	copyTimes []workload.Span // in which disks were copied for simulated power losses; real disks need no copy
-	off       []workload.Span // in which the test kept all machines off, disks being copied included
+	off       []workload.Span // in which the test kept all machines off, including copyTimes
 }
 
 // loss is the loss of a leader.
@@ -277,9 +277,9 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 	}
 }
 
-// replayLog applies a node's Raft log of this run again to fresh metadata. The result must be the
-// cluster's state (invariant I10). If a node's log has no entries after its newest snapshot,
-// replayLog uses the next node.
+// replayLog replays a node's Raft log onto empty metadata. The result must be the cluster's state
+// (invariant I10). If a node's log has no entries after its newest snapshot, replayLog uses the
+// next node.
 func (c *Cluster) replayLog(r *rand.Rand) Replay {
 	c.tb.Helper()
 	for i := range c.nodes {

@@ -37,8 +37,8 @@ func (c *Cluster) Token(perMinute int64, scopes ...string) string {
 }
 
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
-// starts with the node whose index is first, and moves to the next node after each try. It gives up
-// at once after a 4xx other than 409 and 429.
+// starts with node number `first`, and moves to the next node after each try. It gives up at once
+// after a 4xx other than 409 and 429.
 func (c *Cluster) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (Upload, error) {
 	return c.clients.PutUntil(ctx, first, key, content, days)
 }

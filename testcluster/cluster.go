@@ -101,7 +101,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 		c.closeAll()
 		c.environment.finish(tb.Failed())
 	})
-	tb.Cleanup(func() { // runs before the cleanup above, which also runs when a check calls Fatal
+	tb.Cleanup(func() { // runs first; the cleanup above still runs if a check calls Fatal
 		if !tb.Failed() {
 			c.Check()
 		}

@@ -27,8 +27,8 @@ const (
 // Fault is a failure of a node and the way to mend it. All invariants hold during every fault.
 type Fault struct {
 	Name string
-	// Losing is set for faults that make the leader unreachable. After each of these faults, the
-	// run measures the time without writes.
+	// Losing is set for faults that make their node unreachable, so that the cluster can lose its
+	// leader. After each of these faults, the run measures the time without writes.
 	Losing bool
 	// Single is set for faults that choose their nodes themselves. The target does not matter.
 	Single bool
@@ -208,7 +208,7 @@ func (f *faultSite) breakOff(i int) {
 	d := net.Dialer{Timeout: time.Second}
 	conn, err := d.DialContext(context.Background(), "tcp", f.c.nodes[i].cfg.HTTP)
 	if err != nil {
-		return // the node is down through another fault
+		return // another fault has taken the node down
 	}
 	defer func() { _ = conn.Close() }()
 	body := make([]byte, 100+f.r.IntN(400<<10))
@@ -230,8 +230,7 @@ func (f *faultSite) breakOff(i int) {
 	_, _ = io.WriteString(conn, all[:ends[f.r.IntN(len(ends))]]) // the node may hang up first
 }
 
-// slowClientsMax is the number of connections that stay open without sending
-// anything more.
+// slowClientsMax is the number of connections that send part of a request header and then stall.
 const slowClientsMax = 64
 
 func (f *faultSite) slowClients() (mend func()) {
@@ -289,8 +288,8 @@ func (c *Cluster) leaderNow(r *rand.Rand) int {
 	return leader
 }
 
-// ownerOfLast returns the first of the nodes to which the ring assigns a recently uploaded content.
-// It returns fallback, the index of a running node, if the owners are not known.
+// ownerOfLast returns the index of the first owner, in the ring, of recently uploaded content. If
+// the owners are not known, it returns fallback, the index of a running node.
 func (c *Cluster) ownerOfLast(w *Workload, fallback int) int {
 	n := c.Running(fallback)
 	if n == nil {

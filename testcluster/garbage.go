@@ -24,9 +24,9 @@ func (c *Cluster) Configure(settings string) {
 	c.clients.Configure(c.anyRunning(), settings)
 }
 
-// WaitCollected returns once every running node has copies of exactly the live content that the
-// ring assigns to it. The time set with SetGrace must be short, and no client may write during the
-// call.
+// WaitCollected waits until garbage collection is done: each running node holds exactly its share
+// of the content in `live`, as the ring assigns it. The time set with SetGrace must be short, and
+// no client may write during the call.
 func (c *Cluster) WaitCollected(live ...storage.CID) {
 	c.tb.Helper()
 	live = slices.Clone(live)
@@ -80,6 +80,6 @@ func (c *Cluster) Grow() int {
 	return i
 }
 
-// Forget makes the checks at the end of the test accept that content is no longer readable for the
-// account of a key.
+// Forget exempts one upload from the checks at the end of the test: the content that the key's
+// account uploaded no longer has to be readable.
 func (c *Cluster) Forget(key string, cid storage.CID) { c.clients.Journal.Forget(key, cid) }

@@ -26,14 +26,14 @@ func (c *Cluster) Join(i int) {
 }
 
 // Leave drains a node and returns once it has left the cluster and closed. If force is true, the
-// node leaves even if the cluster would refuse.
+// node leaves even where the cluster would normally refuse to let it go.
 func (c *Cluster) Leave(i int, force bool) {
 	c.tb.Helper()
 	c.AskToLeave(i, i, force)
 	c.WaitLeft(i)
 }
 
-// AskToLeave asks the cluster to let node i leave. It sends the request through any node.
+// AskToLeave asks the cluster to let node i leave. It sends the request to node number `through`.
 func (c *Cluster) AskToLeave(i, through int, force bool) {
 	c.tb.Helper()
 	a, err := c.Operator(through).Do(http.MethodPost, "/api/admin/cluster/nodes/"+string(c.ID(i))+"/leave", nil, bytes.NewReader(fmt.Appendf(nil, `{"force":%t}`, force)))
@@ -98,8 +98,8 @@ func joinAddr(c *node.Config) string {
 	return net.JoinHostPort(c.AdvertiseHost, port)
 }
 
-// HoldMoves cancels the current ring change and prevents new ones if hold is true. Content then
-// stays on its nodes. If hold is false, HoldMoves allows ring changes again.
+// HoldMoves pauses or resumes ring changes. If hold is true, it cancels the current change and
+// prevents new ones, so content stays on its nodes.
 func (c *Cluster) HoldMoves(through int, hold bool) {
 	c.tb.Helper()
 	// The request is repeated while its outcome is unknown. Repeating it is

@@ -31,12 +31,12 @@ type Acknowledged = client.Acknowledged
 // simulated network.
 type LinkFaults = links.Faults
 
-// Weather is the released name of LinkFaults.
+// Weather is the name that LinkFaults had in an earlier release.
 //
 // Deprecated: use [LinkFaults].
 type Weather = LinkFaults
 
-// SimWeather is the released name of LinkFaults for simulations.
+// SimWeather is the name that an earlier release used for the LinkFaults of simulations.
 //
 // Deprecated: use [LinkFaults].
 type SimWeather = LinkFaults
@@ -75,8 +75,8 @@ type History = history.History
 // Operation is one operation of a client on an object.
 type Operation = history.Operation
 
-// Object is the subject of a history: one account's balance, one key, one
-// reference or one bin.
+// Object is the unit whose operations are checked for linearizability: one account's balance, one
+// key, one reference or one bin.
 type Object = history.Object
 
 // Verdict is the result of checking a history.
@@ -93,16 +93,16 @@ const (
 // NewHistory begins a history.
 func NewHistory() *History { return history.New() }
 
-// AccountObject returns the object of an account.
+// AccountObject returns the history [Object] for the operations on an account.
 func AccountObject(id string) Object { return history.AccountObject(id) }
 
-// KeyObject returns the object of a key.
+// KeyObject returns the history [Object] for the operations on a key.
 func KeyObject(id string) Object { return history.KeyObject(id) }
 
-// BinObject returns the object of a bin.
+// BinObject returns the history [Object] for the operations on a bin.
 func BinObject(id string) Object { return history.BinObject(id) }
 
-// ReferenceObject returns the object of an account's reference to content.
+// ReferenceObject returns the history [Object] for the operations on an account's upload of one content.
 func ReferenceObject(account string, cid storage.CID) Object {
 	return history.ReferenceObject(account, cid)
 }

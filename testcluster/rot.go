@@ -10,7 +10,7 @@ import (
 // rotProbe is how many leading bytes of a content RotBlobs searches for in a node's files.
 const rotProbe = 48
 
-// RotBlobs flips one bit of each of the contents in a node's table files. The
+// RotBlobs simulates bit rot: it flips one bit of each of the contents in a node's sstables. The
 // node must be down. It returns the number of flipped bits.
 func (c *Cluster) RotBlobs(i int, contents ...[]byte) (places int) {
 	c.tb.Helper()

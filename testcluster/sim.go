@@ -101,7 +101,7 @@ type Sim struct {
 
 // machine is the simulated computer of one node.
 type machine struct {
-	host  *simnet.Host // the newest run of the machine
+	host  *simnet.Host // the machine's network endpoint since its last boot
 	mem   *vfs.MemFS
 	slow  atomic.Int64 // upper bound of a sync's duration, in nanoseconds
 	full  atomic.Bool
@@ -160,7 +160,7 @@ func (s *Sim) SetLinkFaults(f LinkFaults) {
 	s.net.SetFaults(f)
 }
 
-// SlowDisk delays each sync of a node's Raft log and staged bodies by a random time below d. If d
+// SlowDisk delays each sync of a node's Raft log and staging files by a random time below d. If d
 // is 0, SlowDisk ends the delays.
 func (s *Sim) SlowDisk(i int, d time.Duration) {
 	if d > 0 {
@@ -169,8 +169,8 @@ func (s *Sim) SlowDisk(i int, d time.Duration) {
 	s.machine(i).slow.Store(int64(d))
 }
 
-// FullDisk makes a node's disk report no free space. Writes of bodies that are being received fail
-// with ENOSPC. If full is false, FullDisk ends the fault.
+// FullDisk makes a node's disk report no free space. Writes of incoming uploads then fail with
+// ENOSPC. If full is false, FullDisk ends the fault.
 func (s *Sim) FullDisk(i int, full bool) {
 	if full {
 		s.history.fault("full disk", i)
@@ -246,8 +246,8 @@ func (s *Sim) beforeOpen(i int, c *node.Config) {
 	s.mu.Unlock()
 }
 
-// down determines which data the node finds on its disk after its next start. Later writes of the
-// old process do not reach that disk, not even those on closing.
+// down crashes node i, and fixes the disk contents that it finds at its next start. Later writes of
+// the old process do not reach that disk, not even those that it makes while closing.
 func (s *Sim) down(i int, how ending) {
 	m := s.machine(i)
 	kept := 100
@@ -288,10 +288,9 @@ func (s *Sim) finish(failed bool) {
 	}
 }
 
-// slowPaths are the files whose syncs a slow disk delays. No goroutine syncs these files while it
-// holds a mutex that others wait for. Other files are excluded, because Pebble does hold a mutex
-// while it changes its log file. Virtual time would stop if another goroutine waited for that
-// mutex.
+// slowPaths are the folders in which a slow disk delays syncs. No goroutine holds a contended mutex
+// while it syncs these files. Other files are excluded, because Pebble holds a mutex while it
+// rotates its log file. Virtual time would stop if another goroutine waited for that mutex.
 var (
 	slowPaths = []string{"/raft/", "/staging/"}
 	slowOps   = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
@@ -340,7 +339,7 @@ func (c *Cluster) Sim() *Sim {
 	return s
 }
 
-// endedContext returns a context that has ended. A node that closes with it does not drain.
+// endedContext returns a cancelled context. A node that closes with it does not wait for open requests.
 func endedContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

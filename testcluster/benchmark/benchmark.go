@@ -27,7 +27,7 @@ const (
 	workPut     = "put"
 	workGet     = "get"
 	workMixed   = "mixed"
-	workS3      = "s3"      // puts and gets by S3; only with Options.Self, because no other cluster has a key for it
+	workS3      = "s3"      // S3 puts and gets; needs Options.Self, since only then is there an S3 key
 	workBalance = "balance" // linearizable reads through a follower
 	workMemory  = "memory"  // of idle nodes, and of nodes that receive large uploads
 )
@@ -49,8 +49,8 @@ type Options struct {
 	// is empty. Without AdminURLs, the report lacks all values that come from the nodes' metrics.
 	URLs, AdminURLs []string
 	Key             string
-	// Self starts Nodes nodes on spare ports, with NodeArgs as additional flags,
-	// and measures them instead of a running cluster.
+	// Self makes Run start its own cluster on spare ports and measure that instead of a running
+	// one. Nodes is the size of that cluster, and NodeArgs are additional flags for its nodes.
 	Self     bool
 	Nodes    int
 	NodeArgs []string
@@ -58,7 +58,7 @@ type Options struct {
 	Workloads   []string
 	Sizes       []string      // of content, such as 64KiB; 65 bytes to 1 GiB
 	Duration    time.Duration // of each workload of each size
-	Rate        float64       // requests a second; 0: a closed loop
+	Rate        float64       // requests a second; 0: a closed loop, each request follows an answer
 	Concurrency int           // concurrent requests; 0: a number that is lower for larger sizes
 	Reads       int           // percentage of gets in the mixed workload
 	Keys        string        // which content is read: uniform or zipf

@@ -29,8 +29,8 @@ const (
 	zipfSkew = 1.1
 )
 
-// hashEvery is the average number of answers per hashed answer. The others are only checked for
-// their length. Hashing all answers would use more CPU time than the nodes do.
+// hashEvery is the sampling rate for verifying downloads: on average, one in this many is hashed. The others
+// are only checked for their length. Hashing all of them would use more CPU time than the nodes do.
 const hashEvery = 64
 
 // content is the content of one size that a benchmark uploads and reads.
@@ -115,8 +115,8 @@ func (c *content) stored(cid storage.CID, err error) error {
 
 func (c *content) url(w *loadWorker) string { return c.o.URLs[w.turn%len(c.o.URLs)] }
 
-// freeze makes the content that is uploaded so far the set to read from. No load
-// may be running.
+// freeze makes later reads choose from the content that was uploaded so far. keys is the
+// distribution, uniform or zipf. No load may be running.
 func (c *content) freeze(keys string) {
 	n := uint64(len(c.cids))
 	c.choose = func(r *rand.Rand) uint64 { return r.Uint64N(n) }

@@ -17,7 +17,7 @@ type Goal struct {
 	Met   bool    `json:"met"`
 }
 
-// goalNodes is the number of nodes for which the goals are set.
+// goalNodes is the cluster size that the performance goals assume.
 const goalNodes = 3
 
 // Units of goals.
@@ -58,8 +58,8 @@ func goalsOf(r *Report) []Goal {
 		g.Name, g.Unit, g.Figure = fmt.Sprintf("CPU of %s %s", kind, sizeText(size)), unitMicros, cpuOf(r.Rows, kind, size)
 		add(g)
 	}
-	// The multiples are those of SeaweedFS with three copies and fsync, see docs/performance.md,
-	// and the share of its cost that ringbin may need.
+	// Each Times is a product of two factors. The first is the cost of SeaweedFS, with three copies and fsync, as a
+	// multiple of the floor; see docs/performance.md. The second is the share of that cost that ringbin may use.
 	cpu(workPut, kib, Goal{Floor: putKiB, Times: 24 * 0.8})
 	cpu(workGet, kib, Goal{Floor: getKiB, Times: 2.6 * 0.9})
 	cpu(workPut, 64*kib, Goal{Floor: putKiB, Times: 45 * 1.0})

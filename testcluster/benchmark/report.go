@@ -44,7 +44,7 @@ type Row struct {
 	// copies that uploads do not wait for, for compactions, and for idling.
 	ServerCPUMicros float64 `json:"server_cpu_us_per_op"`
 	AfterCPUMicros  float64 `json:"server_cpu_after_us_per_op"`
-	// WrittenPerByte is the number of bytes that the nodes wrote per stored byte.
+	// WrittenPerByte is the write amplification: the bytes that the nodes wrote per stored byte.
 	// Bytes that are still only in a write-ahead log count twice, because they will be written at
 	// least once more. StoreWrittenPerByte is the part that the blob stores wrote, by reason, such
 	// as a compaction.

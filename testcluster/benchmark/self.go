@@ -128,8 +128,8 @@ func (c *ownCluster) start(ctx context.Context, o *Options) error {
 // portsOfNode is the number of addresses on which a node listens.
 const portsOfNode = 4
 
-// The ports of the nodes lie below the range from which systems choose ports. So no other program
-// is given such a port before its node listens on it.
+// The nodes' ports lie below the range of ephemeral ports. So the operating system gives none of
+// them to another program before the node listens on it.
 const sparePortsFirst, sparePortsEnd = 32_000, 32_768
 
 // sparePorts returns n different loopback addresses that are free now.

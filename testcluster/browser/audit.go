@@ -9,9 +9,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// barriers checks the open page with axe-core, and returns what it finds. The environment
-// variable RINGBIN_AXE names the file axe.min.js. Without it barriers checks nothing: the licence of
-// axe-core, MPL 2.0, keeps the file out of this repository.
+// barriers returns the accessibility violations that axe-core finds in the open page. The
+// environment variable RINGBIN_AXE is the path of axe.min.js. If it is unset, nothing is checked.
+// The file is not in this repository because of its licence, MPL 2.0.
 func barriers(ctx context.Context) ([]string, error) {
 	name := os.Getenv("RINGBIN_AXE")
 	if name == "" {

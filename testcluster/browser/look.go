@@ -97,7 +97,7 @@ func Emulate(s Screen) chromedp.Action[chromedp.Void] {
 type Layout struct {
 	TooWide []string // up to five elements that reach beyond the screen
 	Styled  bool     // the style sheet was applied
-	// Barriers are the findings of axe-core, if RINGBIN_AXE names it.
+	// Barriers are the accessibility violations that axe-core found. They are checked only if RINGBIN_AXE is set.
 	Barriers []string
 }
 

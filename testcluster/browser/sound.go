@@ -29,9 +29,9 @@ func Attr(n *html.Node, key string) string {
 	return ""
 }
 
-// Faults lists what no page may contain: inline scripts and styles, event
-// handlers, resources from other hosts, links that run scripts, duplicate ids,
-// and references to missing ids.
+// Faults lists the forbidden things that a page contains: inline scripts and styles, event
+// handlers, resources from other hosts, links that run scripts, duplicate ids, and references to
+// missing ids.
 func Faults(document *html.Node, base string) []string {
 	var found []string
 	ids := map[string]bool{}

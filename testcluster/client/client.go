@@ -179,8 +179,8 @@ func (cl *Client) PutAs(idem string, content []byte, days int) (Upload, Answer, 
 }
 
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
-// starts with the node whose index is first, and moves to the next node after each try. It gives up
-// at once after a 4xx other than 409 and 429.
+// starts with node number `first`, and moves to the next node after each try. It gives up at once
+// after a 4xx other than 409 and 429.
 func (f *Factory) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (Upload, error) {
 	idem := rand.Text()
 	for try := 0; ; try++ {

@@ -24,7 +24,7 @@ type Acknowledged struct {
 	Cents   int64       `json:"cents"`
 	Entry   string      `json:"entry,omitempty"` // id of the ledger entry, if the answer contains it
 	Expires time.Time   `json:"expires,omitzero"`
-	Index   uint64      `json:"index"` // index that the answering node had applied just afterwards; 0: not known
+	Index   uint64      `json:"index"` // the answering node's applied log index just afterwards; 0: not known
 }
 
 // CreateFile creates the journal's file. Without a file, [Journal.Write] does nothing.

@@ -19,7 +19,7 @@ func (f *Factory) Account(through int, balanceCents int64) (account, key string)
 }
 
 // Key creates an account without a balance, and a key for the account, through one node. It returns
-// the key. The request is the body that creates the key.
+// the key. The argument `request` is the JSON body of the request that creates the key.
 func (f *Factory) Key(through int, request string) string {
 	f.tb.Helper()
 	_, key := f.newKey(through, f.newAccount(through, 0), request)

@@ -42,8 +42,8 @@ func (d *Dialect) Contract(t *testing.T) *openapi3.T {
 
 // CheckDocument fails the test if the OpenAPI description is invalid or describes answers
 // incompletely. An object schema must forbid members that it does not name. It must require all its
-// members except the members in optional, each of which is written as SCHEMA.member. Schemas of
-// requests, whose names contain Wish or end in Patch, are exempt.
+// members, except those that the argument `optional` lists as SCHEMA.member. Schemas of requests,
+// whose names contain Wish or end in Patch, are exempt.
 func (d *Dialect) CheckDocument(t *testing.T, optional ...string) {
 	t.Helper()
 	doc := d.Contract(t)
@@ -203,10 +203,9 @@ func undescribed(d *Dialect, q Request, a Answer) error {
 	return nil
 }
 
-// CheckCoverage fails the test if the dialogues, which are files with requests and their answers,
-// have missed something. Each operation must have had a successful answer, except the operations
-// listed in but. Each case in notes must have been among the answers, too. [Dialect.Note] tells
-// which case an answer is.
+// CheckCoverage fails the test if the dialogues (files of requests and expected answers) leave part
+// of the API untested. Every operation must have had a successful answer, except those in the
+// argument `but`. Every name in `notes` must have been returned by [Dialect.Note] for some answer.
 func (d *Dialect) CheckCoverage(t *testing.T, but, notes []string) {
 	t.Helper()
 	c, err := d.load()

@@ -14,7 +14,7 @@ import (
 // differently, because the old answer was wrong.
 type Correction struct {
 	File   string // API/NAME.txtar
-	Old    string // text that occurs once in the dialogue of one or more releases; those without it have the right answer
+	Old    string // text to replace; occurs once in a release's dialogue, or not at all if that is already right
 	New    string // text that replaces it
 	Reason string // what was wrong for clients; required
 }
@@ -240,7 +240,7 @@ const noRange = "RFC 9110 has servers ignore a Range that they do not understand
 // notDeleted is the reason for corrections of answers to GET at a delete URL.
 const notDeleted = "the answer said success, and nothing was deleted"
 
-// plantedKey is the reason for corrections of the cookie with a new key.
+// plantedKey is the reason for corrections of the cookie that carries a newly created key to its page.
 const plantedKey = "pages of other hosts below the same domain could set the cookie, and the site showed their key"
 
 // Reasons for corrections of the S3 API.
@@ -249,7 +249,8 @@ const (
 	objectACLs = "programs that choose the ACL of each upload could not use a bucket with another one"
 )
 
-// pastDate is the reason for corrections of dates that lay ahead when their version was released.
+// pastDate is the reason for corrections of fixed expiry dates, which were in the future only at
+// the time of the release.
 const pastDate = "an expiry must lie ahead"
 
 // parseReleased reads a dialogue of an older release and applies its corrections.

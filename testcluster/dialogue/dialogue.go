@@ -84,8 +84,8 @@ type Dialect struct {
 	// returns true for all requests.
 	Open bool
 
-	// Grows means that clients ignore members which they do not know, as the API asks them to. So
-	// dialogues of an older release allow new members in answers.
+	// Grows means that the API may add JSON members to its answers, because its clients must ignore
+	// unknown ones. So the dialogues of an older release accept new members.
 	Grows bool
 
 	// Kinds defines the placeholders that only this API's dialogues have: regular expressions by
@@ -96,11 +96,11 @@ type Dialect struct {
 	Configure func(c *node.Config, vars map[string]string)
 	// Begin prepares the node and sets variables for the archive.
 	Begin func(t *testing.T, r *Fixture, vars map[string]string)
-	// Holdings describes the state that a failed request must leave unchanged. It
+	// Holdings returns, as text, the stored state that a failed request must leave unchanged. It
 	// returns "" for requests that may change it. May be nil.
 	Holdings func(t *testing.T, r *Fixture, q Request, vars map[string]string) string
-	// Shorthands expand expected bodies that begin with their name. arg is the
-	// rest of the body.
+	// Shorthands are macros for expected bodies, by name. If a body's first word is such a name,
+	// the function returns the full body. arg is the text after that word.
 	Shorthands map[string]func(arg string, vars map[string]string) (string, error)
 	// Rules checks the rules that all answers of the API follow.
 	Rules func(q Request, a Answer) error
@@ -129,9 +129,9 @@ const (
 	eventualPause = 20 * time.Millisecond
 )
 
-// Archives returns the archives in testdata by name. If RINGBIN_RELEASE_SOURCE names the source of an
-// older release, they are that release's, with [Corrections]. If that release lacks the API, the test is
-// skipped.
+// Archives returns the dialogue archives in testdata, by name. If RINGBIN_RELEASE_SOURCE is the
+// source directory of an older release, it returns that release's archives instead, with
+// [Corrections] applied. If that release lacks the API, the test is skipped.
 func Archives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	t.Helper()
 	folder, parse := "testdata", txtar.ParseFile
@@ -158,10 +158,10 @@ func Archives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	return all, released
 }
 
-// Run runs the [Archives]. If all of them passed, it calls covered.
+// Run runs the [Archives]. If all of them passed, it calls the function `covered`, which checks their coverage.
 //
-// In archives of an older release it allows new members in the operator's answers, and in all answers if
-// Grows is set. It does not call covered then, because old archives do not cover newer answers.
+// With the archives of an older release, answers of the admin API may have new JSON members. If Grows is set,
+// all answers may. Run does not call `covered` then, because old archives do not cover newer answers.
 func (d *Dialect) Run(t *testing.T, covered func(t *testing.T)) {
 	t.Helper()
 	archives, released := Archives(t)
@@ -376,7 +376,7 @@ func (k *session) logged(t *testing.T, pattern string) string {
 	return found[len(found)-1][1]
 }
 
-// content returns the content that ${cid:} and ${gzip:} are given.
+// content returns the text that the argument of ${cid:} or ${gzip:} stands for. It expands repeat:N:TEXT.
 func content(t *testing.T, arg string) string {
 	t.Helper()
 	if rest, ok := strings.CutPrefix(arg, "repeat:"); ok {

@@ -241,8 +241,8 @@ func (k *session) match(t *testing.T, want, got string) error {
 
 var spans = map[string]time.Duration{"d": 24 * time.Hour, "h": time.Hour, "s": time.Second}
 
-// later returns the time that is stored as name plus a duration of count units, in the format of
-// the stored time.
+// later adds `count` units to the time in the dialogue variable `name`. The result has the same
+// format as the variable.
 func (k *session) later(t *testing.T, name, count, unit string) string {
 	t.Helper()
 	layout := time.RFC3339

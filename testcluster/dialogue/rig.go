@@ -209,7 +209,7 @@ func (r *Fixture) Dial(t *testing.T, adminPort bool) *net.TCPConn {
 	return tcp
 }
 
-// Send writes a request byte by byte, so that a test can send invalid ones. It checks the answer
+// Send writes a request as raw bytes, so that a test can send invalid ones. It checks the answer
 // with [Fixture.CheckAnswer].
 func (r *Fixture) Send(t *testing.T, q Request) Answer {
 	t.Helper()

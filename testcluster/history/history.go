@@ -20,8 +20,8 @@ import (
 // exceeds it is reported as undecided.
 const checkTimeout = 20 * time.Second
 
-// Object is the subject of a history: one account's balance, one key, one reference or one bin. A
-// history is linearizable if the history of each object is linearizable.
+// Object is the unit whose operations are checked together: one account's balance, one key, one
+// reference or one bin. A history is linearizable if the history of each object is linearizable.
 type Object struct {
 	Kind string `json:"kind"` // account, key, reference, bin
 	ID   string `json:"id"`
@@ -46,7 +46,7 @@ type Operation struct {
 	Got     int64  `json:"got,omitempty"`    // in the answer: a balance or a revision
 	Record  int64  `json:"record,omitempty"` // of a bin: the number of the record that was sent or read
 	Match   int64  `json:"match,omitempty"`  // of a bin: the revision that the request required
-	Refused bool   `json:"refused"`          // no money, key or reference, or another revision
+	Refused bool   `json:"refused"`          // too little money, revoked key, missing reference or wrong revision
 	Unknown bool   `json:"unknown"`          // no answer
 	Call    int64  `json:"call"`             // nanoseconds since the history began
 	Return  int64  `json:"return,omitempty"` // nanoseconds since the history began
@@ -234,8 +234,8 @@ const (
 	stateGone = int64(2)
 )
 
-// stepKey models create, revoke and use. A use is a write with the key. After the key is revoked,
-// every node must refuse it.
+// stepKey models create, revoke and use. A use is a write that authenticates with the key. After
+// the key is revoked, every node must refuse it.
 func stepKey(state int64, o Operation) (int64, bool) {
 	switch o.What {
 	case "create":
@@ -282,7 +282,7 @@ func stepBin(state int64, o Operation) (int64, bool) {
 	return state, o.Got == revision && o.Record == record
 }
 
-// AccountObject returns the object of an account.
+// AccountObject returns the Object for the operations on an account.
 func AccountObject(id string) Object { return Object{Kind: ObjectAccount, ID: id} }
 
 // KeyObject returns the Object for the operations on a key.

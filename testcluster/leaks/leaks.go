@@ -10,9 +10,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Tests run in parallel, and a goroutine does not show which test started it.
-// Therefore only goroutines that existed before the first cluster may exist after
-// the last one.
+// Tests run in parallel, and a goroutine does not show which test started it. So leaks are checked
+// only when the last cluster has ended, against the goroutines that existed before the first one.
 var (
 	mu     sync.Mutex // protects the variables below; also held during the search for goroutines
 	inUse  int        // running clusters
@@ -20,8 +19,8 @@ var (
 	failed bool // after a failed test, remaining goroutines are not reported
 )
 
-// endingWait is how long goroutines may go on after the last cluster, because they get little time on a
-// busy machine. One that waits for the end of a request's timeout, 5 s or more, is still reported.
+// endingWait is how long goroutines get to exit after the last cluster has ended, since a busy machine delays
+// them. A goroutine that waits for a request timeout, 5 s or more, is still reported.
 const endingWait = 3 * time.Second
 
 // Watch checks for leaked goroutines. Tests call it before they start a cluster. The cluster must

@@ -52,14 +52,14 @@ func (w *faultyConn) Write(p []byte) (int, error) {
 	return w.Conn.Write(p)
 }
 
-// severed reports whether the node at either end was severed since the connection was made.
+// severed reports whether [Links.Sever] was called for either end's node since the connection was made.
 func (w *faultyConn) severed() bool {
 	lives, _ := w.l.ends(w.from, w.to)
 	return lives != w.lives
 }
 
-// wait returns once the direction is open. Until then wait blocks like a stalled connection. It
-// fails at the deadline, on Close, or when the node at either end is severed.
+// wait blocks, like a stalled connection, while the direction is cut. It fails at the deadline, on
+// Close, or when the node at either end is severed.
 func (w *faultyConn) wait(from, to int, deadline func() time.Time) error {
 	for {
 		cut, changed := w.l.Blocked(from, to)
@@ -112,7 +112,7 @@ func (w *faultyConn) SetWriteDeadline(t time.Time) error {
 	return w.Conn.SetWriteDeadline(t)
 }
 
-// burst is the time at which one direction of a stream last carried bytes.
+// burst records when one direction of a stream last carried bytes. The delay applies once per burst of bytes.
 type burst struct {
 	mu   sync.Mutex // protects last
 	last time.Time

@@ -36,8 +36,8 @@ type Cuts struct{ Streams, Gossip bool }
 // Faults are the delay, loss and bandwidth of one direction between two nodes. The zero value
 // changes nothing.
 //
-// A simulation has them for its whole network, without Jitter and BytesPerSecond. There Delay is the
-// longest delay of a segment or packet (0: 1 ms), and lost segments of a stream arrive 200 ms late.
+// In a simulation, one Faults value applies to the whole network, and Jitter and BytesPerSecond are ignored. Delay is
+// then the longest delay of a segment or packet (0: 1 ms). Lost segments of a stream arrive 200 ms late.
 type Faults struct {
 	Delay  time.Duration // of each burst; bytes that follow immediately are not delayed again
 	Jitter time.Duration // longest random delay in addition to Delay
@@ -52,7 +52,7 @@ func New() *Links {
 	return &Links{owner: map[string]int{}, cut: map[[2]int]Cuts{}, faults: map[[2]int]Faults{}, dead: map[int]bool{}, lives: map[int]int{}, changed: make(chan struct{})}
 }
 
-// Claim records that a node listens on an address. It reverses [Links.Sever].
+// Claim records that a node listens on an address. A node that [Links.Sever] cut off can then connect again.
 func (l *Links) Claim(addr string, who int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -174,7 +174,7 @@ func (s network) DialContext(ctx context.Context, network, addr string) (net.Con
 	return &faultyConn{Conn: c, l: s.l, from: s.me, to: to, lives: lives, closed: make(chan struct{})}, nil
 }
 
-// DialTimeout is the longest time that a dial into a cut blocks.
+// DialTimeout is how long a dial over a cut link blocks before it fails.
 const DialTimeout = time.Second
 
 // WaitOpen returns once streams from one node to another are not cut. It fails after

@@ -136,9 +136,9 @@ func (p *Cluster) memberAt(addr string) string {
 	return ""
 }
 
-// Add starts another process with the command line of the node whose index is like, but with its
-// own directory and ports. args are additional flags. If a flag is repeated, the last one counts.
-// Add returns the new node's index.
+// Add starts another process with the command line of node number `like`, but with its own
+// directory and ports. args are additional flags. If a flag is repeated, the last one counts. Add
+// returns the new node's index.
 func (p *Cluster) Add(like int, args ...string) int {
 	p.tb.Helper()
 	i, public, admin := len(p.procs), links.FreeAddr(p.tb), links.FreeAddr(p.tb)
@@ -159,8 +159,7 @@ func (p *Cluster) WaitFor(what string, ok func() bool) {
 	wait.For(p.tb, convergeWait, what, ok)
 }
 
-// Reasons returns the reasons in a node's health report: for each code, the count that the report
-// states.
+// Reasons returns the problems that a node's /healthz lists, as a map from reason code to count.
 func (p *Cluster) Reasons(i int) (map[string]int64, error) {
 	b, err := p.adminGet(i, "/healthz")
 	if err != nil {

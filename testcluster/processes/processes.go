@@ -67,7 +67,7 @@ type process struct {
 type Options struct {
 	DataDir func(i int) string   // returns a node's data directory
 	Host    func(i int) string   // returns the host that a node listens on
-	Command func(i int) []string // returns a wrapper for the node's command line, which follows it
+	Command func(i int) []string // returns a wrapper command to put before the node's command line
 	Args    func(i int) []string // returns additional flags; of repeated flags the last one counts
 }
 
@@ -182,8 +182,8 @@ func (*Cluster) Transport() http.RoundTripper { return &http.Transport{DisableKe
 func (p *Cluster) Client(i int, key string) *client.Client { return p.clients.Client(i, key) }
 
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
-// starts with the node whose index is first, and moves to the next node after each try. It gives up
-// at once after a 4xx other than 409 and 429.
+// starts with node number `first`, and moves to the next node after each try. It gives up at once
+// after a 4xx other than 409 and 429.
 func (p *Cluster) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (client.Upload, error) {
 	return p.clients.PutUntil(ctx, first, key, content, days)
 }

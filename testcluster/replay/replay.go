@@ -1,5 +1,5 @@
-// Package replay applies the Raft log of a stopped node again to fresh metadata,
-// which must end in the same state.
+// Package replay replays the Raft log of a stopped node onto empty metadata, and checks that the
+// same state results.
 package replay
 
 import (
@@ -33,13 +33,13 @@ type Result struct {
 const (
 	ways     = 4  // times that a log is applied
 	batchMax = 64 // most entries in a batch
-	turnsMax = 12 // most snapshots, restarts and power losses of one way
+	turnsMax = 12 // most interruptions (snapshot, restart, power loss) in one replay
 )
 
-// Run applies a node's Raft log several times to fresh metadata. Each time it batches the entries
-// differently. It also restarts the metadata, moves it to another disk by snapshot, and loses
-// power, each time at other places. Every time, the metadata must end in the given state, which the
-// node had at index. The error lists the replays that ended in another state.
+// Run replays a node's Raft log several times onto empty metadata, with different batches each
+// time. At random points it restarts the metadata, moves it to another disk by snapshot, or
+// simulates a power loss. Every replay must end with the hash `state`, which the node had at the
+// log index `index`. The error lists the replays that ended in another state.
 //
 // The node must be down, and dir is the folder of its Raft log. If the log has no entries after the
 // newest snapshot, Run does nothing.
@@ -104,8 +104,8 @@ func readLog(dir string, upTo uint64) (runLog, error) {
 	return l, fmt.Errorf("the log lacks entry %d, and no snapshot has it", first-1)
 }
 
-// unbroken returns the entries up to upTo, from the last gap on. Raft leaves a gap in a log when
-// the node receives a snapshot: older entries stay, and the next entry is the one after the snapshot.
+// unbroken returns the longest run of consecutive log entries that ends at the index upTo. Raft leaves a gap in a log
+// when the node receives a snapshot: older entries stay, and the next entry is the one after the snapshot.
 func unbroken(log raft.LogStore, upTo uint64) ([]*raft.Log, error) {
 	var entries []*raft.Log
 	for at := upTo; at > 0; at-- {
@@ -123,7 +123,7 @@ func unbroken(log raft.LogStore, upTo uint64) ([]*raft.Log, error) {
 	return entries, nil
 }
 
-// replayer applies a log in one way.
+// replayer performs one replay of a log, with its own random batches and interruptions.
 type replayer struct {
 	r    *rand.Rand
 	res  *Result

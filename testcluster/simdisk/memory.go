@@ -14,7 +14,7 @@ import (
 // Memory is a file system in memory that can lose power while it is in use.
 type Memory struct {
 	*vfs.MemFS
-	mu *sync.Mutex // prevents copies during Link and ReuseForWrite, because MemFS would deadlock
+	mu *sync.Mutex // keeps AfterPowerLoss from overlapping Link or ReuseForWrite, which deadlocks MemFS
 }
 
 // NewMemory returns an empty file system.
@@ -37,7 +37,7 @@ func (m Memory) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return file, err
 }
 
-// tables are the extensions of files that Pebble writes once, from start to end.
+// tables are the file name extensions of sstables and blob files, the files that Pebble writes once, from start to end.
 var tables = []string{".sst", ".blob"}
 
 // tableFile buffers a table, and writes and syncs it on Close. Pebble writes and

@@ -291,8 +291,8 @@ func (s *stream) takeLocked(p []byte) (int, error) {
 // past reports whether the time t has come. The zero time never comes.
 func past(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 
-// waiting is the set of events that end a wait on a stream: a change of the stream, the end of the
-// own machine or the peer, a mended cut, and a deadline.
+// waiting is the set of events that wake a blocked read or write: the stream changes, the local or
+// the remote machine goes down, a cut is healed, or a deadline passes.
 type waiting struct {
 	changed, own, peer, mended <-chan struct{}
 	until                      time.Time

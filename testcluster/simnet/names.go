@@ -19,7 +19,8 @@ func named(name string) (machine int, ok bool) {
 	return machine, err == nil && HostName(machine) == name
 }
 
-// LookupHost resolves the machines' names. Nodes use it if their network has it.
+// LookupHost resolves the host names of simulated machines. A node uses it instead of DNS if its
+// network has this method.
 func (*Host) LookupHost(_ context.Context, name string) ([]string, error) {
 	machine, ok := named(name)
 	if !ok {

@@ -33,9 +33,9 @@ const (
 
 // Network connects machines, which are identified by numbers.
 type Network struct {
-	// Links are the directions between the machines. In a simulation, a cut of streams also cuts
-	// gossip. Cuts of gossip alone have no effect. Delays and losses that are set for single
-	// directions have no effect either.
+	// Links holds the cuts between the machines, for each direction. In a simulation, a cut of
+	// streams also cuts gossip. Cuts of gossip alone have no effect. Delays and losses that are set
+	// for single directions have no effect either.
 	Links *links.Links
 
 	mu        sync.Mutex // protects the fields below; never held while waiting
@@ -76,7 +76,7 @@ func (n *Network) draw() (delay time.Duration, lost, reset bool) {
 	return delay, n.rng.Float64() < n.faults.Loss, n.rng.Float64() < n.faults.Reset
 }
 
-// Host is one run of a machine, from its start to its end.
+// Host is a machine on the network, from one boot until it goes down. That period is called a run.
 type Host struct {
 	net     *Network
 	machine int           // ClientMachine for the machine of the clients
@@ -172,9 +172,8 @@ func (h *Host) Listen(_ context.Context, _, addr string) (net.Listener, error) {
 	return ln, nil
 }
 
-// DialContext implements node.Network. A dial takes a round trip. A dial into a
-// cut, or to a machine without power, blocks for up to a second and then times
-// out.
+// DialContext implements node.Network. A dial takes a round trip. A dial over a cut link, or to a
+// machine without power, blocks for up to a second and then times out.
 func (h *Host) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
 	n := h.net
 	if host, port, err := net.SplitHostPort(addr); err == nil {

@@ -21,7 +21,7 @@ import (
 // Server is a small mail server that keeps the mails that it receives.
 type Server struct {
 	Addr  *net.TCPAddr
-	Mails chan string // each mail, after the commands of its envelope
+	Mails chan string // each mail, preceded by its AUTH, MAIL and RCPT commands
 	Roots *x509.CertPool
 
 	ln       net.Listener
@@ -38,7 +38,7 @@ type Server struct {
 // only after Release.
 type Mode struct{ TLS, StartTLS, Refuse, Auth, Hold bool }
 
-// Release makes a server with Mode.Hold accept the mails that it has got.
+// Release lets a server with Mode.Hold acknowledge the mails that it has received.
 func (s *Server) Release() { s.release() }
 
 // Serve runs a mail server until the test ends.

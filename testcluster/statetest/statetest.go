@@ -1,5 +1,5 @@
-// Package statetest provides tests with a state over metadata in memory, and with a Raft
-// log that commits at once, loses answers, or has no leader.
+// Package statetest gives tests a [state.State] over in-memory metadata, with a fake Raft log. The
+// log commits at once, or on request loses answers or has no leader.
 package statetest
 
 import (
@@ -69,7 +69,7 @@ func (l *Log) Named(h meta.Header) meta.Header {
 	return h
 }
 
-// Times of proposing, as a node has them.
+// The timeout and retry pause of a proposal, the same as in a real node.
 const (
 	timeout    = 10 * time.Second
 	retryPause = 20 * time.Millisecond
@@ -130,8 +130,8 @@ func (l *Log) apply(entry []byte) {
 	l.FSM.Apply(&raft.Log{Index: l.index, Term: 1, Type: raft.LogCommand, Data: entry})
 }
 
-// Set sets what happens to entries from now on: whether their outcome is lost, and
-// whether there is no leader.
+// Set sets the faults for later entries. If lose is true, entries are held back for
+// [Log.CommitLost], and their outcome is unknown. If down is true, there is no leader.
 func (l *Log) Set(lose, down bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,8 +21,8 @@ func For(tb testing.TB, d time.Duration, what string, holds func() bool) {
 	})
 }
 
-// Until returns once missing returns "". If that takes longer than d, the test fails with the
-// last text that missing returned.
+// Until polls the function `missing` until it returns "". If that takes longer than d, the test
+// fails with the last text that the function returned.
 func Until(tb testing.TB, d time.Duration, what string, missing func() string) {
 	tb.Helper()
 	deadline := time.Now().Add(d)

@@ -196,7 +196,7 @@ func (b *OpenBurn) Winners() int {
 	return len(b.got)
 }
 
-// Judge checks the readers' answers. Each reader must have got a final answer before. Exactly one
+// Judge checks the readers' answers. Call it after every reader has a final answer. Exactly one
 // reader must have got the text (invariant I9). It is valid that no reader got the text only if a
 // request had no answer or an unknown outcome. If an edit was acknowledged, the reader must have
 // got the text of the newest acknowledged edit (invariant I4).

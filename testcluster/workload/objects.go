@@ -23,33 +23,33 @@ const (
 	bucketFolders   = 4
 	folderNames     = 40
 	objectBytesMax  = 2000
-	firstPartBytes  = 5 << 20 // S3 allows no smaller part but the last
-	firstPartsEvery = 5       // one upload in parts of so many has more than one
+	firstPartBytes  = 5 << 20 // the S3 minimum for every part except the last
+	firstPartsEvery = 5       // one in this many multipart uploads has more than one part
 	writersAtOnce   = 3
 	listPage        = 40 // so that lists have several pages
 )
 
-// firstPart is the first part of all uploads that have several. Nodes store its bytes once.
+// firstPart is the first part of every upload with several parts. Nodes deduplicate it, so it is stored only once.
 var firstPart = make([]byte, firstPartBytes)
 
-// Bucket is a bucket of S3 that one client uses, with the objects that the client knows to be there.
+// Bucket is an S3 bucket that one client uses, with the objects that the client expects in it.
 type Bucket struct {
 	Name          string
 	KeyID, Secret string
 	Objects       map[string]StoredObject // by name
 }
 
-// StoredObject is what a client knows of a name in a bucket. The zero value is a name without an object.
+// StoredObject is the object that a client expects under a name in its bucket. The zero value means no object.
 type StoredObject struct {
 	CID  storage.CID // of the whole content
 	ETag string      // in quotes; "": there is no object
-	// Repeated means that the client repeated a change that the cluster may carry out once more, at any
-	// later time. The client does not change the name again, because its change might be lost.
+	// Repeated means that the client retried a write, and that an earlier try may still take effect at any
+	// time. The client does not write to this name again, because the late try could overwrite that write.
 	Repeated bool
 }
 
-// useBucket is one turn of a client of S3. Nobody else changes its bucket, so each answer must be
-// exactly what the client expects, through whichever node.
+// useBucket performs one random operation of an S3 client. Nobody else changes its bucket, so every
+// node must answer exactly as the client expects.
 func (cl *worker) useBucket() error {
 	if err := cl.account(); err != nil {
 		return err
@@ -107,7 +107,7 @@ func once(condition, etag string) map[string]string {
 	return map[string]string{condition: etag, "Amz-Sdk-Invocation-Id": cryptorand.Text()}
 }
 
-// putObject writes an object, in one case of two with the condition that it is as the client knows it.
+// putObject writes an object. Half of the writes are conditional on the state that the client expects.
 func (cl *worker) putObject(b *Bucket, name string) error {
 	content := cl.bytes(1 + cl.r.IntN(objectBytesMax))
 	var header map[string]string
@@ -141,7 +141,7 @@ func (cl *worker) deleteObject(b *Bucket, name string) error {
 	return nil
 }
 
-// putParts writes an object in parts.
+// putParts writes an object with a multipart upload.
 func (cl *worker) putParts(b *Bucket, name string) error {
 	a, _, err := cl.send(b, http.MethodPost, "/"+name+"?uploads", nil, nil)
 	var begun struct {
@@ -184,8 +184,8 @@ func (cl *worker) putParts(b *Bucket, name string) error {
 	return nil
 }
 
-// race lets several writers write an object that must not exist yet. One of them must succeed if there is
-// none, and nobody if there is one.
+// race has several writers put the same object concurrently, with If-None-Match: *. Exactly one
+// must succeed if the object does not exist yet, and none if it does.
 func (cl *worker) race(b *Bucket, name string) error {
 	var group errgroup.Group
 	contents, won, repeated := make([][]byte, writersAtOnce), make([]string, writersAtOnce), make([]bool, writersAtOnce)
@@ -227,7 +227,7 @@ func (cl *worker) race(b *Bucket, name string) error {
 	return nil
 }
 
-// check looks at a bucket through one node. A look without an answer proves nothing.
+// check runs the function `look` with a client of a random node. If the node does not answer, the check passes.
 func (cl *worker) check(b *Bucket, look func(*client.Client) error) error {
 	i := cl.r.IntN(cl.w.cluster.Len())
 	if cl.w.cluster.Running(i) == nil {
@@ -258,8 +258,7 @@ func (b *Bucket) get(c *client.Client, path string) (client.Answer, error) {
 	return a, nil
 }
 
-// CheckObject reads an object. It returns an error unless the answer is what the client of the bucket
-// knows.
+// CheckObject reads an object. It returns an error unless the answer matches b.Objects.
 func (b *Bucket) CheckObject(c *client.Client, name string) error {
 	a, err := b.get(c, "/"+name)
 	if err != nil {
@@ -273,8 +272,8 @@ func (b *Bucket) CheckObject(c *client.Client, name string) error {
 	}
 }
 
-// CheckList lists the bucket, page by page. It returns an error unless the list has exactly the objects
-// that the client of the bucket knows.
+// CheckList lists the bucket, page by page. It returns an error unless the list has exactly the
+// objects in b.Objects.
 func (b *Bucket) CheckList(c *client.Client) error {
 	missing := map[string]string{} // ETags by name
 	for name, o := range b.Objects {

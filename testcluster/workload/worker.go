@@ -25,7 +25,7 @@ type worker struct {
 	me *customer // the account in use
 
 	key  keyState // of a client that runs keepKeys
-	late bool     // an earlier attempt of the last request was left without an answer, and may take effect later
+	late bool     // an earlier try of the last request got no answer, and may still take effect
 }
 
 func (cl *worker) run(turn func(*worker) error) error {
@@ -47,8 +47,8 @@ func (cl *worker) run(turn func(*worker) error) error {
 	}
 }
 
-// ErrNoAnswer means that no node gave a final answer, within 90 seconds (giveUpAfter) if the client repeats
-// its request.
+// ErrNoAnswer means that no node gave a final answer. A client that retries returns it after 90
+// seconds (giveUpAfter).
 var ErrNoAnswer = errors.New("nobody answered")
 
 // untilFinal sends the same request to one node after another until a node gives
@@ -294,7 +294,7 @@ func (cl *worker) extend() error {
 	})
 }
 
-// deposit pays in a random amount. Its reference acts as an Idempotency-Key that
+// deposit pays in a random amount. The deposit's "reference" field acts as an Idempotency-Key that
 // never expires.
 func (cl *worker) deposit() error {
 	idem, cents := cryptorand.Text(), 1+cl.r.Int64N(50)
@@ -322,7 +322,7 @@ func (cl *worker) deposit() error {
 }
 
 // register is one turn of a client that repeatedly uploads and deletes the same few contents. The
-// history checks each content as a register with two values: the content is there or not.
+// linearizability check models each content as a register (a variable) with two values, present and absent.
 func (cl *worker) register() error {
 	if err := cl.account(); err != nil {
 		return err
@@ -350,7 +350,7 @@ func (cl *worker) register() error {
 	o.Refused, o.Node = a.Status == http.StatusNotFound, i
 	cl.w.History.Add(o)
 	if o.Refused && cl.late {
-		// Refusals are not stored under the key, so the earlier attempt may still delete what comes next.
+		// A refusal is not stored under the Idempotency-Key, so the earlier try may still delete a later upload.
 		cl.w.History.Add(history.Operation{Object: o.Object, Client: o.Client, What: o.What, Call: o.Call, Unknown: true})
 	}
 	if o.Refused {
@@ -496,8 +496,8 @@ func (cl *worker) readBalance(i int, who *customer) error {
 	return nil
 }
 
-// readRegisters lists the references of an account to content. The list counts as a linearizable
-// read of each content that the account's client uploads and deletes repeatedly.
+// readRegisters lists an account's uploads. The list counts as a linearizable read of each content
+// that the account's client uploads and deletes repeatedly.
 func (cl *worker) readRegisters(i int, who *customer) error {
 	call := cl.w.History.Now()
 	c := cl.w.factory.Client(i, who.key)

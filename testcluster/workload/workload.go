@@ -27,7 +27,7 @@ import (
 const (
 	patience            = 3 * time.Second       // timeout of one request
 	giveUpAfter         = 90 * time.Second      // an operation that no node answers in this time fails the test
-	stuckAfter          = 40 * time.Second      // longest wait of More for its writes
+	stuckAfter          = 40 * time.Second      // how long [Clients.More] waits for writes
 	tryPause            = 10 * time.Millisecond // pause between two tries
 	hangUpShare         = 0.25                  // share of first tries that the client abandons after sending them
 	hangUpMax           = 12 * time.Millisecond // longest time from sending to hanging up
@@ -81,7 +81,7 @@ type Clients struct {
 	deleted  map[storage.CID]bool // contents that a client tried to delete; the durability audit skips them
 }
 
-// customer is an account of a cluster, with what the client that uses it knows about it.
+// customer is an account in the cluster, with its client's state for that account.
 type customer struct {
 	id, key   string
 	token     string // PasteWizard token; "" until the first paste
@@ -108,9 +108,9 @@ type Cluster interface {
 	Running(i int) *node.Node
 }
 
-// Start starts clients. The given number of them are spenders, which upload and extend content and
-// deposit money. Half as many, at least one, repeatedly upload and delete the same few contents.
-// One client creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read. The seed
+// Start starts clients. Of these, `spenders` clients upload and extend content and deposit money.
+// Half as many, at least one, repeatedly upload and delete the same few contents. One client
+// creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read. The seed
 // determines the clients' random choices. All clients share one address, so the caller must turn
 // off the rate limits.
 func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed uint64) *Clients {
@@ -224,17 +224,17 @@ func (s Span) overlaps(others []Span) bool {
 	return slices.ContainsFunc(others, func(o Span) bool { return s[0] < o[1] && o[0] < s[1] })
 }
 
-// WriteGap returns the longest time between two acknowledged writes. It looks only at gaps that
-// overlap the span in, and ignores gaps that overlap one of the spans in except. From a gap it
-// subtracts the time that the gap shares with the spans in less.
+// WriteGap returns the longest gap between two acknowledged writes. It considers only gaps that
+// overlap the argument `in`, and skips those that overlap a span in `except`. Time that falls
+// within a span in `less` is subtracted from a gap.
 func (w *Clients) WriteGap(in Span, except, less []Span) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return longestGap(w.acks, in, except, less)
 }
 
-// ReadGap returns the longest time between two successful reads of content. It looks only at gaps
-// that overlap the span in, and ignores gaps that overlap one of the spans in except.
+// ReadGap returns the longest gap between two successful reads of content. It considers only gaps
+// that overlap the argument `in`, and skips those that overlap a span in `except`.
 func (w *Clients) ReadGap(in Span, except []Span) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"ringbin/testcluster/client"
 )
 
-// Site is a cluster of nodes in this process, or of processes.
+// Site is the cluster that writers upload to. Its nodes run in this process or as separate processes.
 type Site interface {
 	// Len returns the number of nodes, running or not.
 	Len() int
@@ -22,9 +22,9 @@ type Site interface {
 	Client(i int, key string) *client.Client
 }
 
-// Writers are clients that upload contents as fast as they get answers. Each writer keeps its connections open and has a preferred node. If a request gets no
-// answer, the writer repeats it on the next node, under the same Idempotency-Key. Missing answers
-// do not count as refusals, but every answer other than 200 does.
+// Writers are clients that upload contents as fast as they get answers. Each writer keeps its connections
+// open and has a preferred node. If a request gets no answer, the writer repeats it on the next node, under
+// the same Idempotency-Key. Every answer other than 200 counts as a refusal; a missing answer does not.
 type Writers struct {
 	s     Site
 	o     WritersOptions
@@ -71,7 +71,7 @@ func (w *Writers) run(i int) error {
 	for j, node := range nodes {
 		clients[j] = w.s.Client(node, w.o.Key)
 		clients[j].Patience = w.o.Patience
-		if transport, ok := clients[j].Transport.(*http.Transport); ok { // a simulation has others
+		if transport, ok := clients[j].Transport.(*http.Transport); ok { // a simulation uses another type
 			transport.DisableKeepAlives = false
 			defer transport.CloseIdleConnections()
 		}
@@ -98,7 +98,7 @@ func (w *Writers) run(i int) error {
 }
 
 // upload retries until the upload is acknowledged, so that every outcome is known. It returns the
-// node for the next upload. After every 50 uploads, the next node is the preferred one again.
+// node for the next upload. Every 50 uploads, the writer returns to its preferred node.
 func (w *Writers) upload(clients []*client.Client, i, at int, content []byte) (next int, err error) {
 	idem := rand.Text()
 	until := time.Now().Add(client.RequestTimeout * 2)
@@ -183,8 +183,8 @@ func (w *Writers) Gaps(from, to time.Time) (all time.Duration, each []time.Durat
 	return gapOf(merged, from, to), each
 }
 
-// gapOf returns the longest gap between the sorted times in [from, to]. The bounds from and to
-// count as times, too.
+// gapOf returns the longest gap between the sorted times in [from, to]. The gaps before the first
+// time and after the last one count, too.
 func gapOf(times []time.Time, from, to time.Time) time.Duration {
 	last, longest := from, time.Duration(0)
 	for _, t := range times {

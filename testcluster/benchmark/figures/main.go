@@ -1,5 +1,5 @@
-// Command figures writes the report of a benchmark into a page, between two comments. It reads the
-// report as JSON from standard input. "make bench" calls it.
+// Command figures writes a benchmark report into a Markdown file, between two marker comments. It
+// reads the report as JSON from standard input. "make bench" calls it.
 package main
 
 import (
@@ -12,7 +12,7 @@ import (
 	"ringbin/testcluster/benchmark"
 )
 
-// The lines of a page around the figures.
+// The marker lines that enclose the generated figures in the Markdown file.
 const (
 	begin = "<!-- make bench writes from here -->\n"
 	end   = "<!-- to here -->\n"
