@@ -19,11 +19,11 @@ import (
 	"ringbin/storage/meta"
 )
 
-// A login through the provider ends like a login with a secret: with a session, or with the operator's cookie. Between
-// its two requests the browser keeps an encrypted ticket. So any node can finish the login, and a stranger who only
-// begins logins stores nothing in the cluster.
+// A login through the OpenID Connect provider has the same result as a login with a secret: a session, or the
+// operator's cookie. Between the login's two requests the browser keeps an encrypted ticket. So any node can finish
+// the login, and a stranger who only begins logins stores nothing in the cluster.
 
-// TicketLife is how long a person has for the login at the provider.
+// TicketLife is how long a person may take to log in at the OpenID Connect provider.
 const TicketLife = 15 * time.Minute
 
 // loginTickets is the purpose for which [cluster.Trust] derives the keys that encrypt tickets.
@@ -49,7 +49,7 @@ const (
 	CodeIdentityOther   = meta.CodeIdentityOther
 )
 
-// Ticket is a login that has begun.
+// Ticket is the state of an unfinished OpenID Connect login. The browser keeps it, encrypted.
 type Ticket struct {
 	Purpose Purpose `json:"purpose"`
 	To      string  `json:"to"` // the page that follows the login
@@ -59,7 +59,7 @@ type Ticket struct {
 	Ends    int64          `json:"ends"`          // Unix milliseconds
 }
 
-// ProviderName returns the name of the provider if it is open for a purpose, or "".
+// ProviderName returns the name of the OpenID Connect provider, or "" if none can be used for the purpose p.
 func (s *Service) ProviderName(p Purpose) string {
 	if s.provider == nil || p == AsOperator && (s.provider.OperatorRole == "" || !s.state.Settings().AdminAPI) {
 		return ""
@@ -67,8 +67,8 @@ func (s *Service) ProviderName(p Purpose) string {
 	return s.provider.Name
 }
 
-// requireProvider returns an error unless the caller may use the provider for a purpose. An identity has full
-// access, so only a caller who manages the account's keys may connect one.
+// requireProvider returns an error unless the caller may use the provider for the purpose p. A connected
+// identity has full access to its account. So only a caller who manages the account's keys may connect one.
 func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
 	if s.ProviderName(p) == "" {
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: CodeNoProvider}
@@ -108,8 +108,8 @@ func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callb
 	return base64.RawURLEncoding.EncodeToString(sealer.Seal(text, []byte(s.provider.Issuer))), location, nil
 }
 
-// OpenTicket decrypts the ticket for the query of a callback. It returns KindForbidden (login_stale) if the ticket is
-// missing, damaged or expired, or belongs to another login.
+// OpenTicket decrypts a ticket and checks it against the query of the provider's callback. It returns KindForbidden
+// (login_stale) if the ticket is missing, damaged or expired, or belongs to another login.
 func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err error) {
 	const op = "node.OpenTicket"
 	if err := s.requireProvider(op, Caller{}, AsUser); err != nil {
@@ -188,15 +188,16 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 	return key, err
 }
 
-// roleMissing logs a refusal for the operator, who may have misspelled the role or its claim, and returns the error.
+// roleMissing returns the error for a person who lacks a role. It also logs the refusal, because the operator may
+// have misspelled the role or its claim.
 func (s *Service) roleMissing(person openid.Person, role string) error {
 	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
 	return &storage.Error{Op: "node.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
 }
 
-// addressOf returns a person's mail address, or "" if no account could have it. Accounts are found by the address in
-// small letters. So an address does not count as verified if that turns a foreign letter into ASCII, as it does with
-// the Kelvin sign.
+// addressOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are looked up by
+// the lower-cased address. So an address counts as unverified if lower-casing turns one of its non-ASCII letters
+// into ASCII, as with the Kelvin sign.
 func addressOf(person openid.Person) (address string, verified bool) {
 	if checkEmail("node.addressOf", person.Email) != nil {
 		return "", false
@@ -205,7 +206,8 @@ func addressOf(person openid.Person) (address string, verified bool) {
 	return person.Email, person.EmailVerified && !strings.ContainsFunc(person.Email, imitates)
 }
 
-// labelOf names a person for the operator's record. People can choose an unverified address, but not their subject.
+// labelOf returns the name under which a person's actions are recorded for the operator: the verified address, or
+// else the OpenID subject. People can choose an unverified address, but not their subject.
 func labelOf(person openid.Person) string {
 	if address, verified := addressOf(person); verified {
 		return address

@@ -33,8 +33,8 @@ const verifyPath = "/keys/verify?token="
 
 // KeyRequested describes how a requested key, or the link to it, was delivered.
 type KeyRequested struct {
-	Delivery string // email, log or response; email does not promise that the mail has arrived
-	Secret   string // the key itself; only for response
+	Delivery string // "email", "log" or "response"; "email" does not promise that the mail has arrived
+	Secret   string // the key itself; set only if Delivery is "response"
 }
 
 // RequestKey starts the delivery of a Paste69 key to an e-mail address. With a mail
@@ -114,9 +114,9 @@ func wellFormedToken(token string) bool {
 	return !strings.ContainsFunc(token, func(r rune) bool { return (r < '0' || r > '9') && (r < 'a' || r > 'f') })
 }
 
-// PendingKey returns the name and address of the key request with a token. It does not
-// use up the token. PendingKey returns KindNotFound (not_found) if there is no such
-// request, or it was redeemed or has expired.
+// PendingKey returns the name and e-mail address of the key request that the token belongs to.
+// It does not use up the token. PendingKey returns KindNotFound (not_found) if there is no
+// such request, or it was redeemed or has expired.
 func (s *Service) PendingKey(ctx context.Context, token string) (name, email string, err error) {
 	const op = "node.PendingKey"
 	if !wellFormedToken(token) {

@@ -34,10 +34,10 @@ type NewKey struct {
 
 	AccessKey string   // the id, which must be free in the cluster; "": a random one
 	Secret    string   // "": a random one
-	Buckets   []string // the places that the key is for: BUCKET or BUCKET/PREFIX; empty: all buckets of the account
+	Buckets   []string // limits the key to these: BUCKET or BUCKET/PREFIX; empty: all buckets of the account
 }
 
-// Account returns the newest record of the caller's account. It returns KindNotFound
+// Account returns the caller's account, read from up-to-date metadata. It returns KindNotFound
 // (not_found) if the caller has no account.
 func (s *Service) Account(ctx context.Context, c Caller) (meta.Account, error) {
 	if err := s.state.CatchUp(ctx); err != nil {

@@ -22,7 +22,7 @@ const (
 	// take 10 minutes to accept one (RFC 5321, section 4.5.3.2.6).
 	mailTimeout       = 10 * time.Minute
 	mailConnectWithin = 5 * time.Second
-	// mailReported is how long the client waits for the outcome.
+	// mailReported is how long a key request waits to learn whether its mail was sent.
 	mailReported = 10 * time.Second
 	mailsMax     = 100 // waiting or being sent
 	mailsSending = 8   // being sent at the same time
@@ -140,14 +140,14 @@ func (m *mailer) send(msg *mail.Msg) error {
 	if err != nil {
 		return err
 	}
-	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // else only the farewell failed
+	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // else only QUIT failed
 		return err //nolint:wrapcheck // sendLink says what failed
 	}
 	return nil
 }
 
-// close waits until all mails are sent. When ctx ends, it breaks off those that are left. No mail is
-// sent after it.
+// close waits until all mails are sent. When ctx ends, it aborts the remaining ones. Afterwards no
+// new mail is sent.
 func (m *mailer) close(ctx context.Context) {
 	defer context.AfterFunc(ctx, m.stop)()
 	for range cap(m.queue) {
@@ -185,8 +185,8 @@ func (m *mailer) client(ctx context.Context) (*mail.Client, error) {
 	return mail.NewClient(m.cfg.Host, options...) //nolint:wrapcheck // sendLink says what failed
 }
 
-// dialer connects with the node's own dial function. In the mode tls the connection
-// uses TLS from the first byte. The connection is closed when life ends.
+// dialer connects with the node's own dial function. In the mode "tls" the connection uses TLS
+// from the first byte. The connection is closed when the context `life` ends.
 func (m *mailer) dialer(life context.Context) mail.DialContextFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, mailConnectWithin)

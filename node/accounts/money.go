@@ -8,8 +8,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Balance has the money of an account in cents. The totals since its creation are nil while
-// the cluster has members of an older version, which do not count them.
+// Balance is an account's money in cents. Deposited and Spent are totals since the account was
+// created. They are nil while the cluster has members of an older version, which do not count them.
 type Balance struct {
 	Cents     int64
 	Deposited *int64
@@ -22,7 +22,7 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 	if err := Require("node.Balance", c, Spend); err != nil {
 		return Balance{}, err
 	}
-	counted := s.state.Applied.Level() >= meta.LevelBuckets // read before the account, which may be from before the level
+	counted := s.state.Applied.Level() >= meta.LevelBuckets // read first: an account read earlier may lack the totals
 	a, err := s.Account(ctx, c)
 	if err != nil || !counted {
 		return Balance{Cents: a.BalanceCents}, err
@@ -31,7 +31,7 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 }
 
 // History returns the ledger entries of the caller's account, newest first. It returns
-// KindInvalid, field cursor if the cursor is not valid.
+// KindInvalid (field cursor) if the cursor is not valid.
 func (s *Service) History(ctx context.Context, c Caller, limit int, cursor string) (state.Page[meta.HistoryEntry], error) {
 	if err := Require("node.History", c, Spend); err != nil {
 		return state.Page[meta.HistoryEntry]{}, err
@@ -53,10 +53,10 @@ func monthOf(millis int64) int64 {
 	return time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 }
 
-// Months adds up the movements of the caller's account by month, the newest month first. It
-// begins with the month that was some months before the current one; 0 means the current
-// month alone. It reads at most limit movements, the newest ones. more reports that there are
-// others, so that the sums of the last month in the list are too low.
+// Months sums the ledger entries of the caller's account by month, newest month first. It
+// covers the current month and the `before` months that precede it. It reads only the newest
+// `limit` entries. The result `more` reports that it left entries out, so that the sums of the
+// last month in the list are too low.
 func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all []Month, more bool, err error) {
 	if err := Require("node.Months", c, Spend); err != nil {
 		return nil, false, err

@@ -146,9 +146,9 @@ const operatorLogins cluster.SealInfo = "ringbin/accounts/operator-logins/v1"
 // OpenOperatorLogin checks the operator's token and returns the value of the cookie of a
 // login. It returns the errors of [Service.AuthenticateOperator].
 //
-// The cookie is its end, signed with a key that every node derives from the cluster's
-// secret. So any node accepts it, no record is needed, and it becomes invalid with the
-// secret. It can't be revoked alone, which is why it lasts only for OperatorLife.
+// The cookie is the login's expiry time, signed with a key that every node derives from the
+// cluster's secret. So any node accepts it, no record is needed, and it becomes invalid with
+// the secret. A single cookie can't be revoked, which is why it lasts only for OperatorLife.
 func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie string, err error) {
 	if _, err := s.AuthenticateOperator(ctx, token); err != nil {
 		return "", err
@@ -172,9 +172,9 @@ func signed(key, text []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// OperatorLogin returns the operator for the cookie of a login, and the end of that login
-// in Unix milliseconds. It returns KindUnauthenticated (session_invalid) if the cookie is
-// not valid or the login is over.
+// OperatorLogin checks the cookie of an operator's login. It returns the operator as a Caller,
+// and the login's expiry in Unix milliseconds. It returns KindUnauthenticated
+// (session_invalid) if the cookie is not valid or the login is over.
 func (s *Service) OperatorLogin(cookie string) (c Caller, ends int64, err error) {
 	invalid := Unauthenticated("node.OperatorLogin", "session_invalid")
 	const endBytes = 8

@@ -5,7 +5,7 @@ import "ringbin/storage/meta"
 // KeyKind is a kind of secret that works for an account.
 type KeyKind string
 
-// The kinds of secrets, as answers name them.
+// The kinds of secrets, as API responses name them.
 const (
 	KindHashBinKey KeyKind = "hashbin_key"
 	KindPaste69Key KeyKind = "paste69_key"
@@ -40,13 +40,13 @@ func kindOf(k meta.Key) KeyKind {
 type grant struct {
 	scopes  TokenScopes // in PasteWizard
 	keys    bool        // list, create and revoke the keys of all APIs, and end logins
-	money   bool        // in a login: what Spend names
+	money   bool        // in a login: the act Spend
 	bins    bool        // in a login: what the master key of JSONBin may do
-	buckets bool        // everything with the buckets of the account but ending locks
+	buckets bool        // full access to the account's buckets, except lifting object locks
 }
 
-// Act is something that people do in a login. A request with a key needs no such right:
-// the API that accepts the key decides what it may do.
+// Act is a class of actions that a login session may be allowed. It does not apply to a
+// request that carries a key: the API that accepts the key decides what it may do.
 type Act uint8
 
 // The acts of logins.
@@ -87,7 +87,7 @@ func Require(op string, c Caller, a Act) error {
 	return nil
 }
 
-// RequireSee returns an error unless the caller has an account and may see what it has.
+// RequireSee returns an error unless the caller has an account and may view its pastes, notes and short links.
 func RequireSee(op string, c Caller) error {
 	if err := RequireAccount(op, c); err != nil {
 		return err

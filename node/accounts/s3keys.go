@@ -18,8 +18,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The format of random S3 keys. An access key id has the prefix and letters and digits of
-// base32. A secret has only letters and digits, because slashes break URLs and shells.
+// The format of random S3 keys. An access key id is s3IDPrefix followed by base32 characters.
+// A secret has only letters and digits, because slashes break URLs and shells.
 const (
 	s3IDPrefix      = "RB"
 	s3IDSymbols     = 18 // random characters: 90 bits
@@ -35,8 +35,8 @@ const (
 	s3SecretMax  = 128 // characters
 )
 
-// reservedPrefixes begin the keys of other APIs, the operator's tokens, and the ids of other
-// keys and of logins.
+// reservedPrefixes are the prefixes that an S3 access key id must not have. They belong to
+// keys of other APIs, the operator's tokens, and the ids of other keys and of logins.
 var reservedPrefixes = []string{
 	secretForms[APIHashBin].prefix, secretForms[APIPaste69].prefix, secretForms[APIPasteWizard].prefix,
 	cluster.AdminTokenPrefix, cluster.BackupTokenPrefix, "key_", "login_",
@@ -132,7 +132,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 }
 
 // linkKeyName is the name of the key that signs links to files. People see it in the list of their keys: if they
-// revoke it, all links end.
+// revoke it, all their links stop working.
 const linkKeyName = "Links to files"
 
 // LinkKey returns the access key id of the key that signs the account's links to files. It makes the key if there is
@@ -151,11 +151,11 @@ func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) 
 	return made.ID, err
 }
 
-// Key returns the caller and the secret of a key of S3, which its access key id
-// identifies. The caller of Key must check with the secret that the request is signed.
-// Key returns KindUnauthenticated (invalid_access_key) if there is no such key, or if it
-// is no longer valid. It returns KindUnavailable (no_leader) if this node does not have
-// the key, and can't find out whether its metadata is lagging.
+// Key looks up an S3 key by its access key id, and returns its Caller and its secret. The
+// request is not authenticated until its signature has been verified with that secret. Key
+// returns KindUnauthenticated (invalid_access_key) if there is no such key, or if it is no
+// longer valid. It returns KindUnavailable (no_leader) if this node does not have the key, and
+// can't find out whether its metadata is lagging.
 func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
 	const op = "node.Key"
 	invalid := Unauthenticated(op, "invalid_access_key")
@@ -189,9 +189,9 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	return s.callerOf(key, account, false), secret, nil
 }
 
-// CountUse records that a caller has used its key. Other APIs do so when they find the
-// key. For S3 that is too early, because anybody who has seen a signed URL knows the
-// access key id.
+// CountUse records that a caller has used its key. Other APIs record the use when they look up
+// the key. S3 must verify the signature first, because anybody who has seen a signed URL knows
+// the access key id.
 func (s *Service) CountUse(c Caller) {
 	if key, found, err := s.state.Applied.Key(c.Key); err == nil && found {
 		s.counts.Use(key.ID, key.LastUsed, s.state.Now())

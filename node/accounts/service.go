@@ -48,8 +48,8 @@ type Service struct {
 	provider     *openid.Provider
 }
 
-// Close waits until the mails under way are sent, and breaks them off when ctx ends. Requests for
-// keys fail after it.
+// Close waits for pending e-mails, and aborts them when ctx ends. Afterwards, requests to e-mail
+// an API key fail.
 func (s *Service) Close(ctx context.Context) { s.mails.close(ctx) }
 
 // New returns a Service.

@@ -103,12 +103,11 @@ func nameMissing(op, code string, err error) error {
 	return err
 }
 
-// CreateToken makes a token and returns it with its secret, which is not stored and
-// can't be shown again. The operator and administrators may make tokens for any account.
-// Others need a login session and make them for their own account, with the default
-// limit and only with scopes that they have. CreateToken returns KindForbidden
-// (scope_missing) if the caller lacks the right, and KindNotFound (user_not_found) if
-// there is no such account.
+// CreateToken makes a token and returns it with its secret, which is not stored and can't be
+// shown again. The operator and administrators may make tokens for any account. Other callers
+// need a login session. They can make tokens only for their own account, with the default rate
+// limit and with scopes that they have. CreateToken returns KindForbidden (scope_missing) if
+// the caller lacks the right, and KindNotFound (user_not_found) if there is no such account.
 func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.Key, string, error) {
 	const op = "node.CreateToken"
 	all, err := managesAll(op, c, TokenWrite)
@@ -268,8 +267,8 @@ func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Pag
 	return page, nil
 }
 
-// tokenCursor returns the number in a cursor: that of the last token on the page before. It
-// returns KindInvalid, field cursor, if there was never such a token.
+// tokenCursor parses a cursor, which is the number of the last token on the previous page. It
+// returns KindInvalid (field cursor) if no token ever had that number.
 func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
 	if cursor == "" {
 		return 0, nil
