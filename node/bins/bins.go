@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The named versions of a bin. All others have numbers from 1.
+// The special versions of a bin. The base precedes all others, which are numbered from 1.
 const (
 	BinBase   int64 = 0
 	BinLatest       = meta.Latest // the newest version, or the base if there is none
@@ -111,9 +111,9 @@ func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (m
 	})
 }
 
-// Bin returns an up-to-date bin of any account. It does not check whether the client may
-// read a private bin: use OwnsBin and CanBins of [accounts.Caller] for that. Bin returns
-// KindNotFound (bin_not_found) if there is no such bin, or if it is an XL bin.
+// Bin returns an up-to-date bin of any account. It does not check whether the client may read
+// a private bin: use OwnsBin and CanBins of [accounts.Caller] for that. Bin returns
+// KindNotFound (bin_not_found) if there is no such bin, or if it is an extra-large (XL) bin.
 func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
 	return state.LookUpLatest(ctx, s.state, binNotFound("node.Bin"), func() (meta.Bin, bool, error) {
 		b, found, err := s.state.Applied.Bin(id)
@@ -121,16 +121,16 @@ func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
 	})
 }
 
-// BinVersion returns one version of a bin (BinBase, BinLatest or a number) and the bin
-// itself, both up to date and from the same moment. It returns KindNotFound
-// (bin_not_found) if there is no such bin, or if it is an XL bin. If only the version is
-// missing, there is no error and Found is false.
+// BinVersion returns one version of a bin (BinBase, BinLatest or a number) and the bin itself,
+// both up to date and from the same moment. It returns KindNotFound (bin_not_found) if there
+// is no such bin, or if it is an extra-large (XL) bin. If only the version is missing, there
+// is no error and Found is false.
 func (s *Service) BinVersion(ctx context.Context, id string, version int64) (BinVersion, error) {
 	return s.binVersion(ctx, id, version, false, binNotFound("node.BinVersion"))
 }
 
-// binVersion finds one version of a bin. It returns the error missing if there is no such
-// bin, or if it is an XL bin and xl is false, or the other way round.
+// binVersion finds one version of a bin. The argument xl selects between extra-large (XL) and
+// ordinary bins. binVersion returns the argument `missing` if there is no such bin of that kind.
 func (s *Service) binVersion(ctx context.Context, id string, version int64, xl bool, missing error) (BinVersion, error) {
 	return state.LookUpLatest(ctx, s.state, missing, func() (BinVersion, bool, error) {
 		v, found, err := s.state.Applied.BinVersion(id, version)
@@ -195,10 +195,10 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 	})
 }
 
-// claimUpdate returns whose quota a new record of a bin uses, and which content the
-// record replaces. Whether it replaces the latest record or becomes a further version is
-// decided only when the command is applied. claimUpdate assumes that it replaces the
-// latest one, so that no update is refused for which there is room.
+// claimUpdate returns whose quota a new record of a bin uses, and which content the record
+// replaces. Whether it replaces the latest record or becomes a further version is decided only
+// when the command is applied. claimUpdate assumes a replacement, so that the quota check
+// never refuses an update that would fit.
 func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
 	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
 	latest, found, err := s.state.Applied.BinVersion(b.ID, BinLatest)

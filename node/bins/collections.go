@@ -92,8 +92,8 @@ func (s *Service) BinsOfCollection(ctx context.Context, c accounts.Caller, w Col
 	})
 }
 
-// checkCollection brings this node up to date before a list of bins is read. It
-// returns an error if the caller does not have the collection.
+// checkCollection brings this node up to date before a list of bins is read. It returns an
+// error if the caller's account does not own the collection.
 func (s *Service) checkCollection(ctx context.Context, c accounts.Caller, id string) error {
 	if id == "" {
 		if err := accounts.RequireMaster("node.BinsOfCollection", c); err != nil {
@@ -165,10 +165,10 @@ func (s *Service) RenameSchemaDoc(ctx context.Context, c accounts.Caller, id, na
 	return accounts.SubmitAsMaster[meta.SchemaDoc](ctx, s.state, "node.RenameSchemaDoc", c, meta.UpdateSchemaDoc{Account: c.Account, ID: id, Name: &name})
 }
 
-// SchemaFor returns the current schema for the records of a collection's bins. Found is
-// false if collection is "", or if the collection was deleted or has no schema doc. If
-// the schema can't be read, the result is KindUnavailable and not a missing schema, so
-// that validation is never skipped.
+// SchemaFor returns the current schema for the records of a collection's bins. Found is false
+// if collection is "", or if the collection was deleted or has no schema doc. A schema that
+// can't be read gives KindUnavailable. It is not reported as missing, so validation is never
+// skipped.
 func (s *Service) SchemaFor(ctx context.Context, collection string) (doc meta.SchemaDoc, schema []byte, found bool, err error) {
 	if collection == "" {
 		return meta.SchemaDoc{}, nil, false, nil

@@ -11,8 +11,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// IncomingXL is an XL bin in progress. Its record is never in memory as a whole. After
-// BeginXL the caller reads the record, commits the bin, and always closes it.
+// IncomingXL is the upload of an extra-large (XL) bin. Its record is never in memory as a
+// whole. After BeginXL the caller reads the record, commits the bin, and always closes it.
 type IncomingXL struct {
 	s        *Service
 	caller   accounts.Caller
@@ -20,10 +20,10 @@ type IncomingXL struct {
 	received *content.Received
 }
 
-// BeginXL makes all checks of a new XL bin that need no record. It returns KindFull
-// (insufficient_storage) if the quota of the caller's account is used up. It returns
-// KindUnavailable while an upgrade of the cluster is not finished (upgrade_unfinished), or
-// if there is no leader (no_leader).
+// BeginXL starts the upload of an extra-large (XL) bin, and makes all checks that do not need
+// its record. It returns KindFull (insufficient_storage) if the quota of the caller's account
+// is used up. It returns KindUnavailable while an upgrade of the cluster is not finished
+// (upgrade_unfinished), or if there is no leader (no_leader).
 func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, error) {
 	const op = "node.BeginXL"
 	if err := accounts.RequireMaster(op, c); err != nil {
@@ -42,8 +42,8 @@ func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, 
 	return &IncomingXL{s: s, caller: c, claim: claim}, nil
 }
 
-// Read writes a record of at most limit bytes to this node's disk, in place of an earlier
-// one. It returns the errors of record unchanged if they have a Kind. It returns KindFull
+// Read writes a record of at most limit bytes to this node's disk, in place of an earlier one.
+// Errors from reading `record` are returned unchanged if they have a Kind. It returns KindFull
 // (insufficient_storage) if the disk has too little free space.
 func (in *IncomingXL) Read(ctx context.Context, record io.Reader, limit int64) error {
 	in.Close()
@@ -57,7 +57,7 @@ func (in *IncomingXL) Read(ctx context.Context, record io.Reader, limit int64) e
 // Size returns the length of the record in bytes. Read must have succeeded.
 func (in *IncomingXL) Size() int64 { return in.received.CID.Size() }
 
-// Commit sends the record to its owners and makes the bin. Before it sends anything, it
+// Commit sends the record to its owner nodes and makes the bin. Before it sends anything, it
 // checks whether the quota of the account has room.
 func (in *IncomingXL) Commit(ctx context.Context, name string, private bool) (meta.Bin, error) {
 	s := in.s
@@ -90,14 +90,14 @@ func (in *IncomingXL) Close() {
 	}
 }
 
-// XLBin returns an up-to-date XL bin of any account, like BinVersion. It returns
+// XLBin returns an up-to-date extra-large (XL) bin of any account, like BinVersion. It returns
 // KindInvalid (xl_bin_not_found) if there is no such XL bin: JSONBin has no 404 for it.
 func (s *Service) XLBin(ctx context.Context, id string) (BinVersion, error) {
 	return s.binVersion(ctx, id, BinBase, true, xlNotFound("node.XLBin"))
 }
 
-// XLRecord returns the record of an XL bin, to be read piece by piece. The caller closes
-// it. XLRecord returns KindForbidden (content_blocked) if the record was taken down.
+// XLRecord returns the record of an extra-large (XL) bin as a stream. The caller closes it.
+// XLRecord returns KindForbidden (content_blocked) if the record was taken down.
 func (s *Service) XLRecord(ctx context.Context, v BinVersion) (*content.Content, error) {
 	if err := v.readable("node.XLRecord"); err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ func (s *Service) XLRecord(ctx context.Context, v BinVersion) (*content.Content,
 	return s.content.Open(ctx, v.cid, "application/json"), nil
 }
 
-// DeleteXL deletes an XL bin of the caller's account and returns it as it was. It returns
-// KindInvalid (xl_bin_not_found) if the account has no such XL bin.
+// DeleteXL deletes an extra-large (XL) bin of the caller's account and returns it as it was.
+// It returns KindInvalid (xl_bin_not_found) if the account has no such XL bin.
 func (s *Service) DeleteXL(ctx context.Context, c accounts.Caller, id string) (meta.Bin, error) {
 	const op = "node.DeleteXL"
 	if err := accounts.RequireMaster(op, c); err != nil {
@@ -130,8 +130,8 @@ func xlNotFound(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "xl_bin_not_found"}
 }
 
-// OwnerOf returns the account that owns a bin or XL bin, as this node knows it, or "". It
-// is for the log of requests only, because this node may be lagging.
+// OwnerOf returns the account that owns a bin of any size, or "". Use it only for the request
+// log, because this node's metadata may be outdated.
 func (s *Service) OwnerOf(id string) string {
 	b, found, err := s.state.Applied.Bin(id)
 	if err != nil || !found {

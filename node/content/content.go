@@ -36,15 +36,15 @@ type Content struct {
 	size   int64
 	offset int64
 	reader storage.PieceReader // of one part; nil before the first Read, and after a Seek to another offset
-	end    int64               // offset behind that part
+	end    int64               // offset at which that part ends
 }
 
-// Content finds live content by its CID. It finds inline content, whose bytes are in the
-// CID, even without a reference, unless that was taken down or is hidden because of
-// reports. Content that only pastes refer to is reported as not found. Content returns
-// KindNotFound (content_not_found) if there is no such live content. It returns
-// KindUnavailable (no_leader) if this node does not have the content's record, and can't
-// find out whether its metadata is lagging.
+// Content finds live content by its CID. Inline content, whose bytes are in the CID, is found
+// even without a reference. Content that was taken down, or is hidden because of abuse
+// reports, is never found. Content that only pastes refer to is reported as not found. Content
+// returns KindNotFound (content_not_found) if there is no such live content. It returns
+// KindUnavailable (no_leader) if this node does not have the content's record, and can't find
+// out whether its metadata is lagging.
 func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error) {
 	const op = "node.Content"
 	c := s.Open(ctx, cid, "")
@@ -189,7 +189,7 @@ func (s *Service) Exists(ctx context.Context, cid storage.CID) (bool, error) {
 // Size returns the content's size in bytes.
 func (c *Content) Size() int64 { return c.size }
 
-// Part returns where the part with a number from 1 lies.
+// Part returns the offset and length of a part within the content. Parts are numbered from 1.
 func (c *Content) Part(number int) (offset, length int64, found bool) {
 	if number < 1 || number > len(c.parts) {
 		return 0, 0, false
@@ -222,7 +222,7 @@ func (c *Content) Next() ([]byte, error) {
 	return bytes, c.partError(err)
 }
 
-// partError returns the error of the content for that of the reader of a part.
+// partError translates an error from the reader of one part. io.EOF is passed on only at the end of the whole content.
 func (c *Content) partError(err error) error {
 	switch {
 	case !errors.Is(err, io.EOF) || c.offset == c.size:
@@ -233,8 +233,8 @@ func (c *Content) partError(err error) error {
 	return nil // the next call opens the next part
 }
 
-// ready opens a copy of the part at the current offset, unless it is open. It returns io.EOF at
-// the end of the content.
+// ready opens a reader for the part that contains the current offset, unless one is open. It
+// returns io.EOF at the end of the content.
 func (c *Content) ready() error {
 	if c.offset >= c.size {
 		return io.EOF
@@ -258,8 +258,8 @@ func (c *Content) ready() error {
 	return nil
 }
 
-// Prepare opens a copy before the response begins. If no copy can be reached, the
-// client then gets an error instead of a response that breaks off.
+// Prepare opens a stored copy of the content before the response begins. If no copy can be
+// reached, the client then gets an error instead of a response that breaks off.
 func (c *Content) Prepare() error {
 	if err := c.ready(); !errors.Is(err, io.EOF) {
 		return err
@@ -298,9 +298,8 @@ func (c *Content) Close() error {
 	return r.Close() //nolint:wrapcheck // a reader passes errors on
 }
 
-// Extend lengthens the caller's own live reference by a number of days, counted from its
-// current expiry. The bool reports that an earlier request with the same Idempotency-Key
-// extended it already.
+// Extend adds days to the current expiry of the caller's live upload of cid. The bool reports
+// that an earlier request with the same Idempotency-Key extended it already.
 func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
 	if err := accounts.Require("node.Extend", c, accounts.Spend); err != nil {
 		return meta.ExtendResult{}, false, err
@@ -312,8 +311,8 @@ func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID
 	return r, replayed, ExplainQuota(err)
 }
 
-// Delete removes the caller's own live reference, without a refund. The bool reports
-// that an earlier request with the same Idempotency-Key removed it already.
+// Delete removes the caller's live upload of cid, without a refund. The bool reports that an
+// earlier request with the same Idempotency-Key removed it already.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, cid storage.CID, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
 	return s.remove(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid}, idem)
 }
@@ -326,7 +325,7 @@ func (s *Service) remove(ctx context.Context, c accounts.Caller, cmd meta.Delete
 	return r, replayed, ExplainQuota(err)
 }
 
-// References returns the caller's own live references, newest first.
+// References returns the caller's live uploads, newest first.
 func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Reference], error) {
 	if err := accounts.Require("node.References", c, accounts.Spend); err != nil {
 		return state.Page[meta.Reference]{}, err
@@ -336,8 +335,8 @@ func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, 
 	})
 }
 
-// OwnReference returns the caller's own live reference to some content. It returns
-// KindNotFound (not_found) if the caller has none.
+// OwnReference returns the caller's live upload of cid. It returns KindNotFound (not_found) if
+// the caller has none.
 func (s *Service) OwnReference(ctx context.Context, c accounts.Caller, cid storage.CID) (meta.Reference, error) {
 	const op = "node.OwnReference"
 	if err := accounts.Require(op, c, accounts.Spend); err != nil {

@@ -19,8 +19,8 @@ func CheckFilename(name string) error {
 	return nil
 }
 
-// keptFilename returns the filename to store with an upload. During an upgrade it returns none,
-// because the content matters more than its name.
+// keptFilename returns the filename to store with an upload. During an upgrade of the cluster
+// it returns "": storing the content without its name is better than refusing it.
 func (s *Service) keptFilename(name string) string {
 	if s.state.Applied.Level() < meta.LevelDates {
 		return ""
@@ -28,8 +28,8 @@ func (s *Service) keptFilename(name string) string {
 	return name
 }
 
-// Files returns the caller's own live references, once for each of their filenames that begins
-// with prefix. They are sorted by filename.
+// Files lists the caller's live uploads, sorted by filename. An upload appears once for each
+// of its filenames that begins with prefix.
 func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
 	const op = "node.Files"
 	if err := accounts.Require(op, c, accounts.Spend); err != nil {
@@ -43,8 +43,8 @@ func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, l
 	})
 }
 
-// DeleteFile removes one filename of the caller's own live reference. With its last filename it
-// removes the reference, unless the caller has also uploaded the content without a filename.
+// DeleteFile removes one filename from the caller's live upload of cid. Removing the last filename
+// deletes the upload, unless the caller has also uploaded the content without a filename.
 func (s *Service) DeleteFile(ctx context.Context, c accounts.Caller, cid storage.CID, name string, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
 	if err := CheckFilename(name); err != nil {
 		return meta.DeleteResult{}, false, err

@@ -40,8 +40,8 @@ func (s *Service) ReserveMemory(ctx context.Context, op string, size, sizeMax in
 	return s.records.Take(ctx, op, size, recordsWait)
 }
 
-// CommitRecord is CommitContent for callers with a key of JSONBin. See
-// [accounts.Caller.KeyError].
+// CommitRecord is CommitContent for callers with a JSONBin key. If the key became invalid before the
+// command was applied, it returns the error for an unknown key (see [accounts.Caller.KeyError]).
 func CommitRecord[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, content []byte, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {
@@ -49,8 +49,8 @@ func CommitRecord[T any](
 	return v, c.KeyError(err)
 }
 
-// CommitContent stores content from memory on its owners. It then calls the function
-// with to make the command that refers to the content, and proposes that command. If the
+// CommitContent stores content from memory on its owner nodes. It then calls the argument
+// `with` to build the command that refers to the content, and proposes that command. If the
 // quota or the daily allowance has no room, it returns the same errors as CheckRoom.
 func CommitContent[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, content []byte, with func(storage.CID, []storage.Receipt) meta.Command,

@@ -12,7 +12,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Claim names the account whose quota is used by content that is stored free of charge.
+// Claim says which account's quota a piece of free (unpaid) content counts against.
 type Claim struct {
 	Account  string       // empty: the content is anonymous
 	Replaces *storage.CID // content that loses its reference in the same step; nil: none
@@ -31,7 +31,7 @@ func (c Claim) customer(ctx context.Context) share.Customer {
 	return share.CustomerOf(ctx)
 }
 
-// of returns the claim for size bytes, while other uploads of the account are pending.
+// of converts c to a meta.Claim for `size` bytes. `pending` is the bytes of the account's other uploads in progress.
 func (c Claim) of(size, pending int64) meta.Claim {
 	return meta.Claim{
 		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, Stranger: c.Anonymous && c.Account != "",
@@ -68,9 +68,8 @@ func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(
 	return release, nil
 }
 
-// notSent gives the used allowance back to the client's address after content could not
-// be sent. If the client has disconnected, owners may have the bytes, so the allowance
-// stays used.
+// notSent refunds the daily allowance of the client's address after content could not be sent.
+// There is no refund if the client has disconnected, because owner nodes may have the bytes.
 func (s *Service) notSent(ctx context.Context, c Claim, size int64) {
 	if ctx.Err() == nil {
 		s.limits.GiveBackBytes(c.customer(ctx), size)
@@ -103,8 +102,8 @@ var quotaTexts = map[string]string{
 	"free_quota_answers":    "Too many answers to Idempotency-Keys are stored, each for 7 days: wait, or send the request without such a key",
 }
 
-// ExplainQuota adds a text to an error for lack of quota. Errors from Apply have no
-// text, since they are part of the replicated state.
+// ExplainQuota adds a message for the client to an out-of-quota error. Errors from Apply have
+// no text, since they are part of the replicated state.
 func ExplainQuota(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || e.Kind != storage.KindFull || e.Text != "" {

@@ -18,8 +18,8 @@ import (
 	"ringbin/storage/replica"
 )
 
-// Confirm asks a node, which may be this one, whether it has a blob. If held is true, r
-// is the node's new confirmation that it stores the blob.
+// Confirm asks a node, which may be this one, whether it has a blob. If it has (`held`), r is
+// a new receipt: the node's confirmation that it stores the blob.
 type Confirm func(ctx context.Context, id storage.NodeID, cid storage.CID) (r storage.Receipt, held bool, err error)
 
 // Service stores, finds and serves content.
@@ -35,8 +35,8 @@ type Service struct {
 	records   *share.Pool // bytes of memory for records of bins and notes
 }
 
-// Limits of simultaneous uploads through one node. A body of unknown CID takes an
-// upload slot only after it has been read, so that slow clients hold none.
+// Limits of simultaneous uploads through one node. If the CID is not known in advance, an
+// upload takes its slot only after its body has been read. So slow clients do not block slots.
 const (
 	uploadsMax  = 256
 	uploadsEach = 128             // slots of one customer: an account or a client address

@@ -53,9 +53,9 @@ type Incoming struct {
 	stored  *Stored
 }
 
-// Begin makes all checks that need no body. Their order is part of the API: length,
-// size limit, earlier request with the same Idempotency-Key, balance and quota, free
-// upload slot.
+// Begin starts an upload, and makes all checks that do not need its body. Their order is part
+// of the API: length, size limit, earlier request with the same Idempotency-Key, balance and
+// quota, free upload slot.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Incoming, error) {
 	if err := accounts.Require("node.Upload", c, accounts.Spend); err != nil {
 		return nil, err
@@ -147,10 +147,10 @@ func (s *Service) answered(idem *meta.Idempotency) (bool, error) {
 	return found, err
 }
 
-// checkDeclared checks balance and quota for a body of unknown CID, if the client
-// declared its size. An account that stores fewer bytes than that can't have the
-// content already. With an Idempotency-Key nothing is checked: the request may be a
-// repetition, which costs nothing.
+// checkDeclared checks balance and quota for a body of unknown CID, if the client declared its
+// size. The content may cost less if the account has it already, but that is impossible if the
+// account stores fewer bytes in total. With an Idempotency-Key nothing is checked: the request
+// may be a repetition, which costs nothing.
 func (in *Incoming) checkDeclared(ctx context.Context) error {
 	size := in.u.ContentLength
 	if err := CheckSize("node.Upload", in.s.state.Settings().MaxUploadBytes, size); err != nil {
@@ -299,7 +299,7 @@ type Received struct {
 
 	Head []byte
 
-	release func() // ends the claim of its content on a quota; nil: there is none
+	release func() // releases the quota that is reserved for the content; nil: none is reserved
 }
 
 // Close removes the body from this node's disk.
@@ -310,9 +310,9 @@ func (r *Received) Close() {
 	r.File.Close()
 }
 
-// Receive writes a body of at most limit bytes to this node's disk. declared is the
-// size that the client announced, or negative if it announced none. The first head
-// bytes are also returned in Head. The caller closes the result.
+// Receive writes a body of at most limit bytes to this node's disk. declared is the size that
+// the client announced, or negative if it announced none. The first `head` bytes are also
+// returned in Received.Head. The caller closes the result.
 func (s *Service) Receive(ctx context.Context, body io.Reader, limit, declared int64, head int) (*Received, error) {
 	h := &headReader{r: body, max: head}
 	kept, err := s.spool.Write(ctx, h, limit, declared)
@@ -346,9 +346,9 @@ func (s *Service) Store(ctx context.Context, c Claim, received *Received) (*Stor
 	return stored, err
 }
 
-// StoreKnown is like Store for content that the cluster probably has, such as a copy. It
-// asks the owners first, and sends them the bytes only if too few have them. again opens
-// the bytes. The caller calls release once the content is committed.
+// StoreKnown is like Store for content that the cluster probably has, such as a copied object.
+// It asks the owner nodes first, and sends the bytes only if too few have them. The argument
+// `again` opens the bytes for that. The caller calls release once the content is committed.
 func (s *Service) StoreKnown(
 	ctx context.Context, c Claim, cid storage.CID, again func(context.Context) (io.ReadCloser, error),
 ) (stored *Stored, release func(), err error) {
@@ -383,8 +383,8 @@ func (s *Service) send(ctx context.Context, received *Received) (*Stored, error)
 	}, nil
 }
 
-// replicate sends bytes to their owners. Inline content is contained in its CID, so it
-// is only compared with it.
+// replicate sends body to the owner nodes of cid. For inline content, whose bytes are in the
+// CID, it only checks that body matches them.
 func (s *Service) replicate(ctx context.Context, cid storage.CID, body io.Reader) ([]storage.Receipt, error) {
 	if cid.Inline() {
 		return nil, verifyInline(cid, body)
@@ -432,8 +432,8 @@ func CommitStored[T any](
 // bodySource opens an upload's bytes again from the start.
 type bodySource func(ctx context.Context) (io.ReadCloser, error)
 
-// readBack returns a source that reads the bytes from any owner that has them. It
-// serves bodies that were streamed, which the client does not send again.
+// readBack returns a source that reads the bytes from any owner that has them. It is for
+// streamed uploads: their body is not spooled, and the client does not send it again.
 func (s *Service) readBack(cid storage.CID) bodySource {
 	return func(ctx context.Context) (io.ReadCloser, error) { return s.replicas.Open(ctx, cid, 0, -1) }
 }
@@ -477,9 +477,9 @@ func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receip
 	return receipts
 }
 
-// keepCopies confirms the copies of uploaded content from time to time until stop is
-// called. Owners erase bytes that have had neither a reference nor an upload for a
-// while. A client may take longer than that to send the form fields after its content.
+// keepCopies keeps the owner nodes from erasing uploaded content, by renewing their receipts
+// periodically until stop is called. Owners erase bytes that have had neither a reference nor an
+// upload for a while. A client may take longer than that to send the form fields after its content.
 func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func()) {
 	if cid.Inline() {
 		return func() {}

@@ -23,12 +23,12 @@ func (s *Service) managedNote(ctx context.Context, op string, c accounts.Caller,
 	return n, err
 }
 
-// EditNote changes a note of the caller. Administrators may change any note. EditNote
-// returns KindNotFound (not_found) if there is no such note, or if it is somebody else's
-// private note. It returns KindForbidden (not_owner) for other notes of somebody else,
-// and KindGone for a note that was burned (note_burned) or has expired (note_expired).
-// It returns KindTooLarge (payload_too_large) if the new content is too large. It
-// returns KindUnavailable (note_changing) if at each attempt another edit was faster.
+// EditNote changes a note of the caller. Administrators may change any note. EditNote returns
+// KindNotFound (not_found) if there is no such note, or if it is somebody else's private note.
+// It returns KindForbidden (not_owner) for other notes of somebody else, and KindGone for a
+// note that was burned (note_burned) or has expired (note_expired). It returns KindTooLarge
+// (payload_too_large) if the new content is too large. It returns KindUnavailable
+// (note_changing) if every attempt lost a race with another edit.
 func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, e NoteEdit) (meta.Note, error) {
 	const op = "node.EditNote"
 	if err := accounts.Require(op, c, accounts.Change); err != nil {

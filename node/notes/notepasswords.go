@@ -26,7 +26,7 @@ const (
 	attemptsMax     = 10               // wrong passwords of a reader for a note within attemptsSpan; a network around its address has several times as many
 	attemptsSpan    = 60 * time.Second // for which a wrong password counts; above attemptsMax all are refused unchecked
 
-	unlockedFor = 10 * time.Minute // for which the text from UnlockNote replaces the password
+	unlockedFor = 10 * time.Minute // how long the token from UnlockNote can be used instead of the password
 )
 
 // passwordHashing are the parameters for new password hashes. Each hash contains its own
@@ -111,8 +111,8 @@ func (p *passwords) check(ctx context.Context, note string, reader share.Custome
 	return nil
 }
 
-// attempts counts one reader's passwords for one note: recent wrong ones, and those
-// being checked. Together they never exceed max. Sending many passwords at the same time
+// attempts counts one reader's passwords for one note: recent wrong ones, and those being
+// checked. Together they never exceed the field `max`. Sending many passwords at the same time
 // therefore gives no more guesses than sending them one by one.
 type attempts struct {
 	max int // never changes
@@ -139,8 +139,8 @@ func (a *attempts) begin(ctx context.Context) error {
 	}
 }
 
-// take starts an attempt if there is room for one. If not, the caller may try again when
-// checked is closed. take returns KindRateLimited (password_attempts) after too many
+// take starts an attempt if there is room for one. If not, the caller may try again when the
+// channel `checked` is closed. take returns KindRateLimited (password_attempts) after too many
 // wrong passwords.
 func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err error) {
 	a.mu.Lock()
@@ -189,12 +189,12 @@ func (s *Service) checkPassword(ctx context.Context, op string, r NoteReader, n 
 	return s.passwords.check(ctx, n.Hash, reader, r.Password, n.Password)
 }
 
-// UnlockNote checks the password of a note and returns a text that replaces the password
-// for ten minutes on every node. The text is empty if the reader needs no password. It
-// returns the same errors as CheckNote.
+// UnlockNote checks the password of a note and returns an unlock token. Every node accepts the
+// token instead of the password for ten minutes. The token is empty if the reader needs no
+// password. It returns the same errors as CheckNote.
 func (s *Service) UnlockNote(ctx context.Context, r NoteReader, hash string) (unlock string, err error) {
 	r = r.withReadScope()
-	r.Unlock = "" // a text can't be renewed without the password
+	r.Unlock = "" // a token can't be renewed without the password
 	n, err := s.checkNote(ctx, "node.UnlockNote", r, hash)
 	if err != nil || n.Password == "" || mayManage(r.Caller, n) {
 		return "", err
@@ -205,8 +205,7 @@ func (s *Service) UnlockNote(ctx context.Context, r NoteReader, hash string) (un
 	return base64.RawURLEncoding.EncodeToString(text), nil
 }
 
-// unlocks reports whether a text from UnlockNote is valid for the note's current
-// password.
+// unlocks reports whether a token from UnlockNote is valid for the note's current password.
 func (s *Service) unlocks(n meta.Note, unlock string) bool {
 	text, err := base64.RawURLEncoding.DecodeString(unlock)
 	if err != nil || len(text) != 8+sha256.Size {
@@ -223,9 +222,9 @@ func (s *Service) unlocks(n meta.Note, unlock string) bool {
 	return good
 }
 
-// unlockMAC authenticates a note, the revision of its password and a time in Unix
-// milliseconds. All hashes of notes have the same length and are never used twice,
-// so no two notes have the same input.
+// unlockMAC returns the HMAC of a note's id (Hash), its password revision and an expiry in
+// Unix milliseconds. Ids are never reused and the other two have a fixed length, so no two
+// notes have the same input.
 func unlockMAC(key []byte, n meta.Note, until int64) []byte {
 	mac := hmac.New(sha256.New, key)
 	text := binary.BigEndian.AppendUint64([]byte(n.Hash), n.PasswordRevision)

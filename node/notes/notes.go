@@ -50,7 +50,7 @@ type NewNote struct {
 	Password string // "": none
 	Expiry   NoteExpiry
 	Burn     bool                   // the first reader is the only one
-	Reserved func(hash string) bool // reports hashes that must not be used; may be nil
+	Reserved func(hash string) bool // reports note ids that must not be used; may be nil
 }
 
 // NoteExpiry is the lifetime that a client asked for. At most one field is set. The
@@ -71,17 +71,16 @@ type NoteEdit struct {
 	Expiry        NoteExpiry
 }
 
-// NoteReader is a reader of notes with the password or the unlock text that they
-// sent.
+// NoteReader is a client that reads a note, with the password or unlock token that it sent.
 type NoteReader struct {
 	Caller   accounts.Caller // the zero value is anonymous
 	Web      bool            // count wrong passwords by address, not by key
 	Addr     netip.Addr      // set for readers on the web
 	Password string
-	Unlock   string // text from UnlockNote
+	Unlock   string // token from UnlockNote
 }
 
-// withReadScope makes a reader anonymous whose key lacks the read scope.
+// withReadScope returns r, with an anonymous Caller if its key lacks the read scope.
 func (r NoteReader) withReadScope() NoteReader {
 	if !r.Caller.Can(accounts.TokenRead) {
 		r.Caller = accounts.Caller{}
@@ -255,7 +254,7 @@ func (s *Service) findNote(ctx context.Context, op, hash string) (meta.Note, err
 	})
 }
 
-// forgotten reports whether a note has expired for longer than the setting ExpiredKeepDays.
+// forgotten reports whether a note expired more than ExpiredKeepDays (a setting) days ago.
 // Such a note is reported as not_found, even if its record still exists. A burned note is
 // never forgotten.
 func (s *Service) forgotten(n meta.Note) bool {
@@ -432,8 +431,8 @@ func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (me
 	})
 }
 
-// Found is what a reader finds under an id. Notes and the pastes of Paste69 share their
-// ids.
+// Found is the kind of item that an id refers to, as seen by one reader. Notes and Paste69's
+// pastes share one id space.
 type Found uint8
 
 // The values of Found.
@@ -443,8 +442,8 @@ const (
 	FoundPaste
 )
 
-// Find returns what a reader finds under an id. If this node has a public note or paste,
-// the answer comes without asking the leader.
+// Find returns whether an id refers to a note, a paste or nothing, as seen by the reader r. If
+// this node has a public note or paste, the answer comes without asking the leader.
 //
 // For a private note that the reader may not see, Find does the same work as for an
 // unknown id. So the response time does not reveal that the note exists. Find does this
