@@ -21,8 +21,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Sums says which checksum an upload in parts and its object have. With Whole, it is that of the object's bytes.
-// Otherwise it is that of the checksums of its parts, and ends with a hyphen and their number.
+// Sums says which kind of checksum a multipart upload and its object have. If Whole is set, the checksum covers
+// the object's bytes. Otherwise it is composite: a checksum of the parts' checksums, followed by a hyphen and
+// the number of parts.
 type Sums = meta.UploadSums
 
 // Hashes has the algorithms that clients may choose for checksums.
@@ -38,17 +39,17 @@ var Hashes = map[string]func() hash.Hash{
 // nvme is the polynomial of CRC-64/NVME, in the form of hash/crc64.
 const nvme = 0x9a6c9329ac4bc9b5
 
-// joined has the algorithms that can compute the checksum of an object from those of its parts.
+// joined lists the CRC algorithms. They can compute the checksum of a whole object from the checksums of its parts.
 var joined = map[string]*storage.CRC{
 	"crc32": storage.NewCRC(crc32.IEEE, 32), "crc32c": storage.NewCRC(crc32.Castagnoli, 32), "crc64nvme": storage.NewCRC(nvme, 64),
 }
 
-// CanJoin reports whether an upload in parts can have the checksum of the whole object with this algorithm.
+// CanJoin reports whether the algorithm can compute a whole object's checksum from the checksums of its parts.
 func CanJoin(algorithm string) bool { return joined[algorithm] != nil }
 
-// JoinedChecksum returns the checksum of an object that consists of parts. It has none if a part lacks the checksum.
-// given is the one that the client sent, or zero. If it differs or can't be compared, the error is KindInvalid
-// (bad_digest, checksum_missing).
+// JoinedChecksum computes the checksum of a multipart object. The result is zero if a part lacks a checksum. The
+// argument `given` is the checksum that the client sent, or zero. If it differs or can't be compared, the error is
+// KindInvalid (bad_digest, checksum_missing).
 func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
 	const op = "node.JoinedChecksum"
 	if sums.Algorithm == "" { // the client did not choose one when it began the upload
@@ -85,10 +86,10 @@ func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
 	return sum, nil
 }
 
-// isComposite reports whether a checksum is one of the checksums of parts.
+// isComposite reports whether sum was computed over the checksums of parts, rather than over the object's bytes.
 func isComposite(sum Checksum) bool { return strings.Contains(sum.Value, "-") }
 
-// composite returns the checksum of the checksums of some parts.
+// composite returns the checksum of the parts' concatenated checksums, followed by a hyphen and the number of parts.
 func composite(algorithm string, values [][]byte) string {
 	sum := Hashes[algorithm]()
 	for _, v := range values {
@@ -97,7 +98,7 @@ func composite(algorithm string, values [][]byte) string {
 	return fmt.Sprintf("%s-%d", base64.StdEncoding.EncodeToString(sum.Sum(nil)), len(values))
 }
 
-// whole returns the CRC of the bytes of some parts, from the CRC of each.
+// whole combines the CRCs of the parts into the CRC of the whole object.
 func whole(algorithm string, values [][]byte, parts []Part) string {
 	var sum uint64
 	for i, v := range values {
@@ -106,7 +107,7 @@ func whole(algorithm string, values [][]byte, parts []Part) string {
 	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint64(nil, sum)[8-Hashes[algorithm]().Size():])
 }
 
-// Sums returns which checksum the parts of an unfinished upload have.
+// Sums returns the kind of checksum that an unfinished multipart upload uses.
 func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (Sums, error) {
 	const op = "node.Sums"
 	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
@@ -122,8 +123,9 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 	return u.Upload.Sums, err
 }
 
-// copiedChecksum returns the checksum that the copy of an object gets because its client wants it, or nil if it keeps
-// that of the object. It reads the bytes of the object unless the checksums of its parts are enough.
+// copiedChecksum computes the checksum for a copy of an object, with the algorithm that the client asked for. It
+// returns nil if the copy keeps the source's checksum. It reads the object's bytes unless the checksums of its parts
+// are enough.
 func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algorithm string) (*Checksum, error) {
 	const op = "node.CopyObject"
 	has := o.Object.Checksum
@@ -147,8 +149,8 @@ func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algori
 	return &known.sum, err
 }
 
-// ObjectParts returns an object, and up to limit of its parts whose numbers are above after. The parts of an object are
-// numbered without gaps. more reports whether further ones follow.
+// ObjectParts returns an object, and up to limit of its parts with numbers above `after`. The parts of an object are
+// numbered without gaps. The result `more` reports whether further parts follow.
 func (s *Service) ObjectParts(ctx context.Context, c accounts.Caller, n Name, after, limit int) (o Object, parts []Part, more bool, err error) {
 	found, err := s.find(ctx, "node.ObjectParts", c, n)
 	if err != nil || found.Object.Upload == "" {

@@ -12,9 +12,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Folders exist for people only: a folder is a common prefix of names that ends with a slash.
+// Folders are not stored, only shown to people. A folder is a common prefix of object names that ends with a slash.
 
-// Limits of what people do with many objects at a time.
+// Limits of searching and renaming many objects at once.
 const (
 	SearchedMax = 100_000 // names that one search reads
 	MovedMax    = 1000    // objects that are renamed at a time
@@ -32,8 +32,8 @@ type Entry struct{ Object }
 // IsFolder reports whether the entry is a folder.
 func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 
-// Search returns a page of a folder in any order, and how many of its entries fit the search. It does not look
-// behind the first SearchedMax entries, and reports with more whether there are further ones.
+// Search returns a page of a folder's entries in the order o, and the number of entries that match o.Search.
+// It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
 	const op = "node.SearchObjects"
 	if err := s.reader(ctx, op, c, meta.ActList, bucket, folder); err != nil {
@@ -68,7 +68,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 	return page, total, more, err
 }
 
-// eachOf calls each for the objects and folders of a page, sorted by name.
+// eachOf calls `each` for the objects and folders of a page, sorted by name.
 func eachOf(page meta.ObjectPage, folder string, each func(meta.Listed)) {
 	objects, folders := page.Objects, page.Prefixes
 	for len(objects)+len(folders) > 0 {
@@ -79,14 +79,14 @@ func eachOf(page meta.ObjectPage, folder string, each func(meta.Listed)) {
 		}
 		o := objects[0]
 		objects = objects[1:]
-		if o.Key != folder { // an object that only makes the folder exist
+		if o.Key != folder { // skip the placeholder object of the folder itself
 			each(meta.Listed{ID: []byte(o.Key), Filename: []byte(o.Key[len(folder):]), Size: o.Size, Modified: o.Modified})
 		}
 	}
 }
 
-// Selected returns the objects that names stand for: an object, or all below a folder. It returns at most limit
-// of them, and reports with more whether there are further ones.
+// Selected expands names to objects. A name that ends with a slash stands for all objects below that folder.
+// Selected returns at most limit objects. The result `more` reports whether there are further ones.
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
 	for _, name := range names {
 		if !strings.HasSuffix(name, "/") {
@@ -119,9 +119,9 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 	return all, false, nil
 }
 
-// Move gives objects other names in their bucket. rename returns the new name of a key, which no object may have.
-// Old versions stay under the old names. After an error some objects have their new names, and Move can be
-// called again for the others.
+// Move renames objects within their bucket. The function `rename` returns the new name for a key. That name must
+// be free. Old versions stay under the old names. After an error some objects have their new names, and Move can
+// be called again for the others.
 func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, rename func(key string) string) error {
 	var group errgroup.Group // one that fails does not stop the others
 	group.SetLimit(movesAtOnce)
@@ -147,7 +147,8 @@ func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key str
 	return err
 }
 
-// checkMoved returns KindConflict (name_taken) unless an earlier try has already copied an object to a name.
+// checkMoved returns nil if an earlier attempt has already copied o to key. Otherwise it returns
+// KindConflict (name_taken).
 func (s *Service) checkMoved(o Object, key string) error {
 	now := s.state.ClusterTime()
 	from, err := s.state.Applied.Object(o.Bucket, o.Key, "", now)

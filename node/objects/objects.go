@@ -71,12 +71,12 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 	}
 	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
 	wanted := found.Object
-	wanted.Key = n.Key // also if there is none
+	wanted.Key = n.Key // also if the object does not exist
 	switch {
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missing(op, "no_such_bucket")
-	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActList, n.Key): // lists say so, too
+	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActList, n.Key): // lists reveal it too
 		err = notFound(op, n, found)
 	case !found.Bucket.Shows(c.Account, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
 		err = denied(op)
@@ -88,7 +88,7 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 	return found, err
 }
 
-// Details of an error about a marker, which says that an object was deleted.
+// Keys in the Details of an error about a delete marker, the version that records an object's deletion.
 const (
 	DetailMarker   = "marker"   // id of the marker's version
 	DetailModified = "modified" // when the object was deleted, in Unix milliseconds
@@ -118,8 +118,8 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 	return foundObject(found), nil
 }
 
-// Open returns an object with its bytes, which can still be read if the object is
-// replaced or deleted afterwards. The caller closes them.
+// Open returns an object and a reader of its bytes, which the caller must close. The reader
+// keeps working if the object is replaced or deleted afterwards.
 func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, Content, error) {
 	found, err := s.find(ctx, "node.OpenObject", c, n)
 	if err != nil {
@@ -135,7 +135,7 @@ func (s *Service) open(ctx context.Context, o meta.ObjectState) Content {
 	return s.content.OpenParts(ctx, o.Parts, "")
 }
 
-// call returns the id under which the answer to a conditional write is stored.
+// call returns the id under which the result of a conditional write is stored, so that a retry gets the same result.
 func (c Condition) call(of ...string) meta.Call {
 	if c.Invocation == "" || !c.Absent && c.ETag == "" {
 		return meta.Call{}
@@ -150,7 +150,7 @@ func (c Condition) call(of ...string) meta.Call {
 
 func (c Condition) match() meta.ObjectMatch { return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag} }
 
-// call returns the id under which the answer to a write is stored.
+// call returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
 func (w Write) call() meta.Call { return w.Condition.call("write", w.Bucket, w.Key) }
 
 // checkWrite makes the checks of a write that need no metadata.
@@ -201,8 +201,8 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 	return s.content.CheckRoom(ctx, claimOf(c, found), size)
 }
 
-// claimOf returns the claim on the quota of the bucket's owner, for content that replaces an
-// object.
+// claimOf returns the quota claim for content that replaces the object `old`. It counts
+// against the bucket's owner.
 func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
 	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account)}
 	switch {
@@ -215,9 +215,9 @@ func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
 	return claim
 }
 
-// Put reads a body to its end and stores it as an object. It then calls finish, which
-// returns the ETag and the checksum of what was read, or an error for which nothing is
-// stored. size is the announced size of the body in bytes, or negative.
+// Put reads a body to its end and stores it as an object. After reading it calls finish, which
+// returns the body's ETag and checksum. If finish returns an error, nothing is stored. size is
+// the announced size of the body in bytes, or negative.
 func (s *Service) Put(
 	ctx context.Context, c accounts.Caller, w Write, size int64, body io.Reader, finish func() (etag string, sum Checksum, err error),
 ) (Object, error) {
@@ -295,9 +295,9 @@ func commit(
 // copyTries is how often a copy is tried while its source is being replaced.
 const copyTries = 5
 
-// Copy gives the content of an object another name, without moving bytes. Unless
-// replaceHeader is set, the new object has the header of the old one. Copy returns
-// other_owner for an object in parts if the buckets belong to different accounts.
+// Copy gives the content of an object another name, without moving bytes. Unless replaceHeader
+// is set, the new object has the header of the old one. Copy returns other_owner for a
+// multipart object if the buckets belong to different accounts.
 func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
 	const op = "node.CopyObject"
 	if err := s.checkWrite(op, c, to); err != nil {
@@ -344,8 +344,8 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 	}
 }
 
-// check returns precondition_failed if an object does not meet the conditions of its
-// copy. Clients know times in whole seconds.
+// check returns precondition_failed unless the source object o meets the conditions of the
+// copy. It compares times in whole seconds, since clients see no finer ones.
 func (s Source) check(op string, o meta.Object) error {
 	modified := state.Second(o.Modified)
 	if s.Match != "" && s.Match != o.ETag || s.Match == "" && s.Unmodified != 0 && modified > s.Unmodified ||
@@ -355,8 +355,9 @@ func (s Source) check(op string, o meta.Object) error {
 	return nil
 }
 
-// versionIn returns the id of a version for a command. Clients name the only version of an
-// object "null", also in a bucket that never had versions. Older members know no versions there.
+// versionIn returns the version id to put into a command. Clients call an object's only version
+// "null", even in a bucket that never had versioning. There versionIn returns "" instead,
+// because members of an older release accept no version id.
 func (s *Service) versionIn(b meta.Bucket, id string) string {
 	if b.Versioning == meta.VersionsNever && id == meta.VersionNull {
 		return ""
@@ -364,8 +365,8 @@ func (s *Service) versionIn(b meta.Bucket, id string) string {
 	return id
 }
 
-// Delete deletes an object, or hides it if its bucket keeps versions. With a Version, it deletes that
-// version for good. Without a condition it is no error if there is none.
+// Delete deletes an object, or hides it behind a delete marker if its bucket keeps versions. If n.Version
+// is set, it deletes that version permanently. A missing object is no error unless cond has a condition.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
 	const op = "node.DeleteObject"
 	if err := s.may(op, c, meta.ActDelete|meta.ActLocks, n.Bucket, n.Key); err != nil {
@@ -389,7 +390,7 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, notDeleted(op, res.Refused[0])
 }
 
-// notDeleted returns the error for an object that was not deleted. code is "" if it was.
+// notDeleted converts the code with which a deletion was refused into an error. It returns nil for "".
 func notDeleted(op, code string) error {
 	kind := storage.KindForbidden
 	switch code {
@@ -405,12 +406,12 @@ func notDeleted(op, code string) error {
 	return &storage.Error{Op: op, Kind: kind, Code: code}
 }
 
-// deletionBytes is about how many bytes of names one command deletes. Many names fit into
-// one command, and all commands are shorter than [meta.CommandMax].
+// deletionBytes limits the bytes of object names and ETags in one delete command. It leaves
+// room for many names, and keeps the command below [meta.CommandMax].
 const deletionBytes = 48 << 10
 
-// deletionsMax is how many objects one command deletes. Commands of others wait while a node carries
-// one out, so a request for a thousand objects becomes several.
+// deletionsMax is how many objects one command deletes. Other commands wait while a node applies it,
+// so a request for a thousand objects is split into several commands.
 const deletionsMax = 100
 
 // DeleteMany deletes objects. It returns one result for each, in their order.
@@ -425,7 +426,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		return nil, err
 	}
 	cmd, size := meta.DeleteObjects{Bucket: bucket, Bypass: bypass}, 0
-	var at []int // positions in all of the objects in cmd
+	var at []int // for each object in cmd, its index in `all`
 	submit := func() error {
 		if len(at) == 0 {
 			return nil

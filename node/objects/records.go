@@ -8,20 +8,20 @@ type (
 	Bucket = meta.Bucket
 	// Rule says when the objects of a bucket expire whose names begin with Prefix, and when
 	// unfinished uploads to such names end. Both happen at the midnight (UTC) after the given
-	// number of days. If several rules are in force for an object, the earliest counts.
+	// number of days. If several rules apply to an object, the earliest expiry wins.
 	Rule = meta.ExpiryRule
 	// Header is what a client stored beside the bytes of an object and gets back with them.
 	// The names in Meta are those of x-amz-meta-NAME without the prefix, in lower case.
 	Header = meta.ObjectHeader
 	// Checksum is a checksum that the client sent with an object. Algorithm is crc32, crc32c,
-	// crc64nvme, sha1, sha256 or sha512, or "" for none. Value is in base64. That of checksums of
-	// parts ends with a hyphen and their number.
+	// crc64nvme, sha1, sha256 or sha512, or "" for none. Value is in base64. A composite checksum
+	// (a checksum of the parts' checksums) ends with a hyphen and the number of parts.
 	Checksum = meta.ObjectChecksum
-	// Upload is an upload in parts that is not completed.
+	// Upload is a multipart upload that is not completed.
 	Upload = meta.Upload
 	// Deletion names an object to be deleted, or one of its versions.
 	Deletion = meta.ObjectDeletion
-	// Lock says until when a version can't be deleted.
+	// Lock is an S3 object lock. It says until when a version can't be deleted.
 	Lock = meta.ObjectLock
 	// BucketLock says how the versions of a bucket are locked.
 	BucketLock = meta.BucketLock
@@ -33,7 +33,7 @@ type (
 // Name names an object, or one of its versions.
 type Name struct{ Bucket, Key, Version string } // without a Version: the current one
 
-// Object is a name in a bucket, and what it stands for.
+// Object describes an S3 object, without its bytes.
 type Object struct {
 	Bucket, Key string
 	Size        int64
@@ -63,9 +63,9 @@ type Condition struct {
 	// Invocation identifies a call of the client (amz-sdk-invocation-id). If the client
 	// repeats the call within 10 minutes, it gets the first answer again.
 	Invocation string
-	Size       *int64 // bytes that an upload in parts must have in total; nil: any
-	Bypass     bool   // end a lock that is not for compliance
-	// Checksum is what an upload in parts must have as its checksum. The zero value is any.
+	Size       *int64 // bytes that a multipart upload must have in total; nil: any
+	Bypass     bool   // override a lock in governance mode
+	// Checksum is the checksum that a multipart upload must have. The zero value accepts any.
 	Checksum Checksum
 }
 
@@ -77,18 +77,18 @@ type Write struct {
 	Traits      Traits
 	// KeepTags gives a copy the tags of its source, and not those in Traits.
 	KeepTags bool
-	// Renew lets a copy replace its source with the same content and header.
+	// Renew allows copying an object onto itself, with unchanged content and header.
 	Renew bool
-	// Sums is the checksum that the client wants for an upload in parts or for a copy. The zero
-	// value is none, or that of the copied object. Other writes ignore it.
+	// Sums is the kind of checksum that the client wants for a multipart upload or a copy. The
+	// zero value means none, or for a copy the source's checksum. Other writes ignore it.
 	Sums Sums
 }
 
-// List selects a part of the names in a bucket.
+// List selects a page of the object names in a bucket.
 type List struct {
 	Bucket, Prefix string
-	Delimiter      string // names that contain it behind Prefix are folded into a common prefix; "": none
-	After          string // begin behind this name or common prefix
+	Delimiter      string // names that contain it after Prefix are folded into a common prefix; "": none
+	After          string // begin after this name or common prefix
 	Limit          int    // names and common prefixes together, at most 1000
 }
 
@@ -121,8 +121,8 @@ type Part struct {
 
 // Parted is implemented by the [Content] of objects that were uploaded in parts.
 type Parted interface {
-	// Part returns where the part with a number from 1 lies. The parts of a complete object are
-	// numbered without gaps.
+	// Part returns the offset and length of a part within the object. The parts of a complete
+	// object are numbered from 1 without gaps.
 	Part(number int) (offset, length int64, found bool)
 }
 
@@ -130,8 +130,8 @@ type Parted interface {
 type Deleted struct {
 	Key string
 	Err error
-	// Version is the version that was deleted, or the marker that hides the object now. It is
-	// "" in a bucket that never had versions.
+	// Version is the version that was deleted, or the delete marker that hides the object now. It
+	// is "" in a bucket that never had versions.
 	Version string
 	Marker  bool
 }
@@ -140,8 +140,8 @@ type Deleted struct {
 type Content interface {
 	Read(p []byte) (int, error)
 	Seek(offset int64, whence int) (int64, error)
-	// Prepare opens a copy before the response begins, so that a client gets an error
-	// instead of a response that breaks off.
+	// Prepare opens a stored copy of the bytes before the response begins, so that a client gets
+	// an error instead of a response that breaks off.
 	Prepare() error
 	Close() error
 }

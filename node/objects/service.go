@@ -44,7 +44,7 @@ type Service struct {
 	accounts *accounts.Service
 	content  *content.Service
 
-	copies *share.Pool // places for copied parts whose bytes are read
+	copies *share.Pool // slots that limit how many parts are read for copying at once
 
 	partBytesMin int64 // of all parts of an upload but the last; only tests change it
 }
@@ -54,7 +54,7 @@ func New(st *state.State, a *accounts.Service, c *content.Service) *Service {
 	return &Service{state: st, accounts: a, content: c, copies: share.New(copiesMax, copiesEach), partBytesMin: partBytesMin}
 }
 
-// metaMax is the limit of all names and values in Header.Meta in bytes.
+// metaMax limits the total size of the names and values in Header.Meta, in bytes.
 const metaMax = 2 << 10
 
 // checkBucketName returns KindInvalid (invalid_bucket_name) unless a bucket can have the
@@ -108,7 +108,7 @@ func takenDown(op string, err error) error {
 	return err
 }
 
-// limited returns an error that names the places for which a key is.
+// limited returns access_denied with a message that lists the buckets and prefixes to which the key is restricted.
 func limited(op string, r meta.ObjectRights) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
@@ -116,8 +116,8 @@ func limited(op string, r meta.ObjectRights) error {
 	}
 }
 
-// able returns access_denied or append_only unless the caller may do at least one of the
-// acts somewhere.
+// able returns access_denied or append_only unless the caller may do at least one of `acts`.
+// It does not check in which buckets.
 func (s *Service) able(op string, c accounts.Caller, acts meta.ObjectActs) error {
 	r := c.Objects()
 	switch {
@@ -147,7 +147,7 @@ func (s *Service) may(op string, c accounts.Caller, acts meta.ObjectActs, bucket
 	return nil
 }
 
-// mayEnter is like may, for a bucket in which the caller may use any names.
+// mayEnter is like may, but the caller's key needs access to only some names in the bucket.
 func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, bucket string) error {
 	if err := s.able(op, c, acts); err != nil {
 		return err
@@ -158,8 +158,8 @@ func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, b
 	return nil
 }
 
-// reader is like may. It then waits until this node has applied all that was committed when
-// reader was called (invariant I4).
+// reader checks the caller's rights as the method `may` does. It then waits until this node
+// has applied all that was committed when reader was called (invariant I4).
 func (s *Service) reader(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
 	if err := s.may(op, c, acts, bucket, prefix); err != nil {
 		return err
@@ -178,8 +178,8 @@ func owned(op string, c accounts.Caller, b meta.Bucket) error {
 	return nil
 }
 
-// Buckets returns those buckets of the caller's account in which the caller may use any
-// names. They are sorted by name, and at most 1000.
+// Buckets returns the buckets of the caller's account in which the caller's key has access to
+// at least some names. There are at most 1000, sorted by name.
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]Bucket, error) {
 	if err := s.able("node.Buckets", c, meta.ActList); err != nil {
 		return nil, err
@@ -191,7 +191,7 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]Bucket, err
 	return slices.DeleteFunc(all, func(b Bucket) bool { return !c.Objects().Enter(b.Name) }), err
 }
 
-// HasBucket returns an error unless the caller may use any names of a bucket.
+// HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
 func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
 	_, err := s.shared(ctx, "node.HasBucket", c, meta.ActGet|meta.ActList, name)
 	return err
@@ -213,7 +213,7 @@ func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (B
 	return b, nil
 }
 
-// NewBucket is a bucket as CreateBucket makes it.
+// NewBucket describes a bucket for CreateBucket.
 type NewBucket struct {
 	Name   string
 	Public bool   // everybody can read its objects
@@ -273,9 +273,9 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
 }
 
-// BucketAt reports whether a host is the domain of the S3 API or below it, and returns
-// the bucket that the host names, or "". host may have a port. domain is in small letters;
-// "" stands for none.
+// BucketAt reports whether host is the S3 API's domain or a subdomain of it. For a subdomain
+// it also returns the bucket name in it. host may have a port. domain is in lower case, or ""
+// if none is configured.
 func BucketAt(host, domain string) (bucket string, at bool) {
 	if domain == "" {
 		return "", false
@@ -293,5 +293,5 @@ func BucketAt(host, domain string) (bucket string, at bool) {
 	return bucket, true
 }
 
-// IndexName is the object that strangers get for the folder that contains it.
+// IndexName is the name of the object that is served when an anonymous client requests a folder.
 const IndexName = "index.html"

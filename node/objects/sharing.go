@@ -14,7 +14,7 @@ type (
 	Grant = meta.Grant
 	// Acts are things that a [Grant] allows, as bits.
 	Acts = meta.ObjectActs
-	// PublicBlock says whether a bucket has rights for everybody.
+	// PublicBlock says whether public access to a bucket is blocked.
 	PublicBlock = meta.PublicBlock
 )
 
@@ -44,7 +44,8 @@ const (
 	BlockPublic   = meta.BlockPublic
 )
 
-// visitor is like reader, and also admits callers without an account.
+// visitor checks the caller's rights and brings this node up to date, like reader. It skips
+// the check for anonymous callers.
 func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, acts Acts, bucket, prefix string) error {
 	if c.Account == "" {
 		return s.state.CatchUp(ctx)
@@ -52,8 +53,8 @@ func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, act
 	return s.reader(ctx, op, c, acts, bucket, prefix)
 }
 
-// permitted returns the error for a caller whose account may do none of the acts with a name of a bucket. Callers without an
-// account get the same answer if there is no bucket.
+// permitted returns an error unless the bucket lets the caller's account do at least one of `acts` on the given name.
+// Anonymous callers get access_denied even if the bucket does not exist.
 func permitted(op string, c accounts.Caller, b meta.Bucket, acts Acts, name string) error {
 	switch {
 	case b.Name == "" && c.Account != "":
@@ -64,8 +65,8 @@ func permitted(op string, c accounts.Caller, b meta.Bucket, acts Acts, name stri
 	return nil
 }
 
-// traits returns the traits of an object that is written to b. Members below LevelDates know none. They need none for the
-// ACL that the bucket has.
+// traits returns the traits (lock, tags, ACL) to store with an object that is written to b. Members below LevelDates do
+// not support traits. While there are any, traits omits an ACL that equals the bucket's.
 func (s *Service) traits(w Write, b meta.Bucket) Traits {
 	t := w.Traits
 	if s.state.Applied.Level() < meta.LevelDates && (t.Access == AccessPublic) == b.Public {
@@ -74,7 +75,8 @@ func (s *Service) traits(w Write, b meta.Bucket) Traits {
 	return t
 }
 
-// shared returns a bucket in which the caller's account has any right. The caller's key must allow one of the acts.
+// shared returns a bucket in which the caller's account has at least one right. The caller's key must allow one of
+// `acts`.
 func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts Acts, name string) (b meta.Bucket, err error) {
 	if c.Account != "" {
 		err = s.mayEnter(op, c, acts, name)
@@ -110,8 +112,9 @@ func IsPublic(grants []Grant) bool {
 	return slices.ContainsFunc(grants, func(g Grant) bool { return g.Account == "" })
 }
 
-// SetPolicy replaces the policy of a bucket. The grants are what the text means. Without both, the bucket has no policy.
-// SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for accounts that do not exist.
+// SetPolicy replaces the policy of a bucket. `text` is the policy document, and `grants` is its parsed form. If both
+// are empty, the policy is removed. SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for
+// accounts that do not exist.
 func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []Grant) error {
 	if err := s.may("node.SetPolicy", c, meta.ActManage, bucket, ""); err != nil {
 		return err
@@ -119,7 +122,7 @@ func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket strin
 	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
 }
 
-// SetPublicBlock suspends all rights of everybody in a bucket, or lets them count again.
+// SetPublicBlock blocks all public access to a bucket, or lifts that block.
 func (s *Service) SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block PublicBlock) error {
 	if err := s.may("node.SetPublicBlock", c, meta.ActManage, bucket, ""); err != nil {
 		return err

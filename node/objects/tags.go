@@ -20,7 +20,7 @@ const (
 	tagValueMax   = 256 // characters
 )
 
-// CheckTags returns KindInvalid (invalid_tag) unless something can have these tags, of which it may have most.
+// CheckTags returns KindInvalid (invalid_tag) if a tag is not valid, or if there are more than `most` tags.
 func CheckTags(op string, tags []Tag, most int) error {
 	refuse := func(text string) error {
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "invalid_tag", Text: text}

@@ -31,8 +31,8 @@ func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind s
 	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
 }
 
-// CORS returns the rules by which pages of other sites may call a bucket, or nil. Nobody needs a key for them,
-// because browsers apply them.
+// CORS returns a bucket's CORS configuration, or nil. It checks no key, because the rules are meant for
+// browsers to apply.
 func (s *Service) CORS(bucket string) ([]byte, error) {
 	b, found, err := s.state.Applied.Bucket(bucket)
 	if err != nil || !found {

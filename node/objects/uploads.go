@@ -20,21 +20,21 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Limits of uploads in parts.
+// Limits of multipart uploads.
 const (
 	partBytesMin    = 5 << 20 // of all parts but the last
 	uploadIDSymbols = 24
-	completeTries   = 5 // while other requests change the parts
+	completeTries   = 5 // attempts to complete an upload while other requests change its parts
 )
 
-// Limits of copied parts whose bytes a node reads at a time.
+// Limits on how many parts a node reads for copying at the same time.
 const (
 	copiesMax  = 32
 	copiesEach = 4           // of one account
-	copiesWait = time.Minute // for a place; SDKs wait as long for an answer
+	copiesWait = time.Minute // longest wait for a slot; SDKs wait as long for a response
 )
 
-// Begin begins an upload in parts. The condition of w is not used: it belongs to
+// Begin starts a multipart upload. The condition of w is not used: it belongs to
 // [Service.Complete].
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (Upload, error) {
 	if err := s.checkWrite("node.BeginUpload", c, w); err != nil {
@@ -52,8 +52,8 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (Upload
 	return u, content.ExplainQuota(err)
 }
 
-// checkUpload returns no_such_upload if an upload has another bucket or key, or if the caller's
-// account may do none of the acts with it.
+// checkUpload returns no_such_upload if u is not an upload to this bucket and key. It does the
+// same if the caller's account may do none of `acts` with the upload.
 func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
 		return missing(op, "no_such_upload")
@@ -77,8 +77,8 @@ func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadSta
 	return s.checkUpload(op, c, u, bucket, key, acts)
 }
 
-// checkChange is like checkUnfinished, and also returns append_only if the caller's key only
-// adds objects and did not begin the upload.
+// checkChange is like checkUnfinished, and also returns append_only if the caller's key is
+// append-only and did not begin the upload.
 func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
 	err := s.checkUnfinished(op, c, u, bucket, key, acts)
 	if err == nil && !c.Objects().Allow(meta.ActReplace) && !u.Upload.OpenTo(c.Key) {
@@ -121,8 +121,8 @@ func writtenPart(number int, w meta.ObjectWritten) Part {
 	return Part{Number: number, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: w.Checksum}
 }
 
-// PutPart reads a part of an upload to its end and stores it in place of an earlier part
-// with that number. size, body and finish are those of [Service.Put].
+// PutPart reads a part of an upload to its end and stores it in place of an earlier part with
+// that number. The arguments size, body and finish work as in [Service.Put].
 //
 //nolint:revive // the arguments name one part and its body; a struct of them would have no other use
 func (s *Service) PutPart(
@@ -148,8 +148,8 @@ func (s *Service) PutPart(
 }
 
 // CopyPart stores bytes of an object as a part of an upload. It returns KindRange
-// (invalid_range) if the object has fewer bytes. The bytes are read only if they are not
-// the whole of some content, and sent only if their owners lack them.
+// (invalid_range) if the object has fewer bytes. If the range is exactly one stored blob,
+// CopyPart usually need not read the bytes. It sends them only if their owner nodes lack them.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
@@ -181,8 +181,8 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	if known.sum.Algorithm != sums.Algorithm {
 		known.sum = Checksum{}
 	}
-	// Without the checksum of a part, the object has none. That is worth reading the bytes only if the
-	// client wants the checksum of the whole object.
+	// If a part has no checksum, the object gets none. Reading the bytes to compute it is worthwhile
+	// only if the client wants a checksum of the whole object.
 	if err == nil && (known.etag == "" || sums.Whole && known.sum.Value == "") {
 		known, err = s.sum(ctx, length, sums.Algorithm, open)
 	}
@@ -208,15 +208,15 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	return writtenPart(number, written), nil
 }
 
-// summed is content with its ETag and one checksum. Unless it is known, etag is empty.
+// summed is the CID, ETag and checksum of some content. etag is empty if they are not known.
 type summed struct {
 	cid  storage.CID
 	etag string
 	sum  Checksum
 }
 
-// wholeContent returns the content that consists of exactly these bytes of an object, if it is
-// known.
+// wholeContent returns the CID, ETag and checksum of a byte range that is exactly one stored
+// blob: the whole object or one part. Otherwise it returns the zero value.
 func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed, error) {
 	if o.Object.Upload == "" {
 		if length == o.Object.Size {
@@ -232,8 +232,8 @@ func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed
 	if at < 0 || end != offset+length || o.Parts[at].Size() != length {
 		return summed{}, nil
 	}
-	// Without gaps in their numbers, this is the part. Otherwise its CID nearly always differs,
-	// and the bytes are read.
+	// If the part numbers have no gaps, this finds the right part. Otherwise the CID nearly always
+	// differs, and the caller reads the bytes.
 	u, err := s.state.Applied.Upload(o.Object.Upload, int64(at), 1)
 	if err != nil || len(u.Parts) == 0 || u.Parts[0].CID != o.Parts[at] {
 		return summed{}, err
@@ -241,7 +241,7 @@ func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed
 	return summed{u.Parts[0].CID, u.Parts[0].ETag, u.Parts[0].Checksum}, nil
 }
 
-// openRange opens bytes of an object.
+// openRange returns a reader for a byte range of an object.
 func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, length int64) (io.ReadCloser, error) {
 	bytes := s.open(ctx, o)
 	if _, err := bytes.Seek(offset, io.SeekStart); err != nil {
@@ -290,8 +290,8 @@ func (s *Service) sum(
 	return known, err
 }
 
-// Parts returns up to limit parts of an unfinished upload whose numbers are above after.
-// more reports whether further ones follow.
+// Parts returns up to limit parts of an unfinished upload with numbers above `after`. The
+// result `more` reports whether further parts follow.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u Upload, parts []Part, more bool, err error) {
@@ -309,9 +309,9 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 	return found.Upload, partsOf(found.Parts), found.More, nil
 }
 
-// Uploads returns up to limit unfinished uploads of a bucket whose keys begin with
-// prefix, sorted by key and id. The page begins behind all uploads of afterKey, or behind
-// its upload afterID if that is not empty.
+// Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix,
+// sorted by key and id. The page begins after all uploads of afterKey. If afterID is set, it
+// begins after that upload of afterKey instead.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Uploads(
@@ -374,9 +374,9 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 	}
 }
 
-// prepare compares the parts that a client names with those that the upload has, and the size and
-// checksum of the object with those in cond. It sets both in the command that completes the
-// upload, and the parts that it drops.
+// prepare checks the parts that a client lists against those of the upload. It also checks the
+// object's size and checksum against cond. It then sets the size, the checksum and the parts to
+// drop in cmd.
 func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	const op = "node.CompleteUpload"
 	kept, unnamed, err := comparedParts(op, s.partBytesMin, parts, u.Parts)
@@ -398,8 +398,8 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 		cmd.Drop = unnamed
 		return nil
 	}
-	// Members of the older version can only drop parts before. The refusal that clients can
-	// bring about at any time is found here.
+	// Members of the older version can't drop parts while they complete an upload, so drop them
+	// first. Check the client's condition before that, since a client can make it fail at any time.
 	old, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
 	if err == nil {
 		err = cmd.Match.Check(old)
@@ -443,9 +443,9 @@ func invalidPart(op string, number int) error {
 	}
 }
 
-// comparedParts checks the parts that a client names against those that the upload has.
-// All of them but the last must have least bytes. It returns the parts of the object, and the
-// numbers of all others.
+// comparedParts checks the parts that a client names against those that the upload has. Every
+// named part but the last must have at least `least` bytes. It returns the parts of the
+// object, and the numbers of all others.
 func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
 	for _, p := range partsOf(has) {
 		if len(named) == 0 || named[0].Number > p.Number {
@@ -469,8 +469,8 @@ func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept 
 	return kept, unnamed, nil
 }
 
-// agree reports whether two checksums can be those of the same bytes. Only those of one algorithm can be
-// compared.
+// agree reports whether two checksums may belong to the same bytes. That is always so if their
+// algorithms differ.
 func agree(a, b Checksum) bool { return a.Algorithm != b.Algorithm || a.Value == b.Value }
 
 // Abort ends an unfinished upload without making an object.

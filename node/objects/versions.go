@@ -30,11 +30,11 @@ const (
 // IsVersionID reports whether a text can be the id of a version.
 func IsVersionID(id string) bool { return meta.IsVersionID(id) }
 
-// VersionList selects a part of the versions in a bucket.
+// VersionList selects a page of the versions in a bucket.
 type VersionList struct {
 	Bucket, Prefix string
 	Delimiter      string // as in [List]
-	AfterKey       string // begin behind all versions of this name, or behind AfterVersion if that is set
+	AfterKey       string // begin after all versions of this name, or after AfterVersion if that is set
 	AfterVersion   string
 	Limit          int // versions and common prefixes together, at most 1000
 }
@@ -54,7 +54,7 @@ type Version struct {
 	Object
 
 	Latest bool // it is the newest one
-	Marker bool // it only says that the object was deleted
+	Marker bool // it is a delete marker
 }
 
 // Versions returns a page of the versions in a bucket.
@@ -84,9 +84,9 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 	return listing, nil
 }
 
-// SetVersioning lets a bucket keep the versions of its objects. With enabled false, it keeps those that
-// it has, and new ones replace each other. It returns KindConflict (bucket_state) if the versions can be
-// locked.
+// SetVersioning enables or suspends versioning for a bucket. While it is suspended, existing versions
+// stay and new writes replace each other. SetVersioning returns KindConflict (bucket_state) if the
+// bucket has object lock enabled.
 func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error {
 	to := meta.VersionsSuspended
 	if enabled {
@@ -95,8 +95,8 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 	return s.update(ctx, "node.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
 }
 
-// SetLock lets clients lock the versions in a bucket, and sets the lock of new ones. It returns
-// KindConflict (bucket_state) unless the bucket keeps versions.
+// SetLock enables object lock for a bucket, and sets the default lock for new versions. It
+// returns KindConflict (bucket_state) unless the bucket keeps versions.
 func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l BucketLock) error {
 	l.On = true
 	return s.update(ctx, "node.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
@@ -109,16 +109,16 @@ func (s *Service) update(ctx context.Context, op string, c accounts.Caller, cmd 
 	return s.state.RunFor(ctx, c, cmd)
 }
 
-// Change is a change of the traits of a version. Fields that are nil stay.
+// Change is a change of a version's lock, tags or ACL. Fields that are nil stay unchanged.
 type Change struct {
 	Retention *Lock // its mode and date
 	Hold      *bool
 	Tags      *[]meta.Tag
 	Access    *meta.ObjectAccess
-	Bypass    bool // shorten a lock that is not for compliance
+	Bypass    bool // allow shortening a lock in governance mode
 }
 
-// Update changes the traits of a version, and returns its id.
+// Update changes the lock, tags or ACL of an object version, and returns the version's id.
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
 	if err := s.may("node.UpdateObject", c, meta.ActReplace|meta.ActLocks, n.Bucket, n.Key); err != nil {
 		return "", err
