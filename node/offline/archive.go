@@ -30,8 +30,8 @@ import (
 // A blob's file gets its final name only after its bytes were hashed and synced. So a
 // file of the right size need not be fetched again.
 //
-// In an encrypted backup each of these files is encrypted and has .age after its name, and
-// names of blobs are hidden. A manifest.json in clear has only the fields of [cover].
+// In an encrypted backup each of these files is encrypted and has the suffix .age, and names
+// of blobs are hidden. An unencrypted manifest.json has only the fields of [cover].
 const (
 	manifestFile = "manifest.json"
 	snapshotsDir = "snapshots"
@@ -67,8 +67,8 @@ type Manifest struct {
 	Missing []storage.CID `json:"missing"`
 }
 
-// cover is the manifest.json of an encrypted backup. It is written before any other file, so that one
-// backup never has files of two keys.
+// cover is the unencrypted manifest.json of an encrypted backup. It identifies the key. It is written
+// before any other file, so that a backup never mixes files of two keys.
 type cover struct {
 	Format     int    `json:"format"`
 	Encryption string `json:"encryption"`
@@ -87,7 +87,8 @@ type archive struct {
 	work    string // directory on this machine for copies of the metadata; set by hold
 }
 
-// openArchive reads the files of access. The caller must close a.files.
+// openArchive opens the backup at an address, with the key and credential files that `access`
+// names. The caller must close a.files.
 func openArchive(address string, access Access, logger *slog.Logger) (*archive, error) {
 	a := &archive{address: address, logger: cmp.Or(logger, slog.New(slog.DiscardHandler))}
 	var err error
@@ -102,8 +103,8 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 	return a, nil
 }
 
-// hold calls work with the backup locked, and with a new directory a.work in the directory parent. Without
-// a parent it chooses one. Metadata in clear never goes into the directory of an encrypted backup.
+// hold locks the backup, creates the temporary directory a.work inside `parent`, and calls work. If parent
+// is empty, hold chooses one. Unencrypted metadata never goes into the directory of an encrypted backup.
 func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
 	if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
 		parent = d.join(archiveTmp)
@@ -152,8 +153,8 @@ func (a *archive) newest(ctx context.Context) (Manifest, error) {
 	return m, err
 }
 
-// checkKey returns an error unless the backup has the key that was given, or both have none. It reports
-// whether the backup has a cover.
+// checkKey returns an error unless the given key matches the backup's, or neither has a key. It reports
+// whether the backup has a [cover], the file that marks it as encrypted.
 func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
 	const op = "node.checkKey"
 	var c cover
@@ -185,7 +186,7 @@ func (a *archive) stored(name string) string {
 	return name + sealedSuffix
 }
 
-// storedSize returns the stored size of a file with so many bytes of content.
+// storedSize returns the stored size of a file whose plaintext has `content` bytes.
 func (a *archive) storedSize(content int64) int64 {
 	if a.key == nil {
 		return content
@@ -233,7 +234,8 @@ func (a *archive) writeJSON(ctx context.Context, name string, v any) error {
 	return a.files.sync()
 }
 
-// read calls take with the content of a file. If the transfer breaks off, it calls take again. The outcomes:
+// read passes the content of a file to the callback `take`. If the transfer breaks off, it calls `take`
+// again. The outcomes:
 //
 //  1. The file is missing: KindNotFound.
 //  2. It can't be read from the disk, or can't be decrypted: KindCorrupt.

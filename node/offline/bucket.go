@@ -37,8 +37,8 @@ type bucketAddress struct {
 	prefix string // empty, or with a slash at its end
 }
 
-// parseBucket takes an address apart. For a wrong one it returns what it must be. That text does not repeat
-// the address, which may contain a secret.
+// parseBucket parses the address of a backup in S3. If the address is invalid, `want` describes a valid
+// one. That text does not repeat the address, which may contain a secret.
 func parseBucket(address string) (b bucketAddress, want string) {
 	const form = "s3:https://HOST/BUCKET/PREFIX"
 	rest, isS3 := strings.CutPrefix(address, bucketScheme)
@@ -67,7 +67,7 @@ type bucket struct {
 	client    *minio.Client
 	transport *http.Transport
 	lease     time.Duration // of locks
-	// The name and the CID of this process's lock for adding.
+	// The name and the CID of this process's lock object while it adds to the backup.
 	ownName string
 	ownLock storage.CID
 }
@@ -92,8 +92,8 @@ func openBucket(address string, access Access) (*bucket, error) {
 	return b, nil
 }
 
-// readCredentials returns the credentials in a file or, without a file, in the environment. They are
-// static: the library's other providers ask metadata services or run programs.
+// readCredentials returns the credentials in a file or, without a file, in the environment. Only static
+// credentials are used, because the library's other providers query metadata services or run programs.
 func readCredentials(file string) (*credentials.Credentials, error) {
 	const option = "backup-credentials-file"
 	if file == "" {
@@ -159,7 +159,7 @@ func (c busyConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)                       //nolint:wrapcheck // a connection passes errors on
 }
 
-// failure gives an error of the store its kind, and the next step.
+// failure converts an error from the S3 store into a storage.Error with a Kind, and with advice if there is any.
 func (b *bucket) failure(ctx context.Context, op string, err error) error {
 	if err == nil {
 		return nil
@@ -219,7 +219,7 @@ func (b *bucket) list(ctx context.Context, folder string, each func(name string,
 	return b.objects(ctx, folder, func(o minio.ObjectInfo) error { return each(o.Key, o.Size) })
 }
 
-// objects calls each for the objects below a folder. Their keys lack the prefix of the backup.
+// objects calls `each` for the objects below a folder. Their keys lack the prefix of the backup.
 func (b *bucket) objects(ctx context.Context, folder string, each func(minio.ObjectInfo) error) error {
 	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
 		if o.Err != nil {
@@ -230,7 +230,7 @@ func (b *bucket) objects(ctx context.Context, folder string, each func(minio.Obj
 			return err
 		}
 	}
-	return context.Cause(ctx) // the library ends a list early without an error
+	return context.Cause(ctx) // when ctx ends, the library stops listing without an error
 }
 
 func (b *bucket) remove(ctx context.Context, name string) error {

@@ -14,8 +14,8 @@ import (
 )
 
 // Several processes may add to a backup in a bucket at once, because a name always gets the same content.
-// So a new leader need not wait for the lock of one that died. Pruning must be alone: it would remove
-// blobs that another process has counted on.
+// So a new leader need not wait for the lock of one that died. Pruning needs exclusive access, because it
+// could remove blobs that another process relies on.
 //
 // A process writes its lock first, and then lists all locks. Of two that begin at once, at least one
 // sees the other. Ages of locks are compared by the store's clock.
@@ -23,15 +23,15 @@ const (
 	locksDir    = "locks"
 	pruneSuffix = ".prune"
 
-	lockLease     = 10 * time.Minute // a lock that was not written again for so long is that of a dead process
-	lockRenewals  = 10               // in one lease
-	locksMax      = 1000             // that one look reads
+	lockLease     = 10 * time.Minute // a lock not renewed for this long belongs to a dead process
+	lockRenewals  = 10               // renewals per lease
+	locksMax      = 1000             // most locks that checkLocks reads
 	unlockTimeout = 3 * time.Second
 )
 
 func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
 	const op = "node.hold"
-	if u == reading { // so credentials that only read are enough for a restore
+	if u == reading { // readers take no lock, so read-only credentials are enough for a restore
 		return work(ctx)
 	}
 	id := rand.Text()
@@ -47,7 +47,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 		defer cancel()
-		_ = b.remove(ctx, name) // a lock that stays ends with its lease
+		_ = b.remove(ctx, name) // if this fails, the lock expires with its lease
 	}()
 	if u == adding {
 		b.ownName, b.ownLock = name, storage.SumCID([]byte(text))
@@ -56,7 +56,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 		return err
 	}
 	held, end := context.WithCancelCause(ctx)
-	// Work stops well before others may take this process for dead.
+	// If the lock can't be renewed, cancel the work well before other processes consider the lock expired.
 	lost := time.AfterFunc(b.lease/2, func() {
 		end(&storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s has not renewed the lock of this backup", b.host)})
 	})
@@ -96,8 +96,8 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 	return write(ctx)
 }
 
-// checkLocks returns KindConflict if the lock of another process excludes a use. It removes the locks of
-// dead processes.
+// checkLocks returns KindConflict if the lock of another process conflicts with the use u. It removes
+// the locks of dead processes.
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "node.checkLocks"
 	written := map[string]time.Time{}
@@ -118,7 +118,7 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 		switch left := b.lease - now.Sub(at); {
 		case name == own || name == b.ownName:
 		case left < 0:
-			_ = b.remove(ctx, name) // it is ignored as long as it stays
+			_ = b.remove(ctx, name) // if this fails, the expired lock is still ignored
 		case u == pruning || strings.HasSuffix(name, pruneSuffix):
 			return &storage.Error{
 				Op: op, Kind: storage.KindConflict,

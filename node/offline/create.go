@@ -21,7 +21,7 @@ import (
 // Limits of the sample that each backup reads back.
 const (
 	sampleBlobs = 32
-	sampleBytes = 256 << 20 // no further blob is added to a sample of this size
+	sampleBytes = 256 << 20 // a sample stops growing once it has this many bytes
 )
 
 // BackupSource provides the data of a backup. It is the API of a node. Its methods are
@@ -45,10 +45,11 @@ type BackupOptions struct {
 	// Prune removes files that the new backup does not need: older snapshots, and
 	// blobs without a live reference. Nothing is removed while blobs are missing.
 	Prune bool
-	// Keep makes Prune spare the snapshots of this time before the new one, and their blobs.
+	// Keep is the retention period. Prune keeps snapshots that are at most this much older than
+	// the new one, and their blobs.
 	Keep time.Duration
-	// WorkDir is a directory with room for two copies of the metadata; "": the backup's own, or the
-	// system's for temporary files if the backup is encrypted or in a bucket.
+	// WorkDir is a directory with room for two copies of the metadata. The default is the backup's own
+	// directory. For a backup that is encrypted or in a bucket, it is the system's temporary directory.
 	WorkDir string
 	Logger  *slog.Logger
 	// Progress is called after each blob; it may be nil.
@@ -69,10 +70,10 @@ type BackupReport struct {
 	NotPruned string `json:"not_pruned,omitempty"`
 }
 
-// CreateBackup brings a backup up to date. It stores all metadata at one log index
-// and the bytes of all blobs with a live reference. It reads the metadata and a sample
-// of the blobs back before the backup counts. If it is interrupted, the last
-// backup stays valid, and the next call reuses the blobs that were fetched.
+// CreateBackup brings a backup up to date. It stores all metadata at one log index and the
+// bytes of all blobs with a live reference. Before it publishes the backup, it reads back the
+// metadata and a sample of the blobs. If it is interrupted, the last backup stays valid, and
+// the next call reuses the blobs that were fetched.
 func CreateBackup(ctx context.Context, o BackupOptions) (BackupReport, error) {
 	a, err := openArchive(o.Dir, o.Access, o.Logger)
 	if err != nil {
@@ -120,7 +121,7 @@ func (b *backup) run(ctx context.Context) error {
 	return nil
 }
 
-// Cause returns the text for users of an error of a backup, or else the whole error.
+// Cause returns the user-facing text of a backup error, or err.Error() if it has none.
 func Cause(err error) string {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		return e.Text
@@ -128,8 +129,8 @@ func Cause(err error) string {
 	return err.Error()
 }
 
-// prepare checks that the key fits the backup, and writes the cover of a new encrypted one. It returns the
-// manifest of the newest backup that is there, or an empty one.
+// prepare checks that the key fits the backup, and writes the [cover] file if this is a new encrypted
+// backup. It returns the manifest of the newest existing backup, or an empty manifest.
 func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 	covered, err := b.checkKey(ctx)
 	if err != nil {
@@ -162,7 +163,7 @@ func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 	return was, inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
 }
 
-// classify reports whether a file below blobs is that of a blob, and whether it is encrypted.
+// classify reports whether a file in the folder blobs/ holds a blob, and whether it is encrypted.
 func classify(name string) (isBlob, encrypted bool) {
 	name = name[strings.LastIndexByte(name, '/')+1:]
 	if hidden, ok := strings.CutSuffix(name, sealedSuffix); ok {
@@ -173,8 +174,8 @@ func classify(name string) (isBlob, encrypted bool) {
 	return err == nil, false
 }
 
-// takeSnapshot fetches the metadata and checks it by opening and auditing it. was is the id of the cluster
-// whose backup is there already, or "".
+// takeSnapshot fetches the metadata and checks it by opening and auditing it. The argument `was` is the
+// cluster id in the existing backup, or "".
 func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error) {
 	const op = "node.takeSnapshot"
 	body, clusterID, err := b.o.Source.Snapshot(ctx)
@@ -207,7 +208,8 @@ func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error
 	return fsm, nil
 }
 
-// OtherCluster returns the error for a cluster that finds the backup of another one in the place of its own.
+// OtherCluster returns the error for a backup location that holds a backup of the cluster `was`, not of the
+// cluster `is`.
 func OtherCluster(was, is string) error {
 	return &storage.Error{
 		Op: "node.CreateBackup", Kind: storage.KindConflict,
@@ -216,7 +218,8 @@ func OtherCluster(was, is string) error {
 }
 
 // refuseItself returns an error if the bucket is in the cluster that is backed up. Each backup would contain
-// all earlier ones, and be lost with the cluster. The metadata then has the lock that this process wrote.
+// all earlier ones, and be lost with the cluster. It detects this by finding this process's own lock object
+// in the cluster's metadata.
 func (b *backup) refuseItself(fsm *meta.FSM) error {
 	in, remote := b.files.(*bucket)
 	if !remote {
@@ -229,8 +232,8 @@ func (b *backup) refuseItself(fsm *meta.FSM) error {
 	return err
 }
 
-// takeContent brings the blobs up to date, and reads a sample back. One damaged file makes all suspect, so
-// it then checks all of them.
+// takeContent brings the blobs up to date, and reads a sample back. If the sample has a damaged file,
+// takeContent checks all files.
 func (b *backup) takeContent(ctx context.Context, fsm *meta.FSM) error {
 	err := eachAlive(ctx, fsm, func(blob meta.Blob) error {
 		b.report.Blobs++
@@ -257,7 +260,7 @@ func (b *backup) takeContent(ctx context.Context, fsm *meta.FSM) error {
 	return &storage.Error{Op: "node.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
 }
 
-// takeBlobs fetches the blobs that the backup does not have yet. With check it hashes the others.
+// takeBlobs fetches the blobs that the backup does not have yet. If `check` is set, it also verifies the existing ones.
 func (b *backup) takeBlobs(ctx context.Context, fsm *meta.FSM, check bool) error {
 	there, err := b.takeInventory(ctx)
 	if err != nil {
@@ -335,8 +338,8 @@ func (b *backup) fetch(ctx context.Context, cid storage.CID) (found bool, err er
 	return false, nil
 }
 
-// blobReader returns the last bytes of a blob only if all of them match its CID. So a file never gets
-// wrong bytes, even from a writer that stops reading at the size.
+// blobReader verifies a blob while it is read. It withholds the last bytes unless the whole blob matches its CID. So
+// a writer never completes a file with wrong bytes, even if it stops at the expected size without waiting for EOF.
 type blobReader struct {
 	r    io.Reader
 	cid  storage.CID
@@ -369,8 +372,8 @@ func (r *blobReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// publish makes this backup the newest one. All files that it needs are durable
-// before its manifest is. was is the index of the newest backup when this run began.
+// publish makes this backup the newest one. All files that it needs are durable before its
+// manifest is. The argument `was` is the index of the newest backup when this run began.
 func (b *backup) publish(ctx context.Context, was uint64) error {
 	m := b.report.Manifest
 	f, err := os.Open(b.snapshotCopy())
@@ -390,8 +393,8 @@ func (b *backup) publish(ctx context.Context, was uint64) error {
 	if err := b.writeJSON(ctx, manifestName(m.Index), m); err != nil {
 		return err
 	}
-	// A later backup that another process has finished meanwhile stays the newest. One that was there
-	// before does not: a recovery may lower the index.
+	// If another process finished a later backup during this run, that one stays the newest. A backup from
+	// before this run is replaced even if its index is higher, because a recovery may lower the index.
 	switch is, err := b.manifest(ctx, 0); {
 	case err != nil && !isDamage(err):
 		return err

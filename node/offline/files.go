@@ -10,8 +10,8 @@ import (
 	"ringbin/storage"
 )
 
-// Access has what it takes to open a backup, besides its address. It names files and holds no secret.
-// The files are read whenever a backup is opened, so a node notices new credentials without a restart.
+// Access holds the settings for opening a backup, other than its address. It has only the paths of secrets, not
+// their values. The files are read whenever a backup is opened, so a node notices new credentials without a restart.
 type Access struct {
 	// KeyFile has the key that the backup is encrypted with; "": it is not encrypted.
 	KeyFile string
@@ -21,22 +21,22 @@ type Access struct {
 	CAFile          string // certificates to trust besides those of the system; "": none
 }
 
-// files is the place where the files of a backup are: a directory or a bucket. Names have slashes
+// files is the storage that holds a backup's files: a directory or a bucket. Names have slashes
 // on all systems. All methods may be called from several goroutines.
 //
-// KindUnavailable and KindForbidden mean that the place failed, and are no sign of a damaged file.
+// KindUnavailable and KindForbidden mean that the storage failed. They do not indicate a damaged file.
 type files interface {
 	// open returns KindNotFound if there is no such file.
 	open(ctx context.Context, name string) (io.ReadCloser, error)
-	// put writes size bytes. The name gets them only if body has returned all of them.
+	// put writes size bytes. The file appears under its name only if body has returned all of them.
 	put(ctx context.Context, name string, body io.Reader, size int64) error
 	// sync returns once all files that were put survive power loss.
 	sync() error
-	// list calls each for all files below a folder.
+	// list calls `each` for every file below a folder.
 	list(ctx context.Context, folder string, each func(name string, size int64) error) error
 	remove(ctx context.Context, name string) error
-	// hold calls work while no other process does anything that would disturb this use. It returns
-	// KindConflict if one does.
+	// hold locks the backup for the use u and calls work. It returns KindConflict if another
+	// process holds a conflicting lock.
 	hold(ctx context.Context, u use, work func(ctx context.Context) error) error
 	close()
 }
@@ -53,13 +53,13 @@ const (
 // bucketScheme begins the address of a backup in S3.
 const bucketScheme = "s3:"
 
-// isDirectory reports whether the address of a backup is a path. No URL is taken for one, since a
-// mistyped address would leave the backup on this machine.
+// isDirectory reports whether the address of a backup is a path. A URL never counts as a path,
+// since a mistyped S3 address would then leave the backup on this machine.
 func isDirectory(address string) bool {
 	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
 }
 
-// AddressFault returns what the address of a backup must be, or "" if it is valid.
+// AddressFault returns "" if the address of a backup is valid. Otherwise it returns a description of valid addresses.
 func AddressFault(address string) (want string) {
 	if !isDirectory(address) {
 		_, want = parseBucket(address)
@@ -67,7 +67,7 @@ func AddressFault(address string) (want string) {
 	return want
 }
 
-// theAddress is how messages call the address of a backup.
+// theAddress names the address of a backup in error messages.
 const theAddress = "the address of the backup"
 
 func openFiles(address string, access Access) (files, error) {

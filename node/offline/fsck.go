@@ -48,10 +48,10 @@ type FsckReport struct {
 	Problems []string `json:"problems"`
 }
 
-// Fsck checks a node's data directory while no node runs on it, and changes nothing.
-// Damage is in the report. The error means that the directory could not be checked. Fsck
-// skips the log of API requests: a node starts even if that log is damaged, and
-// searching the log reports the damage.
+// Fsck checks a node's data directory while no node runs on it, and changes nothing. Damage is
+// listed in the report. An error means that the directory could not be checked. Fsck skips the
+// log of API requests: a node starts even if that log is damaged, and searching the log
+// reports the damage.
 func Fsck(ctx context.Context, o FsckOptions) (FsckReport, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	d, err := datadir.OpenExisting(o.DataDir)
@@ -156,8 +156,8 @@ func (f *fsck) metadata(ctx context.Context) (*meta.FSM, error) {
 // listedAtOnce is the number of copies that the store lists in one call.
 const listedAtOnce = 1000
 
-// blobs hashes every copy that the store lists. The list ends early at a damaged
-// block, so blobs then also looks up each blob that the ring assigns to this node.
+// blobs hashes every copy that the store lists. The list ends early at a damaged block, so
+// this method also looks up each blob that the ring assigns to this node.
 func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"ringbin/storage"
 )
 
-// inventory has the names and sizes of the blobs' files in a backup. One list of a bucket costs far fewer
-// requests than a look at each object. It is kept on disk, because it may be too large for memory.
+// inventory has the names and sizes of the blobs' files in a backup. Listing a bucket once takes far fewer
+// requests than checking each object. The inventory is kept on disk, because it may be too large for memory.
 type inventory struct{ db *pebble.DB }
 
 // takeInventory lists the blobs' files. The caller must close the result.

@@ -14,26 +14,27 @@ import (
 	"ringbin/storage"
 )
 
-// Facts of the age format, which each file of an encrypted backup has. The program age opens them, too.
+// Constants of the age format, in which all files of an encrypted backup are stored. The age tool can
+// decrypt them, too.
 const (
 	encryptionAge = "age"
 	sealedSuffix  = ".age"
-	chunkBytes    = 64 << 10 // of content under one tag
+	chunkBytes    = 64 << 10 // bytes of plaintext per authentication tag
 	tagBytes      = 16
 )
 
-// labelNames derives the key for names. Existing backups depend on it.
+// labelNames is the HKDF label of the key that hides file names. Existing backups depend on it.
 const labelNames = "ringbin backup names v1"
 
-// backupKey encrypts the files of a backup, and hides their names. Its public half is stored nowhere, so
-// nobody without the key can write a file that it opens.
+// backupKey encrypts the files of a backup, and hides their names. Its public key is stored nowhere, so
+// nobody without the private key can forge a file that decrypts.
 type backupKey struct {
 	identity  *age.X25519Identity
 	names     []byte // key of the HMAC
 	emptySize int64  // of an encrypted file without content, in bytes
 }
 
-// NewBackupKey returns a new key for encrypted backups, as its file has it.
+// NewBackupKey returns a new key for encrypted backups, in the format of the key file.
 func NewBackupKey() (string, error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -42,7 +43,7 @@ func NewBackupKey() (string, error) {
 	return identity.String(), nil
 }
 
-// readKey reads a file with one key, and any comments. Its errors contain nothing of the file.
+// readKey reads a key file, which has one key and may have comments. Its errors never quote the file's content.
 func readKey(file string) (*backupKey, error) {
 	const op, option = "node.readKey", "backup-key-file"
 	text, err := readOption(option, file)
@@ -69,8 +70,8 @@ func readKey(file string) (*backupKey, error) {
 	return k, storage.Wrap(op, storage.KindInternal, err)
 }
 
-// hide returns a name from which nobody without the key learns the text. A CID must not be visible: it
-// identifies content, and is enough to download an upload.
+// hide returns the HMAC of text, for use as a file name that does not reveal the text. A CID must not
+// be visible: it identifies content, and is enough to download an upload.
 func (k *backupKey) hide(text string) string {
 	h := hmac.New(sha256.New, k.names)
 	_, _ = io.WriteString(h, text) // never fails
@@ -80,7 +81,7 @@ func (k *backupKey) hide(text string) string {
 // id distinguishes the key from others. It is no secret.
 func (k *backupKey) id() string { return k.hide("id")[:16] }
 
-// size returns the size of an encrypted file with so many bytes of content.
+// size returns the size of an encrypted file whose plaintext has `content` bytes.
 func (k *backupKey) size(content int64) int64 {
 	return k.emptySize + content + max(content-1, 0)/chunkBytes*tagBytes
 }

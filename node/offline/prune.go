@@ -17,13 +17,13 @@ import (
 // Limits of pruning.
 const (
 	snapshotFilesMax = 1_000_000
-	// keepSlack delays pruning until the oldest snapshot exceeds its time by one part in so many. Pruning
-	// reads each snapshot that stays, which would be too much for every run.
+	// keepSlack delays pruning until the oldest snapshot has outlived the retention period by 1/keepSlack
+	// of it. Pruning reads every snapshot that stays, which is too expensive for every run.
 	keepSlack = 4
 )
 
-// prune removes the snapshots that are not kept, and then all blobs that no kept snapshot needs. Manifests go
-// first, so that an interruption leaves no backup with missing files.
+// prune removes the snapshots that are not kept, and then all blobs that no kept snapshot needs. It removes
+// manifests first, so that an interruption leaves no backup with missing files.
 func (b *backup) prune(ctx context.Context) error {
 	var names []string
 	err := b.files.list(ctx, snapshotsDir, func(name string, _ int64) error {
@@ -71,8 +71,8 @@ func (b *backup) prune(ctx context.Context) error {
 	return unused.each(remove)
 }
 
-// parseSnapshotName returns the index of a file below snapshots, and whether it is a manifest. ours is false
-// for files that no backup has written.
+// parseSnapshotName returns the log index in the name of a file in snapshots/, and whether the file is a
+// manifest. `ours` is false for files that no backup has written.
 func parseSnapshotName(name string) (index uint64, isManifest, ours bool) {
 	number, kind, _ := strings.Cut(strings.TrimSuffix(path.Base(name), sealedSuffix), ".")
 	index, err := strconv.ParseUint(number, 10, 64)
@@ -99,7 +99,8 @@ func (b *backup) keptBackups(ctx context.Context, names []string) (kept map[uint
 		if err != nil {
 			return nil, false, err
 		}
-		// One wrong clock must not remove anything, so the cluster's settled date has to agree.
+		// A single wrong clock must not delete backups. So take the lower of two ages: by the clock of
+		// the machine, and by the cluster's settled date.
 		age := min(b.report.Created.Sub(m.Created), b.settled.Sub(m.Time))
 		if oldest = max(oldest, age); age <= b.o.Keep {
 			kept[index] = m

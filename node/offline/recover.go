@@ -33,8 +33,8 @@ type RecoverOptions struct {
 	// Do carries the recovery out. If it is false, Recover changes nothing: it only
 	// returns the report and writes the list of lost blobs.
 	Do bool
-	// Force carries the recovery out although other members answer. Without it, Recover
-	// returns KindConflict then.
+	// Force carries the recovery out although other members answer. Without Force, Recover returns
+	// KindConflict in that case.
 	Force bool
 	// LostFile gets a line for each blob that this node has no copy of; default:
 	// lost-blobs.txt in the data directory.
@@ -114,7 +114,7 @@ type recovery struct {
 	ahead  *meta.FSM // a copy of the metadata with the whole Raft log applied
 	end    cluster.LogEnd
 	report RecoverReport
-	// unnamed are members of which the Raft log knows only the id.
+	// unnamed are members of the Raft configuration that have no record in the metadata, so only their ids are known.
 	unnamed []storage.NodeID
 }
 
@@ -232,7 +232,7 @@ func (r *recovery) listOthers() {
 
 // askOthers finds out which of the other members still run. It asks at all addresses that this node
 // knows, since a member may have moved. A member counts even if its cluster secret differs from this
-// node's. A strange node at an old address has another id, and does not count.
+// node's. An unrelated node at an old address has another id, and does not count.
 func (r *recovery) askOthers(ctx context.Context) {
 	id := r.d.Identity()
 	addrs := slices.Collect(maps.Values(id.Peers))
@@ -322,8 +322,8 @@ func (r *recovery) look(store *storage.Store, cid storage.CID, lost io.Writer) e
 	return err //nolint:wrapcheck // wrapped by its caller
 }
 
-// eachAlive calls a function for each stored blob that has a live reference at the
-// settled date, so that content which a wrong clock has ended is not left out.
+// eachAlive calls `each` for every stored blob that has a live reference at the cluster's settled
+// date. That date lags behind clock jumps, so content that expired only by a wrong clock is included.
 func eachAlive(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) error {
 	var after *storage.CID
 	for ctx.Err() == nil {
