@@ -22,7 +22,7 @@ import (
 const (
 	usesEvery     = 30 * time.Second // between writes if only keys were used
 	flushShortest = 10 * time.Millisecond
-	saltDays      = 1                // a day older than this gets no new salt, since its salt was erased
+	saltDays      = 1                // in days; an older day's salt was erased, and the day gets no new one
 	outcomeKept   = 10 * time.Minute // time, by the replicated clock, for which the metadata certainly remembers a request id
 )
 
@@ -51,7 +51,7 @@ type Counts struct {
 
 	// Counts from before the last flush began that are not committed yet. Protected by
 	// turn.
-	taken      *tally           // waits for the salts with which its visitors are hashed; nil: nothing waits
+	taken      *tally           // counts that still need the salts for hashing visitors; nil: none
 	takenNotes []meta.ViewCount // written together with taken
 	queue      []meta.AddCounts // commands to propose, in this order
 	first      sending          // state of the first command in the queue
@@ -65,7 +65,7 @@ type Counts struct {
 // when it is first proposed.
 type sending struct {
 	header  meta.Header
-	since   int64 // running time when it was first proposed
+	since   int64 // the cluster's running time when it was first proposed
 	unknown bool  // it may have been carried out
 }
 
@@ -133,8 +133,8 @@ func signal(ch chan struct{}) {
 	}
 }
 
-// Use records that a key or login is used now. written is the time of its last use that the
-// metadata already has. Both times are in Unix milliseconds.
+// Use records that a key or login is used now. The argument `written` is the last use that is
+// already stored in the metadata. Both times are in Unix milliseconds.
 func (c *Counts) Use(id string, written, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -201,13 +201,13 @@ func (c *Counts) Run(ctx context.Context) {
 			}
 		}
 		if due {
-			notes.Reset(noteViewsEvery) // counted from the end of the write, so that writes are never closer
+			notes.Reset(noteViewsEvery) // counted from the end of the write, to keep the full interval between writes
 		}
 	}
 }
 
-// gather waits for the configured interval, or until full is signalled. It returns
-// false when ctx ends.
+// gather waits for the configured interval, or until the channel `full` is signalled. It
+// returns false when ctx ends.
 func (c *Counts) gather(ctx context.Context, full <-chan struct{}) bool {
 	every := time.Duration(c.state.Applied.Settings().Paste69.FlushMillis) * time.Millisecond
 	select {
@@ -246,7 +246,7 @@ func (c *Counts) flush(ctx context.Context) bool {
 	return c.write(ctx)
 }
 
-// write commits the counts in taken and takenNotes. It reports whether all of them are
+// write commits the counts in c.taken and c.takenNotes. It reports whether all of them are
 // committed.
 func (c *Counts) write(ctx context.Context) bool {
 	if c.taken == nil {
@@ -342,8 +342,8 @@ func (c *Counts) send(ctx context.Context) bool {
 		c.flushed.Add(events)
 		return true
 	case storage.CodeOf(res.Err) == "too_late" && (!f.unknown || c.state.Applied.Times().Running < f.since+outcomeKept.Milliseconds()):
-		// If the command had been carried out, the metadata would still remember its request
-		// id. So it is proposed again under a new one.
+		// The command was not carried out, or the metadata would still remember its request id. So it
+		// is safe to propose it again under a new id.
 		*f = sending{}
 		return false
 	}

@@ -101,8 +101,8 @@ func (v *noteViews) take() []meta.ViewCount {
 	return taken
 }
 
-// settle subtracts the views of a command from F, because this node has applied or dropped
-// it.
+// settle subtracts a command's views from the pending views (F), once this node has applied or
+// dropped the command.
 func (v *noteViews) settle(done []meta.ViewCount) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

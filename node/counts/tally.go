@@ -16,9 +16,9 @@ const (
 	talliedClicksMax   = 20_000  // links and days
 	talliedVisitorsMax = 200_000 // for all links
 	talliedNamesMax    = 200_000 // referrers, countries and browsers for all links
-	talliedUsesMax     = 100_000 // keys and logins; also of one day
+	talliedUsesMax     = 100_000 // keys and logins, in a tally and in usesToday
 
-	namesMax     = 64  // of each kind for one link and day
+	namesMax     = 64  // referrers, countries or browsers (each) for one link and day
 	nameBytesMax = 253 // length of the longest host name
 )
 
@@ -59,13 +59,13 @@ func (t *tally) addView(id string) bool {
 	return true
 }
 
-// usesToday holds the last uses on one day (UTC).
+// usesToday holds when each key or login was last used on one day (UTC).
 type usesToday struct {
 	day  int64            // since 1970
 	last map[string]int64 // by key or login, in Unix milliseconds
 }
 
-// add records a use, if there is room, and reports whether it is the first on its
+// add records a use, if there is room, and reports whether it is the first use of id on that
 // day.
 func (u *usesToday) add(id string, now int64) (first bool) {
 	if day := now / state.DayMillis; day != u.day {

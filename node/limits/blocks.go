@@ -11,15 +11,15 @@ import (
 	"ringbin/storage/meta"
 )
 
-// block is the part of a limit of the whole cluster that this node has reserved for one key
-// and not used yet. The member that counts the key grants blocks of a limit per minute (see
-// windows.go), and the metadata grants those of a monthly quota (see AdmitBins).
+// block is a batch of requests that this node has reserved from a cluster-wide limit for one
+// key, and not used yet. For a limit per minute, the member that counts the key grants the
+// blocks (see windows.go). For a monthly quota, the metadata grants them (see AdmitBins).
 type block struct {
 	turn chan struct{} // a lock for the fields below, which is also held while more is reserved
 
 	left  int64     // requests
 	until time.Time // end of the minute or month
-	spent int64     // the limit that is known to be used up until then; 0: none
+	spent int64     // value of the limit when it was found to be used up for this period; 0: it was not
 }
 
 func newBlock() block { return block{turn: make(chan struct{}, 1)} }
@@ -35,9 +35,9 @@ func (b *block) lock(ctx context.Context) error {
 
 func (b *block) unlock() { <-b.turn }
 
-// take uses one request of the block. If none is left, reserve must set left and until. If it
-// reserves nothing, the limit is used up, and take returns false until the minute or month
-// ends or the limit changes.
+// take uses one request of the block. If none is left, it calls reserve, which must set b.left
+// and b.until. If reserve gets nothing, the limit is used up. take then returns false until
+// the minute or month ends or the limit changes.
 func (b *block) take(now time.Time, limit int64, reserve func() error) (admitted bool, err error) {
 	if !b.until.After(now) {
 		b.left, b.spent = 0, 0
@@ -55,13 +55,13 @@ func (b *block) take(now time.Time, limit int64, reserve func() error) (admitted
 	return true, nil
 }
 
-// blocksPerNode is the number of blocks into which a node's share of a monthly quota is
-// divided. Each block costs one command, and a crash loses at most one per account.
+// blocksPerNode is the number of blocks into which a node's share of a monthly quota is divided.
+// Reserving a block costs one Raft command. A crash loses at most one block per account.
 const blocksPerNode = 100
 
-// requestBlocks holds, for each account, the requests to JSONBin that this node has
-// reserved from the monthly quota and not yet used. Above bucketsMax accounts the
-// blocks that were not used for longest are evicted, and their requests are lost.
+// requestBlocks holds, for each account, the requests to JSONBin that this node has reserved
+// from the monthly quota and not yet used. Above bucketsMax accounts the least recently used
+// blocks are evicted, and their requests are lost.
 type requestBlocks = share.Recent[*block]
 
 // AdmitBins counts one request with a valid key against the limits of its account. It

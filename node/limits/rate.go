@@ -56,7 +56,8 @@ type rates struct {
 
 type buckets = share.Recent[*bucket]
 
-// bucket has what a customer has used of its allowance. The rest are its tokens.
+// bucket is a token bucket. It stores how much of its allowance a customer has used. The
+// remainder are the available tokens.
 type bucket struct {
 	mu   sync.Mutex // protects the fields below
 	a    allowance
@@ -107,9 +108,9 @@ func (s *Service) AdmitCaller(c accounts.Caller) (Rate, error) {
 	return admit(s.rates.keys, share.Account(c.Key), perSpan(time.Minute, limit), "key")
 }
 
-// AdmitAddr takes one request without valid credentials from the bucket of its address,
-// and from those of the networks around an IPv6 address. It returns the same errors as
-// AdmitCaller.
+// AdmitAddr counts a request without valid credentials against the bucket of its address. For
+// IPv6 it also counts against the buckets of the enclosing networks. It returns the same
+// errors as AdmitCaller.
 func (s *Service) AdmitAddr(a netip.Addr) (Rate, error) {
 	return admit(s.rates.addrs, share.Client(a), perSpan(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
 }
@@ -140,9 +141,9 @@ func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error 
 	return err
 }
 
-// CheckWrongSecrets returns the error that Admit would return for one more wrong secret
-// from an address, and counts nothing. Callers that check a secret only without this error
-// give nobody more guesses than the limit.
+// CheckWrongSecrets returns the error that Admit would return for one more wrong secret from
+// an address, and counts nothing. Call it before checking a secret, and skip the check after
+// an error. Then nobody gets more guesses than the limit.
 func (s *Service) CheckWrongSecrets(a netip.Addr) error {
 	_, err := count(s.rates.pasteAddrs[RateWrongSecrets], share.Client(a), perSpan(time.Minute, s.state.Settings().Paste69.Rates.WrongSecretsPerMinute), "ip", 1, 0)
 	return err
@@ -160,9 +161,9 @@ func admit(cache *buckets, who share.Customer, a allowance, scope string) (Rate,
 	return count(cache, who, a, scope, 1, 1)
 }
 
-// count takes a number of tokens from each bucket of a customer, if all of them have room
-// for need tokens. A full bucket has room for any number. Otherwise count takes none and
-// returns KindRateLimited. It also returns the state of the bucket that has the fewest left.
+// count removes `take` tokens from each bucket of a customer, if every one of them has `need`
+// tokens. A full bucket satisfies any need. Otherwise count removes none and returns
+// KindRateLimited. It also returns the state of the bucket with the fewest tokens left.
 func count(cache *buckets, who share.Customer, a allowance, scope string, need, take int64) (Rate, error) {
 	if a.perSecond <= 0 || a.burst <= 0 {
 		return Rate{}, nil
@@ -170,8 +171,8 @@ func count(cache *buckets, who share.Customer, a allowance, scope string, need, 
 	now := time.Now()
 	all := make([]*bucket, 0, 1)
 	wait := time.Duration(0)
-	// All requests lock the bucket of the customer first, then those of the networks around
-	// its address, the smallest first. So no two of them wait for each other.
+	// All requests lock the bucket of the customer first, then those of the enclosing networks,
+	// the smallest first. This order prevents deadlocks.
 	for name, times := range who.Counted {
 		b := cache.Of(name, func() *bucket { return &bucket{} })
 		b.mu.Lock()
@@ -197,7 +198,7 @@ func count(cache *buckets, who share.Customer, a allowance, scope string, need, 
 	}
 }
 
-// drain brings the bucket up to date. If it gets another allowance than before, it is full.
+// drain refills the bucket for the time that has passed. If the allowance has changed, it resets the bucket to full.
 func (b *bucket) drain(now time.Time, a allowance) {
 	b.used = max(0, b.used-a.perSecond*now.Sub(b.at).Seconds())
 	if b.a != a {
@@ -206,7 +207,7 @@ func (b *bucket) drain(now time.Time, a allowance) {
 	b.at = now
 }
 
-// waitFor returns how long a customer has to wait until n more tokens fit.
+// waitFor returns how long a customer has to wait until the bucket has n tokens, or is full.
 func (b *bucket) waitFor(n int64) time.Duration {
 	over := min(b.used, b.used+float64(n-b.a.burst))
 	return max(0, time.Duration(math.Ceil(over/b.a.perSecond*float64(time.Second))))

@@ -12,10 +12,10 @@ import (
 	"ringbin/storage/clock"
 )
 
-// A limit per minute is counted in windows: minutes since 1970 by the clock of the node
-// that counts. For each key one member, its counter ([meta.FSM.Counter]), counts for the
-// whole cluster. The nodes that serve requests ask it (see windows.go). The constants
-// below are the times and limits of counting.
+// A limit per minute is counted in windows: minutes since 1970 by the clock of the node that
+// counts. Each key has a counter: the one member that counts its requests for the whole
+// cluster ([meta.FSM.Counter]). The nodes that serve requests ask it (see windows.go). The
+// constants below are the times and limits of counting.
 const (
 	windowLength = time.Minute
 	windowsMax   = 100_000 // keys in a node's memory for one window
@@ -33,10 +33,10 @@ const (
 
 func windowOf(wall int64) int64 { return wall / windowLength.Milliseconds() }
 
-// windowCounter counts what this node has granted as a counter in the newest window. It
-// grants nothing in a window in which another node may have granted too. Such a window
-// began before this node started, before it became the key's counter, or while the old
-// counter could still grant.
+// windowCounter counts the requests that this node, as the counter of some keys, has granted
+// in the current minute (window). It grants nothing in a window in which another node may have
+// granted too. That is the case if the window began before this node started or became the
+// key's counter, or while the old counter could still grant.
 type windowCounter struct {
 	mu      sync.Mutex         // protects the fields below
 	window  int64              // the newest; older ones are over even if the clock goes back
@@ -44,14 +44,14 @@ type windowCounter struct {
 	applied []applied          // the oldest first
 }
 
-// applied is the index of a log entry that this node had applied at a time.
+// applied records which Raft log index this node had applied at a given time.
 type applied struct {
 	at    time.Time
 	index uint64
 }
 
-// grants are the requests granted for a key. If the limit changes, the new one
-// applies from the next window on.
+// grants holds a key's limit and the sum of the requests granted in this window. If the limit
+// changes, the new one applies from the next window on.
 type grants struct{ limit, sum int64 }
 
 func newWindowCounter() *windowCounter { return &windowCounter{granted: map[string]*grants{}} }
@@ -67,8 +67,8 @@ func (c *windowCounter) record(index uint64) {
 	c.applied = append(c.applied, applied{now, index})
 }
 
-// grant grants up to q.Want requests. entry is the log entry that made this node the
-// counter, and wall the time in Unix milliseconds. grant returns KindUnavailable
+// grant grants up to q.Want requests. `entry` is the index of the log entry that made this
+// node the counter. `wall` is the time in Unix milliseconds. grant returns KindUnavailable
 // (counting_begins) if another node may have granted in this window.
 func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (peer.WindowReply, error) {
 	const op = "node.grant"
@@ -95,9 +95,9 @@ func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (p
 	return peer.WindowReply{Granted: n, Window: c.window, EndsMillis: (c.window+1)*windowLength.Milliseconds() - wall}, nil
 }
 
-// CountWindow grants requests to a node that asks this node as a counter. The asking
-// node may be this one. CountWindow returns KindConflict (not_the_counter) if another
-// node is the counter. It returns KindUnavailable if this node can't grant now.
+// CountWindow grants requests from a key's limit per minute. It runs on the key's counter, the member that
+// counts for the whole cluster. The asking node may be this one. CountWindow returns KindConflict
+// (not_the_counter) if another node is the counter. It returns KindUnavailable if this node can't grant now.
 func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
 	const op = "node.CountWindow"
 	if q.Key == "" || len(q.Key) > windowKeyMax || q.Limit < 1 || q.Want < 1 {
@@ -113,7 +113,8 @@ func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.W
 	return s.counter.grant(q, entry, s.state.Running())
 }
 
-// RunWindows records what this node has applied. It runs until ctx ends.
+// RunWindows periodically records this node's applied log index, which shows since when the
+// node has been a counter. It runs until ctx ends.
 func (s *Service) RunWindows(ctx context.Context) {
 	duty.Repeat(ctx, recordEvery, nil, func(context.Context) { s.counter.record(s.state.Applied.AppliedIndex()) })
 }

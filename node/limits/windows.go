@@ -23,21 +23,21 @@ const (
 
 	counterTimeout = 200 * time.Millisecond // timeout of a request to the counter
 
-	// After unansweredMax requests in a row without an answer, a member gets only one
-	// request per counterPause. Other requests don't wait for it.
+	// After unansweredMax requests in a row without an answer, a member is asked only once per
+	// counterPause. Other requests don't wait for that member.
 	unansweredMax = 3
 	counterPause  = time.Second
 )
 
-// windows enforces limits per minute for the whole cluster. While the key's counter
-// answers, exactly the limit is admitted in a window. When something fails, except for
-// restarts, the excess is at most the sum of all nodes' shares:
+// windows enforces limits per minute for the whole cluster. While the key's counter answers, exactly
+// the limit is admitted in a window. Without the counter each node admits a small share of the limit.
+// After any failure other than a restart, the limit is exceeded by at most the sum of these shares:
 //
 //   - A counter never grants more than the limit in a window.
 //   - No two counters grant in the same window.
 //   - Without the counter a node admits no more than its share.
 //
-// A counter's answer ends with the counter's window. This node computes that end from the
+// Granted requests expire when the counter's window ends. This node computes that end from the
 // time when it asked, so that the result is never later than the real end. Shares belong to
 // windows of this node's own clock.
 type windows struct {
@@ -57,16 +57,16 @@ type keyState struct {
 	unanswered time.Time // when the counter last did not answer; protected by the block's lock
 
 	// Protected by the lock of windows.
-	requests int64 // being decided: one of them asks the counter, and the others wait
-	window   int64 // in which this node admitted requests without the counter
-	alone    int64 // these requests
+	requests int64 // requests being decided: one asks the counter, and the others wait
+	window   int64 // the window in which this node admitted requests without the counter
+	alone    int64 // number of requests admitted that way
 }
 
 var errUnanswered = errors.New("the counter did not answer")
 
-// admit counts one request. Above the limit it returns KindRateLimited (rate_limited)
-// with the detail limit_per_minute, and with RetryAfter. Requests with a key ask the counter
-// one after the other, and each asks for all that wait.
+// admit counts one request. Above the limit it returns KindRateLimited (rate_limited) with the
+// detail limit_per_minute, and with RetryAfter. Only one request per key asks the counter at a
+// time. It asks on behalf of all requests that are waiting.
 func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	k, err := w.enter(key)
 	if err != nil {
@@ -81,7 +81,7 @@ func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	now := time.Now()
 	admitted, err := k.take(now, limit, func() error {
 		if k.unanswered.After(came) {
-			return errUnanswered // the question for which this request waited was its own, too
+			return errUnanswered // the call that just failed was also made for this request
 		}
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), counterTimeout) // others wait for the answer
 		defer cancel()
@@ -149,8 +149,8 @@ func (w *windows) waiting(k *keyState) int64 {
 	return k.requests
 }
 
-// advance begins a new window if it is time. It deletes the states whose window is over,
-// but none before: a node could then use its share twice. The caller holds mu.
+// advance begins a new window if it is time. It deletes a key's state only after its window is
+// over. Otherwise the node could use its share twice. The caller holds mu.
 func (w *windows) advance() {
 	now := windowOf(w.wall())
 	if now <= w.window {
