@@ -35,13 +35,13 @@ const (
 	Logs         = "logs"
 	Spool        = "spool"
 
-	// Formats of node.json. The first released version accepts only FormatReleased, so
-	// it refuses the directory of a cluster whose feature level it does not support.
+	// Formats of node.json. The first released version accepts only FormatReleased, so it refuses
+	// to start once the cluster has a feature level that it does not support.
 	FormatReleased = 1
 	FormatLeveled  = 2 // the cluster's feature level was raised
 )
 
-// FormatOf returns the format of node.json for a node whose cluster has a feature
+// FormatOf returns the format of node.json for a node whose cluster is at the given feature
 // level.
 func FormatOf(level meta.Level) int {
 	if level > meta.LevelReleased {
@@ -57,7 +57,7 @@ type Identity struct {
 	Node        storage.NodeID `json:"node_id"`
 	Incarnation uint64         `json:"incarnation"`
 	// Cluster is set once this node's Raft log contains its membership. A node with a Cluster but
-	// without a Raft log has lost its vote, and becomes a new node (invariant I15).
+	// without a Raft log has lost the record of its Raft vote, and becomes a new node (invariant I15).
 	Cluster string `json:"cluster_id,omitempty"`
 	// Promise is the only set of nodes with which this node will ever bootstrap a
 	// cluster.
@@ -65,17 +65,17 @@ type Identity struct {
 	// Peers are the last known RPC addresses. They are used until the replicated
 	// addresses can be read.
 	Peers map[storage.NodeID]string `json:"peers,omitempty"`
-	// Join is the last --join option whose addresses were accepted as those of this
-	// node's cluster. Nil: the node became a member before this was recorded.
+	// Join is the last value of --join that was accepted as pointing to this node's cluster. Nil:
+	// the node became a member before this was recorded.
 	Join *string `json:"join,omitempty"`
 	// WrongJoin is a --join option whose addresses belong to another cluster.
 	WrongJoin string `json:"wrong_join,omitempty"`
-	// Removed are the members that a recovery removed. The metadata lists them too, but
-	// only after it has applied the Raft log. Until then the node uses this list. The node's
-	// own id is in it once the node knows that it was removed itself.
+	// Removed are the members that a recovery removed. The metadata lists them too, but only after
+	// it has applied the Raft log. Until then the node uses this list. It also has the node's own
+	// id, once the node has learned of its own removal.
 	Removed []storage.NodeID `json:"removed,omitempty"`
-	// SecretMarks are those of the cluster secrets with which this node last reached a
-	// leader, see [cluster.Trust.Marks]. None: an older version ran here last.
+	// SecretMarks are fingerprints of the cluster secrets with which this node last reached a
+	// leader, see [cluster.Trust.Marks]. The list is empty if an older version ran here last.
 	SecretMarks []string `json:"secret_marks,omitempty"`
 }
 
@@ -206,8 +206,8 @@ func RemovedFrom(path string) (cluster string, removed bool) {
 	return d.id.Cluster, slices.Contains(d.id.Removed, d.id.Node)
 }
 
-// RejoinSteps tells the operator how a node that can't go on as the member that it was becomes a
-// new one.
+// RejoinSteps returns instructions for the operator of a node that can't continue as its old
+// member. They make it join as a new member.
 func RejoinSteps(path string) string {
 	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/recovery.md)", path)
 }
@@ -221,8 +221,8 @@ func (d *Dir) Exists(name string) bool {
 // Path returns the path of a name in the directory.
 func (d *Dir) Path(name string) string { return d.fs.PathJoin(d.path, name) }
 
-// Identity returns the node's identity. It is called often, so it does not copy maps
-// and slices. Updates replace them and never change them.
+// Identity returns the node's identity. It is called often, so it does not copy maps and
+// slices. That is safe, because updates replace them instead of modifying them.
 func (d *Dir) Identity() Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -366,9 +366,9 @@ func (d *Dir) WriteSecret(b []byte) error {
 	return nil
 }
 
-// checksumMember begins the last member of node.json: the checksum of all bytes before
-// it. Older versions ignore that member and write the file without it, so a file
-// without a checksum is valid.
+// checksumMember is the start of the last JSON field in node.json. The field holds the
+// checksum of all bytes before it. Older versions ignore that field and write the file without
+// it, so a file without a checksum is valid.
 const checksumMember = ",\n  \"checksum\": \""
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -90,7 +90,7 @@ func (b *Ballast) Run(ctx context.Context, store *storage.Store) {
 	})
 }
 
-// adjust deletes the ballast when less than its own size is free, and creates it
+// adjust deletes the ballast when free space falls below the ballast's size, and creates it
 // again when there is plenty of space. Both parameters are in bytes.
 func (b *Ballast) adjust(free, floor int64) {
 	in := b.in.Load()
@@ -105,8 +105,8 @@ func (b *Ballast) adjust(free, floor int64) {
 	}
 }
 
-// RoomFrom returns the free bytes from which a node without its ballast creates it again, and
-// takes content. floor is the free space that the node keeps.
+// RoomFrom returns how many bytes must be free before a node recreates its deleted ballast and
+// accepts content again. floor is the minimum free space that the node keeps, in bytes.
 func (b *Ballast) RoomFrom(floor int64) int64 { return floor + ballastRoomFold*b.bytes }
 
 // Release deletes the ballast. Pebble calls it when a write finds the disk full.
@@ -154,8 +154,8 @@ func (b *Ballast) set(in bool) {
 	}
 }
 
-// Attach connects a store that was just opened. The function full makes the store refuse
-// content (true) or take it (false).
+// Attach connects the ballast to a blob store that was just opened. The ballast calls
+// full(true) to make the store refuse content, and full(false) to make it accept content.
 func (b *Ballast) Attach(full func(bool)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

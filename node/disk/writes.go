@@ -13,8 +13,8 @@ const (
 	writesWindow = 5 * time.Minute // older writes do not count; the leader writes at least once a minute
 	writeSlow    = 400 * time.Millisecond
 
-	// A leader should hand over leadership if its usual write takes leaderSlow or more, and
-	// leaderSlower times as long as that of another voter.
+	// A leader should hand over leadership if its median write takes at least leaderSlow, and at
+	// least leaderSlower times as long as another voter's.
 	leaderSlow   = 100 * time.Millisecond
 	leaderSlower = 4
 )
@@ -59,7 +59,8 @@ func (w *Writes) Usual() time.Duration {
 	return took[len(took)/2]
 }
 
-// Slow returns how many of the newest writes were slow, if the usual one is. Otherwise it returns 0.
+// Slow returns how many of the newest writes were slow in the last minute. It returns 0 unless the
+// median write is slow, too.
 func (w *Writes) Slow() (n int64) {
 	if w.Usual() < writeSlow {
 		return 0
@@ -74,9 +75,9 @@ func (w *Writes) Slow() (n int64) {
 	return n
 }
 
-// MuchQuicker reports whether leadership should go from a node to another one because of their
-// disks. own and other are the usual durations of their writes; 0 means that one is not known. If
-// all disks are slow, leadership stays.
+// MuchQuicker reports whether another node's disk is so much faster that it should take over
+// leadership. The arguments are the median write durations of the other node and of this one; 0
+// means unknown. If all disks are slow, leadership stays.
 func MuchQuicker(other, own time.Duration) bool {
 	return other > 0 && own >= leaderSlow && own >= leaderSlower*other
 }

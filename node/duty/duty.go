@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Repeat does some work at once, then after each change, and at least once in every period.
-// It returns when ctx ends. watch subscribes to the changes, like Watch of the metadata and
-// of Raft. If it is nil, only the time counts.
+// Repeat calls work at once, then after each change, and at least once per interval `every`.
+// It returns when ctx ends. The argument `watch` subscribes to changes, like the Watch methods
+// of the metadata and of Raft. If it is nil, only the interval triggers work.
 func Repeat(ctx context.Context, every time.Duration, watch func() (ticks <-chan struct{}, stop func()), work func(ctx context.Context)) {
 	var changes <-chan struct{}
 	if watch != nil {

@@ -1,4 +1,4 @@
-// Package garbage determines why a node keeps each of its copies.
+// Package garbage determines why a node keeps each of its copies of blobs.
 package garbage
 
 import (

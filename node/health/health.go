@@ -1,6 +1,6 @@
-// Package health defines how a node reports its state: the codes of problems, what each
-// means and what to do. It also examines a data directory on which no node runs. It
-// does not inspect running nodes.
+// Package health defines how a node reports its state: the codes of problems, what each means
+// and what to do. It also examines a data directory and its machine, but does not query
+// running nodes.
 package health
 
 import (
@@ -73,19 +73,20 @@ const (
 	CodeReports      = "reports_open"         // things that were reported as abuse
 	CodeBackup       = "backup_old"           // no backup for a week
 	CodeBackupMissed = "backup_missed"        // a backup of the schedule is late, or fails
-	CodeDiskSoon     = "disk_filling"         // a disk will reach its floor of free space soon
+	CodeDiskSoon     = "disk_filling"         // a disk will soon reach its minimum of free space
 )
 
-// Advisory are the codes of reasons that do not degrade the status. A cluster that is switched
-// off every night always has a clock jump.
+// Advisory are the codes of reasons that do not degrade the status. A clock jump is among
+// them, because a cluster that is switched off every night always has one.
 var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeDiskSoon, CodeLinks}
 
-// byItself are the codes of reasons that end without the operator, and of those that follow from a member that is down.
+// byItself lists the reason codes that need no action of the operator. They clear by themselves, or are only a
+// consequence of a member being down.
 var byItself = []string{
 	CodeNotMember, CodeClosing, CodeBehind, CodeNoTolerance, CodeVoters, CodeCopies, CodeCorrupt, CodeRingChange, CodeRebuild, CodeDiskSlow,
 }
 
-// Waiting returns the reasons for which the operator has to do something.
+// Waiting returns the reasons that require the operator to act.
 func (h Health) Waiting() []Reason {
 	return slices.DeleteFunc(slices.Clone(h.Reasons), func(r Reason) bool { return slices.Contains(byItself, r.Code) })
 }
@@ -120,7 +121,7 @@ func DownText(down []DownMember, members int) string {
 	return Where(fmt.Sprintf("%d of %d members do not answer", len(down), members), named)
 }
 
-// OtherSecretReasons returns the reason for members with another cluster secret, if there are any.
+// OtherSecretReasons returns a health reason if any of the members that are down has a different cluster secret.
 func OtherSecretReasons(down []DownMember) []Reason {
 	var named []string
 	for _, m := range down {
@@ -137,12 +138,12 @@ func OtherSecretReasons(down []DownMember) []Reason {
 	}}
 }
 
-// jumpShown is how far the date may be ahead of the settled date without a reason. Restarts
-// and short outages of a whole cluster make a smaller difference.
+// jumpShown is how far the cluster's date may be ahead of its settled date (see [clock.Times]) before
+// health reports a clock jump. Restarts and short outages of a whole cluster cause a smaller difference.
 const jumpShown = time.Hour
 
-// JumpReasons returns the reason for clocks that have moved together. Records that ended by
-// that are removed after two proof periods at the latest.
+// JumpReasons returns a health reason if the nodes' clocks have jumped ahead together. Records
+// that expired because of the jump are removed after twice the duration `proof` at the latest.
 func JumpReasons(now clock.Times, proof time.Duration) []Reason {
 	ahead := time.Duration(now.Date-now.Settled) * time.Millisecond
 	if ahead <= jumpShown {

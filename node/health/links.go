@@ -9,7 +9,7 @@ type WrongLinks struct {
 	At  time.Time
 }
 
-// LinkReasons returns the reason for wrong links, if the last such request is recent.
+// LinkReasons returns a health reason if a recent response had links that don't lead back to the proxy.
 func LinkReasons(w *WrongLinks, now time.Time) []Reason {
 	if w == nil || now.Sub(w.At) > forwarderKept {
 		return nil

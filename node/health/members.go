@@ -21,14 +21,14 @@ type Unreachable struct {
 // answer.
 const passedMax = 14 * time.Second
 
-// unreachableMember records how long one member has not answered. Its watched time
-// decides when a new node may replace it. A new leader starts that time again, since it
-// may reach other members than its predecessor did. Time without checks, as in a paused
-// virtual machine, does not count.
+// unreachableMember records how long one member has not answered. The field `watched` decides
+// when a new node may replace the member. A new leader counts from zero, since it may reach
+// members that its predecessor could not. Time without checks, as in a paused virtual machine,
+// does not count.
 type unreachableMember struct {
 	since   time.Time     // when this node first had no answer
-	term    uint64        // in which this node was the leader during the checks; 0: it was not
-	watched time.Duration // without an answer in that term
+	term    uint64        // Raft term in which this node led during the checks; 0: it did not lead
+	watched time.Duration // time without an answer in that term
 	// otherSecret is set once the member was reached and had another cluster secret.
 	otherSecret bool
 }
@@ -77,8 +77,8 @@ func (s *Unreachable) Since(id storage.NodeID) (time.Time, bool) {
 	return is.since, silent
 }
 
-// DeadFor returns how long a member has not answered while this node was the leader
-// in a term.
+// DeadFor returns how long a member has not answered while this node was the leader in the
+// given Raft term.
 func (s *Unreachable) DeadFor(id storage.NodeID, term uint64) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,10 +88,9 @@ func (s *Unreachable) DeadFor(id storage.NodeID, term uint64) time.Duration {
 	return 0
 }
 
-// CompareStates finds an index of the Raft log for which this node and others have
-// reported the hash of their replicated state. agree counts the nodes with this node's
-// hash, itself included. differ counts the nodes of the largest group that has another
-// hash.
+// CompareStates finds an index of the Raft log for which this node and others have reported
+// the hash of their replicated state. The result `agree` counts the nodes with this node's
+// hash, itself included. `differ` counts the nodes of the largest group that has another hash.
 func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at uint64, agree, differ int) {
 	for _, pick := range []func(peer.Status) (uint64, [32]byte){
 		func(s peer.Status) (uint64, [32]byte) { return s.CheckIndex, s.CheckHash },
@@ -126,18 +125,18 @@ func TakesContent(st peer.Status, floor int64) bool {
 	return !st.BallastOut && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }
 
-// DiskLow reports whether a node has less free space than the floor.
+// DiskLow reports whether a node has less than `floor` bytes of free space.
 func DiskLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
 }
 
-// DiskFilling reports whether a node has less free space than twice the floor, and not yet less than the floor.
+// DiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.
 func DiskFilling(st peer.Status, floor int64) bool {
 	return DiskLow(st, 2*floor) && !DiskLow(st, floor)
 }
 
-// Where adds the names of the members that a reason is about to its text. It names the first
-// namedMax members.
+// Where appends the names of the affected members to the text of a health reason. It names at
+// most namedMax of them.
 func Where(text string, names []string) string {
 	if len(names) == 0 {
 		return text

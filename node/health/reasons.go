@@ -16,19 +16,19 @@ import (
 	"ringbin/storage/meta"
 )
 
-// certificateWarning is how long before its end health reports a certificate. Programs that renew
-// certificates by themselves do so earlier.
+// certificateWarning is how long before a certificate expires the health report warns about it.
+// Tools that renew certificates automatically do so earlier.
 const certificateWarning = 14 * 24 * time.Hour
 
-// CertificateReasons returns the reasons for certificates of public ports that have ended or end
-// soon, and for those that could not be read again.
+// CertificateReasons returns health reasons for the TLS certificates of public ports. It reports
+// those that have expired or expire soon, and those that could not be reloaded.
 func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) []Reason {
 	var ending, unread []string
 	for _, st := range statuses {
 		if st.CertificateEnds == 0 {
 			continue
 		}
-		file := cmp.Or(st.CertificateFile, "its certificate") // the node's version does not send it
+		file := cmp.Or(st.CertificateFile, "its certificate") // older versions do not report the file name
 		ends, verb := time.UnixMilli(st.CertificateEnds), "ends at"
 		if !ends.After(now) {
 			verb = "expired at"
@@ -54,7 +54,7 @@ func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) 
 	return reasons
 }
 
-// ReportReasons returns the reason for things that were reported as abuse.
+// ReportReasons returns a health reason if reported items await the operator's decision about abuse.
 func ReportReasons(open int64) []Reason {
 	switch open {
 	case 0:
@@ -65,11 +65,11 @@ func ReportReasons(open int64) []Reason {
 	return []Reason{{Code: CodeReports, Count: open, Text: fmt.Sprintf("%d things wait for your decision", open)}}
 }
 
-// backupWithin is how old the last backup may be without a reason.
+// backupWithin is how old the last backup may be before health warns about it.
 const backupWithin = 7 * 24 * time.Hour
 
-// BackupReasons returns the reason for a cluster without a recent backup. last is the date of the last one, or 0. since is
-// the date from which the cluster knows its backups, or 0. All are in Unix milliseconds.
+// BackupReasons returns a health reason if the cluster has no recent backup. `last` is the date of the last backup, or
+// 0. `since` is when the cluster began to record its backups, or 0. All times are in Unix milliseconds.
 func BackupReasons(since, last, now int64) []Reason {
 	age := time.Duration(now-max(since, last)) * time.Millisecond
 	if since == 0 || age < backupWithin {
@@ -120,9 +120,9 @@ func MissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (mi
 	return missing, "limits that a new cluster has are not set: ringbin settings set" + set.String()
 }
 
-// PrivateNetworks are the trusted proxies of a node behind a TLS terminator if the
-// operator names none: loopback, RFC 1918 and RFC 4193. Without them, all visitors
-// would have the address of the proxy, and share one rate limit.
+// PrivateNetworks are the default trusted proxies of a node behind a TLS terminator: loopback,
+// RFC 1918 and RFC 4193. Without them, all visitors would have the address of the proxy, and
+// share one rate limit.
 var PrivateNetworks = []netip.Prefix{
 	netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128"),
 	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
@@ -138,8 +138,8 @@ type Forwarder struct {
 	At   time.Time
 }
 
-// ProxyReasons returns the reason for an untrusted proxy, if there is one. trusts lists
-// the proxies that the node trusts.
+// ProxyReasons returns a health reason if an untrusted proxy has recently forwarded a request.
+// The argument `trusts` lists the proxies that the node trusts.
 func ProxyReasons(f *Forwarder, trusts []netip.Prefix, now time.Time) []Reason {
 	if f == nil || now.Sub(f.At) > forwarderKept {
 		return nil
@@ -162,7 +162,7 @@ const othersRead = 0o004
 // OpenSecret is a file with a secret that every user of this machine can read.
 type OpenSecret struct {
 	File string
-	Mend string // the shell command that takes this right away
+	Mend string // the shell command that removes their read permission
 }
 
 // OpenSecrets returns those of the given secret files that every user can read. The
@@ -192,8 +192,7 @@ func hideCommand(file string, st os.FileInfo) string {
 	return command
 }
 
-// SecretReasons returns the reason for secrets that other users can read, if there are
-// any.
+// SecretReasons returns a health reason if other users can read any secret files.
 func SecretReasons(open []OpenSecret) []Reason {
 	if len(open) == 0 {
 		return nil

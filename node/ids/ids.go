@@ -1,10 +1,9 @@
-// Package ids draws the random texts of a node: ids, keys, cookies and delete keys.
+// Package ids generates a node's random strings: ids, keys, cookies and delete keys.
 //
-// Some ids begin with the time at which they were drawn: the ids of the records that
-// each upload adds to the metadata. New rows are then sorted after nearly all others.
-// The database can tell that such an id is free without reading old tables, and
-// compactions move whole files instead of rewriting them. The random part alone makes an
-// id unique, so a wrong clock only costs speed.
+// The records that each upload adds to the metadata have ids that begin with their creation
+// time. New rows are then sorted after nearly all others. The database can tell that such an
+// id is free without reading old tables, and compactions move whole files instead of rewriting
+// them. The random part alone makes an id unique, so a wrong clock only costs speed.
 package ids
 
 import (
@@ -25,14 +24,14 @@ const (
 	timeBytes    = 6  // 2^48 milliseconds are 8919 years
 	entrySymbols = 12 // random symbols after the time: 62^12 is 71 bits
 
-	// drawsMax is how many ids are drawn for one new thing. With a hundred million of the
-	// 62^6 short ids taken, one draw in about 570 finds a taken id. Eight such draws in a
-	// row practically never happen.
+	// drawsMax is how many random ids are tried for one new record. With a hundred million of the
+	// 62^6 short ids taken, one draw in about 570 finds a taken id. Eight such draws in a row
+	// practically never happen.
 	drawsMax = 8
 )
 
-// Random returns n random letters and digits. It draws by rejection, so that all
-// symbols are equally likely.
+// Random returns n random letters and digits. It uses rejection sampling, so that all symbols
+// are equally likely.
 func Random(n int) string {
 	const fair = 256 / len(alphanumeric) * len(alphanumeric)
 	out := make([]byte, 0, n)
@@ -48,7 +47,7 @@ func Random(n int) string {
 	return string(out)
 }
 
-// IsAlphanumeric reports whether a text has no symbols but letters and digits of ASCII.
+// IsAlphanumeric reports whether a text consists only of ASCII letters and digits.
 func IsAlphanumeric(s string) bool {
 	for _, b := range []byte(s) {
 		if b < '0' || b > '9' && b < 'A' || b > 'Z' && b < 'a' || b > 'z' {
@@ -62,8 +61,8 @@ func IsAlphanumeric(s string) bool {
 // without asking the leader.
 func Fits(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
 
-// Possible is Fits, and also accepts the ids of other forms that imports have brought. It looks
-// for those on this node only, so that requests for any other path do not reach the leader.
+// Possible is like Fits, but also accepts imported ids, which may have another format. It looks those
+// up in this node's metadata only, so that requests for arbitrary paths do not reach the leader.
 func Possible(applied *meta.FSM, id string, n int) bool { return Fits(id, n) || applied.Issued(id) }
 
 // New returns a new id, with a prefix that names the kind of thing: user, key.
@@ -90,8 +89,8 @@ func Request(now int64) (id meta.RequestID) {
 	return id
 }
 
-// Draw draws ids of n symbols for create until one was never used before. It skips
-// reserved ids, and texts that are also valid CIDs. reserved may be nil.
+// Draw calls create with random ids of n symbols until one is not taken, at most drawsMax times.
+// It skips reserved ids, and texts that are also valid CIDs. The argument `reserved` may be nil.
 func Draw[T any](op string, n int, reserved func(id string) bool, create func(id string) (T, error)) (T, error) {
 	var v T
 	err := error(&storage.Error{Op: op, Kind: storage.KindConflict, Code: "id_taken"})
@@ -107,9 +106,9 @@ func Draw[T any](op string, n int, reserved func(id string) bool, create func(id
 	return v, err
 }
 
-// DrawPart draws the random part of ids that begin with a time, until the id is new.
-// The first draw nearly always succeeds: the part has 48 bits, and the account rarely
-// has another id with the same time.
+// DrawPart is for ids that consist of a time and a random part. It calls create with random
+// parts until the id is not taken. The first draw nearly always succeeds: the part has 48
+// bits, and the account rarely has another id with the same time.
 func DrawPart[T any](create func(part meta.RandomID) (T, error)) (v T, err error) {
 	for range drawsMax {
 		var part meta.RandomID

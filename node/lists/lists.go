@@ -20,14 +20,14 @@ type Order struct {
 	Search      string // only entries with this text in their name, in any case; "": all
 }
 
-// pageMax is a page behind the end of every list.
+// pageMax is a page number beyond the end of every list.
 const pageMax = 1 << 32
 
 // SortKey returns the value by which an entry is sorted: a number, or else a text.
 type SortKey func(meta.Listed) (number int64, text []byte)
 
-// Pastes, Links and Objects are the values of Order.Sort besides the order of the list, for
-// pastes and notes, for short links and for objects.
+// Pastes, Links and Objects map the values of Order.Sort to sort keys. Pastes also serves
+// notes. A list's default order has no entry.
 var (
 	Pastes  = map[string]SortKey{"expires_at": byExpiry, "size": bySize, "filename": byFilename, "views": byUses}
 	Links   = map[string]SortKey{"expires_at": byExpiry, "clicks": byUses}
@@ -47,14 +47,13 @@ type selection struct {
 	search      []byte  // in lower case
 	reverse     bool
 	skip        int64 // entries before the page; only for a list that is sorted already
-	first, last int64 // positions of the page in the sorted list; last is behind the page
+	first, last int64 // positions of the page in the sorted list; last is exclusive
 	total       int
 	best        []listed // sorted up to the last call of sort
-	full        bool     // best has all entries up to last; worse ones are on no page before
+	full        bool     // best has `last` entries, so entries that sort after them can be dropped
 }
 
-// listed is an entry with its sort key. at is its position in the list that begins with
-// the newest.
+// listed is an entry with its sort key. The field `at` is its position in newest-first order.
 type listed struct {
 	id     string
 	number int64
@@ -109,7 +108,7 @@ func (s *selection) add(l meta.Listed) {
 	}
 }
 
-// sort sorts the best entries and drops those behind the page.
+// sort sorts s.best and drops the entries that come after the page.
 func (s *selection) sort() {
 	slices.SortFunc(s.best, s.compare)
 	if int64(len(s.best)) >= s.last {
@@ -117,9 +116,9 @@ func (s *selection) sort() {
 	}
 }
 
-// Page returns a page of a list, and the number of entries on all pages. scan calls each for
-// every entry, newest first. fetch returns the record of an entry. Page leaves out entries that
-// have ended since the list was read.
+// Page returns a page of a list, and the number of entries on all pages. scan must call its
+// callback for every entry, newest first. fetch returns the record of an entry. Page leaves out
+// entries that have expired or were deleted since the list was read.
 func Page[T any](o Order, sorts map[string]SortKey, scan func(each func(meta.Listed)) error, fetch func(id string) (T, bool, error)) (page []T, total int, err error) {
 	s := newSelection(o, sorts)
 	if err := scan(s.add); err != nil {

@@ -1,8 +1,8 @@
 // Package moving exports and imports the items of an account that have an id: pastes, short links,
 // notes, bins, collections and schema docs. Files and buckets move through their own APIs.
 //
-// An account's key of HashBin exports, since a login with that key shows the same items. Only the
-// operator imports, because an import chooses ids.
+// Exporting needs the account's HashBin key, since a login with that key shows the same items.
+// Only the operator may import, because an import chooses ids.
 package moving
 
 import (
@@ -32,11 +32,11 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *notes.Serv
 	return &Service{state: st, accounts: a, content: c, notes: n, reserved: func(string) bool { return false }}
 }
 
-// SetReserved sets the function that reports the ids under which no paste could be read, because
-// they are paths of the node. Call SetReserved before the first request.
+// SetReserved sets the function that reports whether an id collides with one of the node's own URL
+// paths. A paste with such an id could not be read. Call SetReserved before the first request.
 func (s *Service) SetReserved(reserved func(id string) bool) { s.reserved = reserved }
 
-// PageMax is the number of items at which a page ends. The versions of one bin share a page.
+// PageMax is the number of items at which a page ends. A page can be longer, because it never splits a bin's versions.
 const PageMax = 500
 
 // Reasons in Item.Withheld.
@@ -68,7 +68,7 @@ func invalid(op, field, want string) error {
 }
 
 // Items returns a page of the caller's items of one kind. The cursor is the last id of the page
-// before. So items that come and go between two pages hide no others.
+// before. So creating or deleting items between two requests never causes others to be skipped.
 func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, cursor string) (page state.Page[Item], err error) {
 	if err := s.admit(ctx, "node.Items", c, kind); err != nil {
 		return page, err
@@ -108,7 +108,7 @@ func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, curso
 	return page, nil
 }
 
-// eachID calls each with the ids of an account's items of one kind, in any order.
+// eachID calls `each` with the id of every item of one kind in an account, in any order.
 func (s *Service) eachID(account string, kind Kind, each func(id string)) error {
 	applied, now := s.state.Applied, s.state.Now()
 	listed := func(l meta.Listed) { each(string(l.ID)) }
@@ -132,7 +132,7 @@ func (s *Service) eachID(account string, kind Kind, each func(id string)) error 
 	return err
 }
 
-// item describes an item. It does not find those of other accounts.
+// item looks up one item of an account. Items of other accounts are reported as not found.
 func (s *Service) item(account string, kind Kind, id string, version int64) (item Item, found bool, err error) {
 	if version != 0 && kind != Bin {
 		return item, false, nil
@@ -148,8 +148,8 @@ func (s *Service) item(account string, kind Kind, id string, version int64) (ite
 	return item, true, nil
 }
 
-// describe returns what is particular to an item's kind, and its account. The account is "" if there
-// is no such item.
+// describe returns an item's kind-specific fields, and the account that owns it. The account is ""
+// if there is no such item.
 func (s *Service) describe(kind Kind, id string, version int64) (item Item, owner string, err error) {
 	applied, now := s.state.Applied, s.state.Now()
 	switch kind {
@@ -200,7 +200,7 @@ func reasonIf(applies bool, reason string) string {
 	return ""
 }
 
-// Content returns the content of an item of the caller, which the caller closes. It counts no view.
+// Content opens the content of one of the caller's items. The result must be closed. It counts no view.
 // It returns KindNotFound (not_found) if the account has no such item, or if its content is withheld.
 func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id string, version int64) (*content.Content, error) {
 	const op = "node.ItemContent"

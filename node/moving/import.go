@@ -16,7 +16,7 @@ import (
 
 const opImport = "node.Import"
 
-// The forms of ids. They are wider than those that ringbin draws, so that ids of other hosts fit.
+// The formats of imported ids. They allow more than ringbin generates, so that ids from other hosts are accepted.
 var (
 	pasteID = idForm{regexp.MustCompile(`^[A-Za-z0-9_-]{3,64}$`), "3 to 64 letters, digits, hyphens and underscores"}
 	noteID  = idForm{regexp.MustCompile(`^[A-Za-z0-9]{4,32}$`), "4 to 32 letters and digits"}
@@ -31,8 +31,8 @@ type idForm struct {
 	words string
 }
 
-// Incoming is an item on its way into an account. The API has checked its texts and its content by the
-// rules of the API that will serve them.
+// Incoming is an item that is being imported into an account. The HTTP layer has already validated its
+// texts and content by the rules of the API that will serve them.
 type Incoming struct {
 	Item
 
@@ -95,8 +95,8 @@ func (s *Service) checkID(i Item) error {
 }
 
 // Import creates an item under its id, and reports whether it is new. It changes no item that exists,
-// so a request can be repeated. It returns KindConflict (id_taken) if the id belongs to something
-// else, or did.
+// so a request can be repeated. It returns KindConflict (id_taken) if another item has or ever had
+// the id.
 func (s *Service) Import(ctx context.Context, c accounts.Caller, in Incoming) (created bool, err error) {
 	if _, err := s.Check(ctx, c, in.Account, in.Item); err != nil {
 		return false, err
@@ -123,7 +123,7 @@ func conflict(text string) error {
 	return &storage.Error{Op: opImport, Kind: storage.KindConflict, Code: "id_taken", Text: text}
 }
 
-// explain gives a text to the refusals of Apply, which have none.
+// explain adds a message for the client to errors from the state machine's Apply, which have none.
 func explain(err error) error {
 	switch storage.CodeOf(err) {
 	case "id_taken":
@@ -226,7 +226,8 @@ func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
 	return d, err
 }
 
-// commit stores the content of an item, and proposes the command that with returns. T is its result.
+// commit stores the content of an item, and proposes the command that the argument `with` builds. T
+// is the type of the command's result.
 func commit[T any](ctx context.Context, s *Service, c accounts.Caller, in Incoming, with func(storage.CID, []storage.Receipt) meta.Command) error {
 	claim := content.Claim{Account: in.Account}
 	if in.Received == nil {

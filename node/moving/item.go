@@ -22,8 +22,8 @@ const (
 // Kinds lists all kinds. An item refers only to kinds before its own.
 var Kinds = []Kind{Paste, Link, Note, Schema, Collection, Bin}
 
-// Item describes a paste, short link, note, schema doc, collection, or one version of a bin. Its
-// JSON is the same in the API and in the directory of an export, so members are only added.
+// Item describes a paste, short link, note, schema doc, collection, or one version of a bin. Its JSON is the
+// same in the API and in the directory of an export, so fields may be added but never changed or removed.
 type Item struct {
 	Kind    Kind        `json:"kind"`
 	ID      string      `json:"id"`
@@ -52,7 +52,7 @@ type Item struct {
 	Withheld string `json:"withheld,omitempty"`
 }
 
-// The values of Item.Privacy. Only notes can be unlisted. An import takes a missing value for Private.
+// The values of Item.Privacy. Only notes can be unlisted. An import treats a missing value as Private.
 const (
 	Public   = "public"
 	Unlisted = "unlisted"
