@@ -2,6 +2,7 @@ package node
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,12 +43,13 @@ const (
 // fault returns the first option that can't work and what it must be, or "". Files are not checked here: a
 // node serves its users even if it can't make backups.
 func (b BackupSchedule) fault() (field, want string) {
+	every := cmp.Or(b.Every, defaultBackupEvery)
 	switch wrong := offline.AddressFault(b.To); {
 	case wrong != "":
 		return "backup-to", wrong
-	case b.Every < backupEveryLeast:
+	case every < backupEveryLeast:
 		return "backup-every", "at least " + backupEveryLeast.String()
-	case b.Keep != 0 && b.Keep < b.Every:
+	case b.Keep != 0 && b.Keep < every:
 		return "backup-keep", "at least as long as backup-every, or 0 to keep all backups"
 	}
 	return "", ""
