@@ -370,8 +370,11 @@ func (s sumReader) pair() (key, value []byte, err error) {
 func readSnapshot(db *pebble.DB, from io.Reader) error {
 	r := sumReader{r: bufio.NewReaderSize(from, 1<<20), sum: sha256.New()}
 	head, err := r.take(uint64(len(snapshotHead)), len(snapshotHead))
-	if err != nil || string(head) != snapshotHead {
-		return fmt.Errorf("snapshot has another head %q: %w", head, err)
+	if err != nil {
+		return fmt.Errorf("read snapshot: %w", err)
+	}
+	if string(head) != snapshotHead {
+		return fmt.Errorf("snapshot has another head %q", head)
 	}
 	batch := db.NewBatch()
 	defer func() { _ = batch.Close() }()
