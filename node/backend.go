@@ -217,7 +217,7 @@ func (b backend) CountRequests(ctx context.Context, q peer.WindowRequest) (peer.
 	return b.n.service.Limits.CountWindow(ctx, q)
 }
 
-// knownPeer returns KindUnauthenticated for callers that are not members. This check is
+// knownPeer returns KindForbidden (not_a_member) for callers that are not members. This check is
 // needed because a removed node still has a valid certificate.
 func (n *Node) knownPeer(ctx context.Context) error {
 	id, ok := peer.Caller(ctx)

@@ -1,6 +1,6 @@
 // Package rawjson reads JSON without parsing it into Go values. Every token
 // keeps its spelling, members keep their order, and a name may occur twice.
-// All functions but [Compact] expect a text that Compact has returned.
+// Functions that take a text expect one that [Compact] has returned.
 package rawjson
 
 import (
