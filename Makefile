@@ -65,6 +65,10 @@ LONG := \
 	TestProcessPlainWords TestProcessOperatorsMorning TestProcessShortLinkRows TestLargeFilesInBrowser TestStoppedFormInBrowser \
 	TestPagesOfAllKinds TestExamplesOfNewKeys TestShorteningAsksFirst TestSettingsForm \
 	TestIncompleteBackupDoesNotCount TestLoginThroughRealProvider TestAlertsFire TestMetricsSumAllAccounts TestHealthReportsWrongLinks \
+	TestAbsenceErasesNothing TestRecoverFromOneOfThree TestLostOnAllNodes TestFiveNodes TestHealthNamesRequestLog \
+	TestEncryptedSecretInBrowser TestEncryptedInBrowser TestPeopleUploadFiles TestOneLinkForManyFiles TestGuessedNamesAreLanguages \
+	TestPowerLossWhileReplacing TestPowerLossDuringRestore TestDeterminism TestBinDeterminism TestModelHandOver TestLargestXLRecord \
+	TestScripts/operator TestScripts/input TestScripts/login \
 	TestUploadsSendNoForms TestPages/docs TestConsumer TestServeEndsAfterADiskErrorInAPeersUpload \
 	TestScripts/bench TestScripts/removed TestScripts/leave TestScripts/exit TestScripts/complete TestScripts/abuse
 
