@@ -37,8 +37,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Service keeps buckets and objects. Every method checks that the caller's account owns
-// the bucket or has a right in it, and that the caller's key allows the call.
+// Service keeps buckets and objects. Its methods check that the caller's account owns
+// the bucket or has a right in it, and that the caller's key allows the call. Rules for CORS are
+// public, so their methods take no caller.
 type Service struct {
 	state    *state.State
 	accounts *accounts.Service

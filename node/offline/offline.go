@@ -1,7 +1,7 @@
 // Package offline works on a node's data directory while no node runs on it, and on
 // backups in directories and buckets. It makes and verifies backups, restores them,
-// recovers a cluster that lost its majority, and checks directories. Each function
-// locks the directory that it uses.
+// recovers a cluster that lost its majority, and checks directories. A function that opens a data
+// directory or changes a backup locks it.
 package offline
 
 import (
