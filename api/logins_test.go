@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"html"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -160,9 +161,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 	} {
 		c.grant.token = with(ann(), c.grant.token)
 		ticket, query := o.begin(asUser, c.grant)
-		for name, values := range c.query {
-			query[name] = values
-		}
+		maps.Copy(query, c.query)
 		o.refused(c.name, o.callback(ticket, query), c.status, c.message)
 		o.logs(c.logged)
 	}

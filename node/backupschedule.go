@@ -240,7 +240,7 @@ func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) 
 	return closingReader{r, func() error {
 		defer writing.Wait()
 		stop()
-		return r.Close() //nolint:wrapcheck // never fails
+		return r.Close()
 	}}, snapshot.Cluster, nil
 }
 

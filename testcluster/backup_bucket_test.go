@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -62,9 +63,7 @@ func rewriting(text string, change func(w http.ResponseWriter, body []byte)) med
 		}
 		answer := httptest.NewRecorder()
 		next.ServeHTTP(answer, r)
-		for name, values := range answer.Header() {
-			w.Header()[name] = values
-		}
+		maps.Copy(w.Header(), answer.Header())
 		w.WriteHeader(answer.Code)
 		change(w, answer.Body.Bytes())
 	}
@@ -116,6 +115,7 @@ func TestBackupInBucket(t *testing.T) {
 		})
 	}
 	run("rot", func(t *testing.T, o offline.BackupOptions) {
+		t.Helper()
 		for o := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "rot/blobs/", Recursive: true}) {
 			put(t, o.Key, make([]byte, o.Size))
 			break
@@ -126,6 +126,7 @@ func TestBackupInBucket(t *testing.T) {
 	})
 	for prefix, folder := range map[string]string{"wrong-blobs": "/blobs/", "wrong-snapshot": ".snap"} {
 		run(prefix, func(t *testing.T, o offline.BackupOptions) {
+			t.Helper()
 			proxy.set(rewriting(folder, func(w http.ResponseWriter, body []byte) { _, _ = w.Write(make([]byte, len(body))) }))
 			if _, err := offline.CreateBackup(t.Context(), o); storage.KindOf(err) != storage.KindCorrupt {
 				t.Errorf("a backup that can't be read back: %v", err)
@@ -133,6 +134,7 @@ func TestBackupInBucket(t *testing.T) {
 		})
 	}
 	run("broken", func(t *testing.T, o offline.BackupOptions) {
+		t.Helper()
 		var breaks atomic.Int64
 		proxy.set(rewriting("/blobs/", func(w http.ResponseWriter, body []byte) {
 			if breaks.Add(-1) >= 0 {
@@ -151,6 +153,7 @@ func TestBackupInBucket(t *testing.T) {
 		}
 	})
 	run("shared", func(t *testing.T, o offline.BackupOptions) {
+		t.Helper()
 		o.Prune = true
 		put(t, "shared/locks/other", nil)
 		if r, err := offline.CreateBackup(t.Context(), o); err != nil || !strings.Contains(r.NotPruned, "locks/other") {

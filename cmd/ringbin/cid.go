@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/storage"
 )
 
@@ -46,12 +45,4 @@ func sum(ctx context.Context, r io.Reader) (storage.CID, error) {
 		return storage.CID{}, err
 	}
 	return h.CID()
-}
-
-func parseCID(s string) (storage.CID, error) {
-	cid, err := storage.ParseCID(s)
-	if err != nil {
-		return cid, exitcode.Usagef("%q is no CID: %w", s, err)
-	}
-	return cid, nil
 }

@@ -106,7 +106,7 @@ const optionsMax = 1 << 20
 
 // readOptions reads a TOML file in UTF-8, or in UTF-16 as Windows writes it.
 func readOptions(path string) (map[string]any, error) {
-	f, err := os.Open(path)
+	f, err := os.Open(path) //nolint:gosec // the user names this file
 	if err != nil {
 		return nil, err
 	}

@@ -119,7 +119,7 @@ func sendOrder(ctx context.Context, dir string, o devOrder) (r devResult, err er
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() }) // ends the read below
 	o.Token = c.Token
-	if json.NewEncoder(conn).Encode(o) != nil || json.NewDecoder(io.LimitReader(conn, orderMax)).Decode(&r) != nil { //nolint:gosec // the token is for this port
+	if json.NewEncoder(conn).Encode(o) != nil || json.NewDecoder(io.LimitReader(conn, orderMax)).Decode(&r) != nil {
 		return r, notRunning
 	}
 	if r.Error != "" {

@@ -87,7 +87,7 @@ Operators give --cluster-secret-file or --admin-token-file, with or without a ke
 	o.bindKey()
 	o.bindPasteKey()
 	cmd.Annotations = nil // do not take options from the stored login
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			o.urls = strings.Split(strings.Join(args, ","), ",")
 		}

@@ -44,9 +44,9 @@ func TestOtherHostsIDs(t *testing.T) { //nolint:paralleltest // a whole cluster,
 	defer hosted.Close()
 	from := &host{t: t, url: hosted.URL, keys: map[string]string{"jsonbin": "a", "paste69": "b", "pastewizard": "c"}}
 	pastes, notes, bins := t.TempDir(), t.TempDir(), t.TempDir()
-	from.fetch(exitcode.OK, "paste69", pastes)
-	from.fetch(exitcode.OK, "pastewizard", notes, "--ids="+fileWith(t, "Ab3Xy9"))
-	from.fetch(exitcode.OK, "jsonbin", bins)
+	from.fetch("paste69", pastes)
+	from.fetch("pastewizard", notes, "--ids="+fileWith(t, "Ab3Xy9"))
+	from.fetch("jsonbin", bins)
 	report, _ := to.imports(exitcode.Failed, pastes)
 	same(t, "pastes and links", totals(report), [3]int{3, 0, 1})
 	contains(t, report.LeftOut[0].Reason, "not a path that ringbin uses itself")

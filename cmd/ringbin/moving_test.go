@@ -147,9 +147,9 @@ func (h *host) imports(code int, dir string, args ...string) (move.Report, strin
 }
 
 // fetch fetches the account's items of one API into a directory.
-func (h *host) fetch(code int, api, dir string, args ...string) move.Report {
+func (h *host) fetch(api, dir string, args ...string) move.Report {
 	h.t.Helper()
-	r, _ := moves(h.t, code, args, "fetch", api, dir, "--from="+h.url, "--from-key-file="+fileWith(h.t, h.keys[api]), "--per-minute=0")
+	r, _ := moves(h.t, exitcode.OK, args, "fetch", api, dir, "--from="+h.url, "--from-key-file="+fileWith(h.t, h.keys[api]), "--per-minute=0")
 	return r
 }
 
@@ -428,8 +428,8 @@ func TestFetchFromRingbin(t *testing.T) { //nolint:paralleltest // whole cluster
 		"jsonbin": {"--ids=" + fileWith(t, xl)}, "paste69": nil, "pastewizard": {"--ids=" + fileWith(t, hashes)},
 	} {
 		dir := t.TempDir()
-		first := totals(from.fetch(exitcode.OK, api, dir, args...))
-		same(t, "second fetch of "+api, totals(from.fetch(exitcode.OK, api, dir, args...)), [3]int{0, first[0], 0})
+		first := totals(from.fetch(api, dir, args...))
+		same(t, "second fetch of "+api, totals(from.fetch(api, dir, args...)), [3]int{0, first[0], 0})
 		imported, _ := to.imports(exitcode.OK, dir)
 		same(t, "import of "+api, totals(imported), first)
 	}
@@ -474,7 +474,7 @@ func TestMoveManyFiles(t *testing.T) { //nolint:paralleltest // whole clusters, 
 func TestMoveManyLinks(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	from, second, third, fetched, exported := startHost(t, 0), startHost(t, 0), startHost(t, 0), t.TempDir(), t.TempDir()
 	links := from.addPastes(1000)
-	from.fetch(exitcode.OK, "paste69", fetched)
+	from.fetch("paste69", fetched)
 	second.imports(exitcode.OK, fetched)
 	moves(t, exitcode.OK, second.user, "export", exported)
 	imported, _ := third.imports(exitcode.OK, exported)

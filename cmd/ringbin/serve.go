@@ -59,12 +59,7 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	inGroup(f, "This node", func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.DataDir, "data-dir", "", "directory of the node's data (required)")
-		f.StringVar(&cfg.Name, "name", "", "stable name; default: host and RPC port")
-		f.StringVar(&cfg.Zone, "zone", "", "failure domain: copies go to distinct ones")
-		f.Uint64Var(&cfg.Capacity, "capacity", 100, "share of the bytes, relative to other nodes")
-	})
+	inGroup(f, "This node", func(f *pflag.FlagSet) { nodeFlags(f, &cfg) })
 	inGroup(f, "Cluster", func(f *pflag.FlagSet) { clusterFlags(f, &cfg, &secret) })
 	inGroup(f, "Addresses", func(f *pflag.FlagSet) { addressFlags(f, &cfg) })
 	inGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
@@ -129,6 +124,14 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
 	}
 	return cmd
+}
+
+// nodeFlags adds the options that describe the node itself.
+func nodeFlags(f *pflag.FlagSet, c *node.Config) {
+	f.StringVar(&c.DataDir, "data-dir", "", "directory of the node's data (required)")
+	f.StringVar(&c.Name, "name", "", "stable name; default: host and RPC port")
+	f.StringVar(&c.Zone, "zone", "", "failure domain: copies go to distinct ones")
+	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the bytes, relative to other nodes")
 }
 
 // clusterFlags adds the options that make a node a member of a cluster.

@@ -164,8 +164,10 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
 	p := s.provider
 	if p.UserRole != "" && !person.Has(p.UserRole) && !person.Has(p.AdminRole) {
-		err := s.state.Run(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject})
-		return meta.Key{}, cmp.Or(err, s.roleMissing(person, p.UserRole))
+		if err := s.state.Run(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {
+			return meta.Key{}, err
+		}
+		return meta.Key{}, s.roleMissing(person, p.UserRole)
 	}
 	address, verified := addressOf(person)
 	admit := meta.AdmitIdentity{

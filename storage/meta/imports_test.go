@@ -55,8 +55,11 @@ func TestImportTakesNoUsedID(t *testing.T) {
 	}
 	native := mustBe[Bin](w, w.newBin(1))
 	for _, c := range []Command{
-		DeletePaste{ID: "old-paste"}, DeleteLink{ID: "old-link"}, DeleteNote{Hash: "Ab3Xy9", Account: "ann"},
-		DeleteBin{ID: oldOrigin.ID}, DeleteBin{ID: native.ID},
+		DeletePaste{ID: "old-paste"},
+		DeleteLink{ID: "old-link"},
+		DeleteNote{Hash: "Ab3Xy9", Account: "ann"},
+		DeleteBin{ID: oldOrigin.ID},
+		DeleteBin{ID: native.ID},
 	} {
 		w.must(c)
 	}

@@ -249,14 +249,14 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 // quotaItems returns how many items an entry counts for in a quota. Long texts count as one item per KiB.
 func (e entry) quotaItems() int64 {
 	length := 0
-	switch {
-	case e.Kind == moving.Collection || e.Kind == kindBucket:
+	switch e.Kind { //nolint:exhaustive // the other kinds count as one item
+	case moving.Collection, kindBucket:
 		return 0
-	case e.Kind == kindFile:
+	case kindFile:
 		length = 2 * len(e.Name) // the metadata stores each name twice
-	case e.Kind == moving.Link:
+	case moving.Link:
 		length = len(e.Target) + len(e.Name)
-	case e.Kind == kindObject:
+	case kindObject:
 		length = len(e.ID)
 		for name, value := range e.Headers {
 			length += len(name) + len(value)
@@ -327,7 +327,7 @@ func (im *importer) putItem(ctx context.Context, operator *client.Client, e entr
 	if err := im.dir.verify(e); err != nil {
 		return false, err
 	}
-	line, err := json.Marshal(e.Item)
+	line, err := json.Marshal(e.Item) //nolint:gosec // Password is a hash, which the new cluster needs
 	if err != nil {
 		return false, leaveOutf("%w", err)
 	}

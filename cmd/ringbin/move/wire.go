@@ -155,7 +155,7 @@ type download struct {
 func (d download) Read(p []byte) (int, error) {
 	n, err := d.body.Read(p)
 	d.progress()
-	if err != nil && err != io.EOF { //nolint:errorlint // never wrapped
+	if err != nil && err != io.EOF {
 		err = itemError{error: fmt.Errorf("the download broke off: %w", err), again: true}
 	}
 	return n, err
