@@ -189,7 +189,7 @@ func (l Logins) Visitor(c accounts.Caller) Visitor {
 // OperatorVisitor describes the operator, whose login ends at a time in Unix milliseconds.
 func OperatorVisitor(now, ends int64) Visitor {
 	return Visitor{
-		Name: "Operator", Note: span(ends-now, "ends now", "%s"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
+		Name: "Operator", Note: span(ends-now, "ends now", "%s left"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
 	}
 }
 
