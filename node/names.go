@@ -22,8 +22,8 @@ import (
 // host name, so a generated name can be taken. It then gets a number, as in
 // HOST-8081-2. The address book keeps the name through restarts.
 
-// wantedName returns the operator's name for this node, or else the generated one
-// without a number.
+// wantedName returns the node name that the operator configured, or else the default name
+// without the numeric suffix that makes it unique.
 func (n *Node) wantedName() string {
 	if n.cfg.Name != "" {
 		return n.cfg.Name

@@ -15,7 +15,7 @@ const streamBytesMax = 1 << 20
 
 // Streams is a transport for memberlist that limits incoming streams with a Limiter. memberlist itself reads
 // from any number of streams, and waits 10 s for each. It does not report when a stream's sender has proven
-// its membership. So each stream holds its place until memberlist closes it.
+// its membership. So a stream's slot in the Limiter can't be freed then, and is held until the stream closes.
 type Streams struct {
 	memberlist.NodeAwareTransport
 	limiter *Limiter

@@ -105,8 +105,8 @@ func (s *Service) takeRequest(ctx context.Context, c accounts.Caller, quota int6
 			return err
 		}
 		b.left, b.until = got.Requests, time.UnixMilli(got.Until)
-		// This node's clock may reach the next month before the cluster's. The block is
-		// then already over, and without this line each request would reserve another.
+		// This node's clock may enter the next month before the cluster's clock does. The reserved
+		// block of quota would then arrive expired, and each request would reserve another.
 		if soon := now.Add(time.Second); b.until.Before(soon) {
 			b.until = soon
 		}

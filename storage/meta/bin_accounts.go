@@ -181,7 +181,7 @@ func (c *check) binAccounts() {
 }
 
 // queue reads the scheduled removals in tableDue into the map c.waiting, without their
-// times. The method waits then looks a removal up in memory, which saves a read.
+// times. So c.waits can look a removal up without reading the database.
 func (c *check) queue() {
 	c.waiting = map[string]bool{}
 	table.Scan(c.r, []byte{tableDue}, func(k, _ []byte) bool {

@@ -61,8 +61,8 @@ func (n Note) Forgotten(now, keepDays int64) bool {
 
 func (n Note) keptUntil(keepDays int64) int64 { return n.Expires + keepDays*dayMillis }
 
-// redacted returns the note without everything that a burn erases. Answers to commands
-// contain notes only in this form, because the state stores answers for some time.
+// redacted returns the note with those fields cleared that burning erases. Commands return notes
+// only in this form, because their results are stored for a while and would outlast the burning.
 func (n Note) redacted() Note {
 	n.Title, n.Password, n.CID, n.Sealed = "", "", storage.CID{}, nil
 	return n

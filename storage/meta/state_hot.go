@@ -16,9 +16,9 @@ type recordCache struct {
 	shown    table.Recent[storage.CID, shown]
 }
 
-// shown is the cached metadata of content that has an unexpired upload. It is valid while from <=
-// now < until, because the uploads that determine Uploaded and Expires do not expire in this
-// period.
+// shown is the cached metadata of content that has an unexpired upload. It is valid in the interval
+// [from, until): in that time, none of the uploads that determine Blob.Uploaded and Blob.Expires
+// expires.
 type shown struct {
 	Blob
 	from, until int64

@@ -249,8 +249,8 @@ const (
 	objectACLs = "programs that choose the ACL of each upload could not use a bucket with another one"
 )
 
-// pastDate is the reason for corrections of fixed expiry dates, which were in the future only at
-// the time of the release.
+// pastDate is the reason for replacing a hard-coded expiry date in an older release's dialogue. The
+// date was in the future when that release was made.
 const pastDate = "an expiry must lie ahead"
 
 // parseReleased reads a dialogue of an older release and applies its corrections.

@@ -399,9 +399,9 @@ func (cl *worker) keepKeys() error {
 	return nil
 }
 
-// use checks the current key with a write: it extends content that does not exist. The cluster
-// always refuses this write, and decides the refusal in the order of the Raft log. The status shows
-// whether the key is valid: 404 means a valid key, and 401 a revoked one.
+// use checks the current key by extending the expiry of content that does not exist. The write
+// always fails, but it goes through the Raft log, so the answer is never stale. 404 means a valid
+// key, and 401 a revoked one.
 func (cl *worker) use() error {
 	nothing := storage.SumCID(cl.bytes(200))
 	o := history.Operation{Object: history.KeyObject(cl.key.ID), Client: cl.id, What: "use", Call: cl.w.History.Now()}
