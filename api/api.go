@@ -47,14 +47,14 @@ type root struct {
 // dialect is one HTTP API, or the web pages of an API.
 type dialect struct {
 	has    func(r *http.Request) bool // reports whether a request belongs to this API by its path or signature
-	claims func(r *http.Request) bool // for shared paths: reports whether the id is this API's; may be nil
+	claims func(r *http.Request) bool // reports whether this API owns the id in a shared path; may be nil
 	serve  func(w http.ResponseWriter, r *http.Request)
 	fail   func(w http.ResponseWriter, r *http.Request, err error)
-	// If strangers is not "", root applies the rate limit per client address, and logs refused
-	// requests under this API name. It is "" for APIs that apply this limit themselves.
+	// strangers is the API's name in the log. If it is set, root.ServeHTTP rate-limits requests by
+	// client address. It is "" for APIs that apply this limit themselves.
 	strangers string
-	// keys is true if the API accepts keys in headers. Root then does not rate-limit requests with a known
-	// key. The API counts them against the limit of the key, or else with [web.CountStranger].
+	// keys is true if the API accepts keys in headers. root.ServeHTTP then does not rate-limit requests
+	// with a known key. The API counts them against the limit of the key, or else with [web.CountStranger].
 	keys bool
 }
 
@@ -109,7 +109,7 @@ func byPath(has func(path string) bool) func(*http.Request) bool {
 	return func(r *http.Request) bool { return has(r.URL.Path) }
 }
 
-// ServeHTTP asks the APIs in turn. The first that knows the path, the id or the signature answers.
+// ServeHTTP passes a request to the first API that recognizes its path, its paste id or its S3 signature.
 func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, d := range rt.dialects {
 		if !d.has(r) && (d.claims == nil || !d.claims(r)) {
@@ -177,7 +177,7 @@ func codesOnly(h node.Health) any {
 
 func inFull(h node.Health) any { return h }
 
-// isHealth reports whether a path is one of healthRoutes.
+// isHealth reports whether a path is that of a health check.
 func isHealth(path string) bool { return path == "/livez" || path == "/readyz" || path == "/healthz" }
 
 // healthRoutes returns the routes by which supervisors, load balancers and people check a node.

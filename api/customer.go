@@ -27,9 +27,9 @@ func newCustomers(s *node.Service) *customers {
 	return &customers{s: s, strangers: make(chan struct{}, strangersMax)}
 }
 
-// enter finds the account or the address that a request counts for, and counts the request until leave is called. It
-// returns the request with this customer in its context. If the customer has too many open requests, the error is
-// KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
+// enter counts a request as open for its customer (an account or a client's address) until leave is called. It
+// returns the request with this customer in its context. If the customer has too many open requests, the error
+// is KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
 func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), err error) {
 	settings, rec := c.s.Settings(), web.RecordOf(r)
 	account, isOperator := c.knownKey(r)
@@ -52,7 +52,7 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 	if err != nil {
 		return r, nil, err
 	}
-	if !isOperator && !s3.Signed(r) { // for a signed S3 request, Become finds the account before any work
+	if !isOperator && !s3.Signed(r) { // a signed S3 request moves to its account's limit before any work
 		select {
 		case c.strangers <- struct{}{}:
 			counted := own
@@ -66,15 +66,16 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 	return with, leave, nil
 }
 
-// placed returns a copy of r whose context holds the customer and the request's slot (a place). The function
-// own frees that slot. leave frees the slot that the request holds at the time, since Become may swap it.
+// placed returns a copy of r whose context holds the customer and the request's slot in the
+// concurrency limit. The argument `own` frees that slot. The result `leave` frees whichever slot
+// the request holds when it is called, because customers.Become may swap the slot.
 func placed(r *http.Request, who share.Customer, own func()) (with *http.Request, leave func()) {
 	at := &place{leave: own}
 	return r.WithContext(context.WithValue(share.WithCustomer(r.Context(), who), placeKey{}, at)), func() { at.leave() }
 }
 
-// knownKey returns the account of the first known key in a request's headers, or whether the
-// request has the operator's token.
+// knownKey looks for the first known secret in a request's headers. For a key it returns the key's
+// account. For the operator's token or the backup token it sets isOperator.
 func (c *customers) knownKey(r *http.Request) (account string, isOperator bool) {
 	for _, secret := range secretsOf(r.Header) {
 		if account := c.s.Accounts.AccountOf(secret); account != "" {

@@ -19,7 +19,7 @@ import (
 // does any work for them.
 const (
 	requestsMax  = 4096
-	strangersMax = requestsMax - requestsMax/4 // requests without a known key; the rest is kept for accounts
+	strangersMax = requestsMax - requestsMax/4 // requests without a known key; the other slots are for accounts
 )
 
 // requestIDMax is the length of the longest request id that a client may choose.
@@ -39,9 +39,8 @@ type front struct {
 	// isQuick reports whether a request is answered at once, from memory, and so needs no slot in
 	// f.places. If it is nil, all requests need a slot.
 	isQuick func(*http.Request) bool
-	// enter counts a request for its account or its client's address, and limits how many requests
-	// each of them may have open. If it is nil, as on the operator's port, open requests have no
-	// limit.
+	// enter limits how many requests one account or one client address may have open. If it is nil, as
+	// on the admin port, there is no such limit.
 	enter   func(*http.Request) (with *http.Request, leave func(), err error)
 	linger  *web.Linger
 	onPanic func(value any, stack []byte)
@@ -85,7 +84,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if trapped {
 			panic(http.ErrAbortHandler)
 		}
-		f.linger.After(sent) // last, because the request is over and no longer counts against requestsMax
+		f.linger.After(sent) // may wait, so it runs last, when the request's slot is free
 	}()
 	own, leave, err := f.admit(r)
 	if err != nil {
@@ -97,7 +96,8 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.next.ServeHTTP(sent, own)
 }
 
-// admit takes one of the node's request slots, and counts the request for its customer with f.enter. leave undoes both.
+// admit takes one of the node's request slots, and one slot in the limit of the request's account
+// or client address. The result `leave` frees both.
 func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err error) {
 	if f.isQuick != nil && f.isQuick(r) {
 		return r, func() {}, nil

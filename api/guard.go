@@ -39,10 +39,9 @@ func fitHeader(r *http.Request) bool {
 	return fits()
 }
 
-// guard protects browsers from uploaded content, which has the same host as the pages. It also
-// reports clients that send X-Forwarded-For without being a trusted proxy. The node's health report
-// can then name a proxy that the operator forgot to configure. It runs before all routes of the
-// public port.
+// guard protects browsers from uploaded content, which has the same host as the pages. It runs before
+// all routes of the public port. It also reports clients that send X-Forwarded-For without being a
+// trusted proxy. The node's health report can then name a proxy that the operator forgot to configure.
 //
 // It refuses to serve content as the script of a service worker. Such a script would answer all
 // later requests of that browser to this host, forms and logins included. Browsers send the header

@@ -7,8 +7,8 @@ import (
 	"ringbin/api/site"
 )
 
-// ownPaths returns a function that reports whether a node answers /ID with something other than
-// a paste. Imports refuse such ids.
+// ownPaths returns a function that reports whether a paste id is reserved, because the path /<id>
+// serves something other than a paste. An imported item must not have such an id.
 func ownPaths(pastes *paste69.Dialect) func(id string) bool {
 	return func(id string) bool {
 		path := "/" + id

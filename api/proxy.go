@@ -9,9 +9,9 @@ import (
 	"ringbin/node"
 )
 
-// watchLinks helps the operator to notice that links in answers do not lead back to the reverse
-// proxy. It reports the affected requests to the node's health. It also sets Content-Location on
-// /healthz, which "ringbin doctor" compares with the URL that it requested.
+// watchLinks detects a misconfigured reverse proxy: one whose visitors get links with the wrong
+// scheme or host. It records such requests for the node's health report. It also sets
+// Content-Location on /healthz, which "ringbin doctor" compares with the URL that it requested.
 func watchLinks(s *node.Service, w http.ResponseWriter, r *http.Request) {
 	cfg := s.Config()
 	if r.URL.Path == "/healthz" {
@@ -22,9 +22,9 @@ func watchLinks(s *node.Service, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// wrongLinks returns why links in the answer to a request would not lead back to the proxy that sent
-// it. It returns "" if they would, or if the request shows no sign of a proxy. The texts contain
-// nothing of the request, because clients choose its headers.
+// wrongLinks returns why links in the answer to a request would not lead back to the proxy that
+// sent it. It returns "" if they would, or if the request shows no sign of a proxy. The result
+// never quotes the request, because clients control its headers.
 func wrongLinks(r *http.Request, cfg node.Config) string {
 	// By default, nginx adds no forwarding header. It is recognized by HTTP/1.0 with "Connection:
 	// close", which other HTTP/1.0 clients have no reason to send.
@@ -37,7 +37,7 @@ func wrongLinks(r *http.Request, cfg node.Config) string {
 	switch {
 	case scheme == "http" && !web.FromProxy(r, cfg.TrustedProxies) && strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https"):
 		return "visitors come by https, and get links with http: the node does not trust the proxy"
-	case web.IsLoopbackHost(r.Header.Get("X-Forwarded-Host")): // the visitor asked for that host, as scanners do
+	case web.IsLoopbackHost(r.Header.Get("X-Forwarded-Host")): // no fault: the visitor itself asked for a loopback host
 	case web.IsLoopbackHost(host) && (!forwarded || isRemote(r)):
 		return "visitors get links to their own machine, such as 127.0.0.1: the proxy does not pass on the header Host"
 	}

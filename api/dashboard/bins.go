@@ -18,7 +18,7 @@ import (
 const collectionsMax = 50
 
 type shelf struct {
-	Name string // of a collection; "": bins without one
+	Name string // name of the collection; "": the bins that are in no collection
 	Bins []thing
 }
 
@@ -69,7 +69,7 @@ func (d *Dashboard) createBin(v *forms.Visit) error {
 type binPage struct {
 	thing
 
-	ID, Label string // Label is its name; empty: it has none
+	ID, Label string // Label is the bin's name, or "" if it has none
 	Revision  uint64
 	Stored    string // the latest record
 	// Typed is the record that the visitor tried to save. Lost reports that somebody else has
@@ -120,7 +120,8 @@ func (d *Dashboard) saveBin(v *forms.Visit) error {
 	return placed(record, err)
 }
 
-// placed replaces err by an error with the line and column of the JSON syntax error in record, if both exist.
+// placed locates a JSON syntax error for the user. If err is not nil and record is malformed, it
+// returns an error with the line and column. Otherwise it returns err.
 func placed(record []byte, err error) error {
 	fault, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(record, new(json.RawMessage)))
 	if err == nil || !bad {

@@ -35,7 +35,7 @@ type filePreview struct {
 	Truncated bool   // the page has only the start of a text
 	Versions  string // path of the old versions; "": there are none
 
-	Public string // URL under which everybody can read the file; "": they can't
+	Public string // public URL of the file; "": it has none
 	Signed string // a presigned URL that was just created
 	Life   string // how long Signed is valid
 }
@@ -134,8 +134,9 @@ func (d *Dashboard) linkFile(v *forms.Visit) error {
 	return d.showFile(v, link, v.Field("life"))
 }
 
-// object sends the bytes of an object, or of one of its versions. They are a download, unless the file's page
-// embeds them as a preview. Scripts in them are blocked, because they would run with the origin of this site.
+// object sends the bytes of an object, or of one of its versions. It sends them as an attachment,
+// unless the file's page embeds them as a preview. Scripts in the content are blocked, because they
+// would run with the origin of this site.
 func (d *Dashboard) object(v *forms.Visit) error {
 	o, content, err := d.s.Objects.Open(v.R.Context(), v.Caller, objects.Name{Bucket: v.Params.ByName("name"), Key: v.Field("key"), Version: v.Field("version")})
 	if err != nil {

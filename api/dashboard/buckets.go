@@ -47,7 +47,7 @@ func (b bucket) Keeps() bool { return b.Versioning == objects.VersionsEnabled }
 type place struct {
 	Folder  string
 	Here    string   // the last part of Folder; at the top level, the name of the bucket
-	Above   []folder // the bucket and the folders that contain it
+	Above   []folder // breadcrumbs: the bucket, then each parent folder
 	Folders []folder
 }
 
@@ -58,7 +58,8 @@ func folderPath(page, prefix string) string {
 	return page + "?" + url.Values{"folder": {prefix}}.Encode()
 }
 
-// placeIn returns a folder with links to its parents and subfolders. The links lead to the path in the argument page.
+// placeIn returns a folder with links to its parents and subfolders. The argument `page` is the URL
+// path of all these links, which differ only in their query.
 func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) place {
 	at := func(prefix, name string) folder { return folder{name, v.Path(folderPath(page, prefix))} }
 	p := place{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(lastName(prefix), "/"), bucket)}
@@ -76,7 +77,7 @@ func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) pla
 	return p
 }
 
-// findShared finds out what the policy of the bucket lets everybody read.
+// findShared fills in the fields of p that show which folders the bucket policy makes public.
 func (p *folderPage) findShared(v *forms.Visit) {
 	p.Listed = p.Allows("", objects.ActList, p.Folder)
 	for _, g := range p.Grants {

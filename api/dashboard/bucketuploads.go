@@ -68,7 +68,7 @@ func about(name string, err error) error {
 	return &storage.Error{Op: "dashboard.about", Kind: storage.KindOf(err), Text: name + ": " + message, Err: err}
 }
 
-// explained replaces the errors about the name of a file by texts for people.
+// explained adds a message for users to an error about a file's name. It returns other errors unchanged.
 func explained(err error) error {
 	text := map[string]string{
 		"precondition_failed": "There is a file of this name. Tick “Replace files of the same name” to replace it",

@@ -27,7 +27,7 @@ const composePath = "/submit"
 func IsCompose(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == composePath }
 
 // Compose makes a paste from the form on the front page, with or without a login. A paste with a
-// password, or one that burns after reading, becomes a note of PasteWizard.
+// password, or one that burns after reading, is stored as a note (PasteWizard's kind of paste).
 func (d *Dashboard) Compose(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Route, rec.Path, rec.Render = "dashboard", composePath, composePath, d.WriteError
@@ -48,8 +48,9 @@ func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// Only a user who is logged in can make notes. The page's script sends note=0 in the query for a plain
-	// paste. Without that hint the body is read twice, because the options may come after the text.
+	// Only a logged-in user can make a note (a paste with a password or burn after reading). The page's
+	// script sends note=0 in the query for a plain paste. Without that hint the body is read twice,
+	// because the options may come after the text.
 	if user.Account == "" || r.URL.Query().Get("note") == "0" {
 		return d.s.CreatePaste(w, r, user)
 	}
@@ -97,8 +98,8 @@ func (d *Dashboard) createNote(w http.ResponseWriter, r *http.Request, user acco
 	return web.WriteJSON(w, http.StatusOK, map[string]any{"success": true, "url": link})
 }
 
-// readNote reads the form. isNote reports whether the options need a note: a password, or burn
-// after reading. If the argument content is false, readNote skips the text.
+// readNote parses the form for new pastes. isNote reports whether it asks for a password or burn after
+// reading, which only notes support. If the argument `content` is false, readNote skips the text.
 func (d *Dashboard) readNote(body io.Reader, contentType string, content bool) (n notes.NewNote, isNote bool, err error) {
 	parts, err := fields.Multipart(body, contentType)
 	if err != nil {
@@ -152,7 +153,7 @@ func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
 	return nil
 }
 
-// readText reads the text of a note. Browsers send each line end as CRLF, whatever the user typed.
+// readText reads the text of a note. In typed text it turns CRLF into LF, because browsers send all line ends as CRLF.
 func (d *Dashboard) readText(f *fields.Field, n *notes.NewNote) error {
 	limit := d.s.Settings().PasteWizard.ContentMaxBytes
 	text, err := io.ReadAll(io.LimitReader(f.Value, limit+1))

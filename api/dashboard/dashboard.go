@@ -29,16 +29,16 @@ type services struct {
 	APIs
 }
 
-// APIs holds functions of the HTTP API packages that handle forms of the dashboard, because these
-// packages validate the fields. Each acts for the user who is logged in.
+// APIs holds the functions through which the dashboard passes its forms to the HTTP API packages.
+// These packages validate the fields. Each function acts for the user who is logged in.
 type APIs struct {
 	// CreatePaste makes a paste from the form for new pastes, and answers the request.
 	CreatePaste func(w http.ResponseWriter, r *http.Request, c accounts.Caller) error
 	Shorten     func(r *http.Request, c accounts.Caller, target, title, ending, expiresIn string) (pastes.Link, error)
 	// Redirect changes the target of a short link.
 	Redirect func(r *http.Request, c accounts.Caller, id, target, title string) error
-	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. b.Revision is the
-	// revision to which the change applies.
+	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
+	// still have the revision b.Revision.
 	SaveBin func(r *http.Request, c accounts.Caller, b bins.Bin, record []byte) (bins.Bin, error)
 	// ShareFolder lets everybody read the files of a bucket whose names begin with folder. If
 	// shared is false, it withdraws that access.
@@ -77,7 +77,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		panic(err) // the templates are part of the program
 	}
 	d := &Dashboard{s: services{s, apis}, logins: site.Logins{Accounts: s.Accounts}, code: highlight.New(highlight.TimeMax)}
-	// In a form, encoding turns one byte of a file name into up to 5 bytes, and a quote in a record into 3.
+	// Size limits of forms. URL encoding turns a byte of a file name into up to 5 bytes, and a quote in JSON into 3.
 	ticks := func() int64 { return filesPerPage*5<<10 + 64<<10 }
 	record := func() int64 { return 3*s.Settings().JSONBin.RecordMaxBytes + 64<<10 }
 	d.Handler = forms.New(forms.Options{
@@ -114,7 +114,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 	return d
 }
 
-// IsPage reports whether a path is one of the dashboard.
+// IsPage reports whether a path belongs to the dashboard.
 func IsPage(path string) bool {
 	return path == site.DashboardPath || strings.HasPrefix(path, site.DashboardPath+"/")
 }

@@ -15,8 +15,8 @@ import (
 type filePage struct {
 	thing
 
-	Extensions []extension // offers to keep an upload longer
-	Ready      site.Ready  // of an upload
+	Extensions []extension // options, with prices, for keeping an upload longer
+	Ready      site.Ready  // the card with the link to share; only for uploads
 }
 
 // extension is an offer to keep an upload for some days more.
@@ -67,7 +67,7 @@ func (d *Dashboard) file(v *forms.Visit) error {
 	return state.NotFound("dashboard.file")
 }
 
-// ownNote finds a note of the caller's account. It does not ask for its password.
+// ownNote finds a note of the caller's account. The note's password is not required.
 func (d *Dashboard) ownNote(v *forms.Visit, hash string) (notes.Note, error) {
 	n, err := d.s.Notes.CheckNote(v.R.Context(), notes.NoteReader{Caller: v.Caller}, hash)
 	if err == nil && n.Account != v.Caller.Account {
@@ -76,7 +76,7 @@ func (d *Dashboard) ownNote(v *forms.Visit, hash string) (notes.Note, error) {
 	return n, err
 }
 
-// keepFile changes how long something is kept.
+// keepFile changes the expiry of the paste, note or upload in the path.
 func (d *Dashboard) keepFile(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	if v.Params.ByName("kind") == kindUpload {
@@ -111,9 +111,9 @@ func (d *Dashboard) keepFile(v *forms.Visit) error {
 	return err
 }
 
-// chosenExpiry reads the form "Keep it for". It returns nil if the form changes nothing. The callback present
-// returns the item's current expiry in Unix milliseconds, or 0 for never. An earlier expiry must be
-// confirmed: the visitor sends the form again, with the same choice in the field "sooner".
+// chosenExpiry reads the form "Keep it for". It returns nil if the form changes nothing. The callback
+// `present` returns the item's current expiry in Unix milliseconds, or 0 for never. An earlier expiry
+// must be confirmed: the visitor sends the form again, with the same choice in the field "sooner".
 func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry, error) {
 	chosen := v.Field("expires_in")
 	if chosen == "" {
@@ -142,7 +142,7 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	}
 }
 
-// noteExpiry converts the lifetime of a paste to that of a note.
+// noteExpiry converts a paste's expiry to the type that notes use. A month counts as 30 days.
 func noteExpiry(e pastes.Expiry) notes.NoteExpiry {
 	const month = 30 * 24 * time.Hour
 	return notes.NoteExpiry{Never: e.Never, Span: time.Duration(e.Months)*month + time.Duration(e.Seconds)*time.Second}

@@ -24,7 +24,7 @@ type folderPage struct {
 	Columns []column
 	Search  string
 	Next    string // path of the next page; "": there is none
-	Total   int64  // entries that fit the search, if there is one
+	Total   int64  // number of entries that match; set only for a search or a custom order
 	Cut     bool   // the search stopped before it had read all names
 
 	Quota, Free int64 // the account's quota and what is left of it, in bytes; 0: it has no quota
@@ -50,7 +50,7 @@ type row struct {
 	Name   string // without the folder
 	Path   string // of its page
 	Bytes  string // path of a file's bytes
-	Link   string // URL under which everybody can read it; "": they can't
+	Link   string // public URL of the file; "": it has none
 	Ticked bool
 }
 

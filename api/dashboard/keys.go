@@ -17,7 +17,7 @@ import (
 // credentialsMax is how many keys and logins the pages list.
 const credentialsMax = 1000
 
-// credentials lists the caller's keys of all APIs, each followed by its logins.
+// credentials lists the caller's keys of all APIs, each followed by the web logins that were opened with it.
 func (d *Dashboard) credentials(v *forms.Visit) (all []accounts.Credential, err error) {
 	for cursor := ""; len(all) < credentialsMax; {
 		page, err := d.s.Accounts.Credentials(v.R.Context(), v.Caller, v.Caller.Account, state.PageMax, cursor)
@@ -65,7 +65,7 @@ var keyChoices = []keyChoice{
 type keysPage struct {
 	Fresh   string // a key that was just created; no other page ever shows it
 	Keys    []keyRow
-	Manages bool // the login may manage the keys
+	Manages bool // the visitor may manage the account's keys
 	Choices []keyChoice
 	API     string // the API of the key in Fresh, and the choice that is preselected
 }
@@ -78,7 +78,7 @@ func (p keysPage) Chosen() string {
 	return p.Choices[0].API
 }
 
-// S3Key returns the two parts of a fresh key for buckets: its id and its secret.
+// S3Key splits the S3 key that was just created into its access key id and its secret.
 func (p keysPage) S3Key() []string {
 	id, secret, _ := strings.Cut(p.Fresh, " ")
 	return []string{id, secret}
@@ -87,7 +87,7 @@ func (p keysPage) S3Key() []string {
 type keyRow struct {
 	accounts.Credential
 
-	Own bool // the visitor is logged in with it
+	Own bool // the visitor logged in with this key
 }
 
 // Master reports whether the key is the account's master key.
@@ -163,7 +163,7 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 	return err
 }
 
-// showKey lets the next page show a new key once, with an example of its use.
+// showKey redirects to the page of keys, which shows the new key's secret once, with an example of its use.
 func showKey(v *forms.Visit, api, secret string) {
 	v.Next = "/dashboard/keys?" + url.Values{"api": {api}}.Encode()
 	site.KeepSecret(v.W, v.Next, secret)
@@ -192,7 +192,7 @@ func (d *Dashboard) findKey(v *forms.Visit) (accounts.Credential, error) {
 	return all[i], nil
 }
 
-// key shows a key, which can be renamed or revoked.
+// key shows the page of one key, where the user can rename or revoke it.
 func (d *Dashboard) key(v *forms.Visit) error {
 	c, err := d.findKey(v)
 	if err != nil {
@@ -229,7 +229,7 @@ type revokedPage struct {
 	Left []keyRow
 }
 
-// revokeKey revokes a key. If keys that were created with it still work, it lists them on a page.
+// revokeKey revokes a key. If other keys were created with that key and still work, it shows a page that lists them.
 func (d *Dashboard) revokeKey(v *forms.Visit) error {
 	v.Next = "/dashboard/keys"
 	r, err := d.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("created") != "")

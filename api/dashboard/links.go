@@ -29,7 +29,7 @@ func (d *Dashboard) links(v *forms.Visit) error {
 	return v.Show("links", "Links", page)
 }
 
-// sparkDays is the number of days whose clicks a row shows.
+// sparkDays is how many days the sparkline of clicks covers, in each row of the list of links.
 const sparkDays = 14
 
 type linksPage struct {

@@ -12,11 +12,11 @@ import (
 	"ringbin/node/lists"
 )
 
-// perPage is the number of things on a page of a list.
+// perPage is the number of items on a page of a list.
 const perPage = 50
 
 // mixedPagesMax limits the pages of the list that mixes pastes, notes and uploads, because building
-// one page reads all pages before it. The list of one kind has no such limit.
+// one page reads all pages before it. A list of only one kind of item has no such limit.
 const mixedPagesMax = 40
 
 type filesPage struct {
@@ -28,7 +28,7 @@ type filesPage struct {
 	Next, Last int    // numbers of the next and the previous page; 0: there is none
 	Cursor     string // of the next page of uploads; "": there is none
 	Deeper     bool   // the mixed list ends here, but the lists of single kinds have more items
-	UploadsCut int64  // number of uploads that were searched and sorted, if there are more; else 0
+	UploadsCut int64  // if only the newest uploads were searched and sorted, their number; else 0
 }
 
 // order reads a list's page number, sort order and search text from the URL.
@@ -87,8 +87,8 @@ func (d *Dashboard) files(v *forms.Visit) error {
 	return v.Show("files", "Files and pastes", page)
 }
 
-// mixed fills a page that must be sorted in memory, because no index has its order. That is the
-// list of all kinds, or a list of uploads that is searched or sorted.
+// mixed fills a page that must be sorted in memory, because no index has its order. It serves the
+// combined list of pastes, notes and uploads, or a list of uploads that is searched or sorted.
 func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
 	uploads, more, err := d.uploads(v)
@@ -134,7 +134,7 @@ func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []thing) (
 	return [][]thing{things(v, p, ofPaste), things(v, n, ofNote), uploads}, pasteCount + noteCount + len(uploads), nil
 }
 
-// before returns the comparison for a value of [lists.Order.Sort]. Among equal things the newest is first.
+// before returns the comparison function for a sort key (see [lists.Order.Sort]). In a tie the newest item is first.
 func before(sort string) func(a, b thing) int {
 	return func(a, b thing) int {
 		by := 0
@@ -152,8 +152,8 @@ func before(sort string) func(a, b thing) int {
 	}
 }
 
-// merge returns the first n things of sorted lists. Each list keeps its own order, so that a longer result
-// always begins with a shorter one. Pages then neither repeat nor skip a thing.
+// merge merges sorted lists and returns the first n items. It never reorders a list, so the result for a
+// smaller n is a prefix of the result for a larger n. Paging therefore neither repeats nor skips an item.
 func merge(sorted [][]thing, compare func(a, b thing) int, n int) (all []thing) {
 	for len(all) < n {
 		first := -1

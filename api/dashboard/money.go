@@ -11,7 +11,7 @@ import (
 
 // The billing page adds up one year of ledger entries (movements), but at most movementsMax of them.
 const (
-	monthsBefore = 11 // and the current month
+	monthsBefore = 11 // months before the current one, which is also included
 	movementsMax = 10_000
 )
 
@@ -21,13 +21,13 @@ type moneyPage struct {
 	Entries []accounts.HistoryEntry
 	Cursor  string // of the next page; "": there is none
 	Months  []accounts.Month
-	Cut     int64   // number of ledger entries summed in Months if some were left out; else 0
+	Cut     int64   // if Months omits ledger entries, the number that it includes; else 0
 	Prices  []price // nil: nothing costs anything here
 }
 
 type price struct {
 	Size  int64
-	Cents [3]int64 // for each of extensionDays
+	Cents [3]int64 // the price for each period in extensionDays
 }
 
 // Words returns the label for a kind of ledger entry.

@@ -15,7 +15,7 @@ import (
 const (
 	latestMax = 6
 	endingMax = 5
-	// endingCounted is how many items of each kind (pastes, notes, links) are read to count those that expire soon.
+	// endingCounted limits the count of items that expire soon: at most this many pastes, notes and links each.
 	endingCounted = 100
 	dayMillis     = 24 * 60 * 60 * 1000
 	weekMillis    = 7 * dayMillis
@@ -26,7 +26,7 @@ const (
 )
 
 type overviewPage struct {
-	Money       bool // the login may see the balance
+	Money       bool // the visitor may see the balance
 	Balance     int64
 	Spent       int64 // this month
 	SpentMore   bool  // Spent covers only some of the month's ledger entries
@@ -34,12 +34,12 @@ type overviewPage struct {
 	Old         int64 // bytes of Stored that are old versions of files in buckets
 	Quota       int64 // 0: none
 	Count       int64
-	CountMore   bool   // there are more uploads than Count has
+	CountMore   bool   // Count is too low, because not all uploads were read
 	Kept        string // the number of items of each kind, such as "3 pastes, 1 link"
 	Latest      []thing
 	Ending      []thing
 	EndingTotal int
-	EndingMore  bool // more things may end soon than EndingTotal
+	EndingMore  bool // EndingTotal may be too low: more items may expire soon
 	Clicks      chart.Range
 	ClickSum    int64
 	Links       int
@@ -125,8 +125,8 @@ func (d *Dashboard) oldBytes(v *forms.Visit) (n int64, err error) {
 	return n, err
 }
 
-// spent returns what the account has spent this month, in cents. more reports that it has spent
-// more than that, because the month has more than movementsMax ledger entries.
+// spent returns what the account has spent this month, in cents. The result `more` is true if the
+// sum is incomplete, because the month has more than movementsMax ledger entries.
 func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
 	months, more, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0, movementsMax)
 	if len(months) > 0 {
@@ -138,7 +138,7 @@ func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
 // counted returns the number of all items, a summary such as "3 pastes, 1 link", and the number of links.
 func counted(totals map[string]int) (all int64, words string, links int) {
 	var parts []string
-	totals[kindPaste] += totals[kindNote] // people know both as pastes
+	totals[kindPaste] += totals[kindNote] // the pages call notes "pastes", too
 	for _, kind := range []struct{ name, one, many string }{
 		{kindPaste, "paste", "pastes"}, {kindUpload, "upload", "uploads"}, {kindLink, "link", "links"}, {kindBin, "bin", "bins"},
 	} {

@@ -13,7 +13,7 @@ import (
 	"ringbin/storage"
 )
 
-// deletedMax is how many files one form deletes. Above that, the page says that there are more.
+// deletedMax is how many files one request deletes. If more are selected, the page asks the user to delete again.
 const deletedMax = 100_000
 
 // createFolder makes an object whose name ends with a slash, as other clients of S3 do. It keeps the folder in
@@ -39,7 +39,7 @@ func decodedName(encoded string) string {
 	return encoded
 }
 
-// picked returns the names that are ticked.
+// picked returns the names of the files and folders whose checkboxes are ticked.
 func picked(v *forms.Visit) []string {
 	names := slices.Clone(v.Fields("pick"))
 	for i, encoded := range names {
@@ -103,7 +103,7 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 	if more {
 		return invalid(fmt.Sprintf("More than %s files can't be moved at once: tick fewer, or use an S3 client", site.Count(objects.MovedMax)))
 	}
-	// target returns the new name of a thing that is ticked.
+	// target returns the new name of a ticked file or folder.
 	target := func(name string) string {
 		switch {
 		case intoFolder:

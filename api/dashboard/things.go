@@ -19,8 +19,8 @@ import (
 
 // thing is an item of a user (paste, note, upload, short link or bin), in the common form that lists show.
 type thing struct {
-	Kind    string // as in the path of its page
-	What    string // the kind, for people
+	Kind    string // such as kindPaste; also used in the URL path of its page
+	What    string // the kind as a label for users, such as "short link"
 	Name    string
 	Link    string // absolute URL to share; "": nobody else can open it
 	More    string // path of its page on the dashboard
@@ -128,7 +128,7 @@ func things[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) thing) []
 	return all
 }
 
-// kept holds an account's first items of each kind in some sort order, and the total number of each kind.
+// kept holds the first page of each of an account's lists (pastes, notes and so on), and each list's total length.
 type kept struct {
 	things []thing
 	totals map[string]int
@@ -161,10 +161,11 @@ func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error
 	return k, nil
 }
 
-// uploadsMax is how many uploads the overview and the list of all kinds read: the newest ones.
+// uploadsMax limits how many uploads are read for the overview and for the combined list. The newest are read.
 const uploadsMax = 1000
 
-// uploads returns the caller's uploads, the newest first. more reports that the list was cut off at uploadsMax.
+// uploads returns the caller's uploads, the newest first. The result `more` is true if the list was
+// cut off at uploadsMax.
 func (d *Dashboard) uploads(v *forms.Visit) (all []thing, more bool, err error) {
 	if !v.Caller.May(accounts.Spend) {
 		return nil, false, nil
@@ -195,7 +196,7 @@ func ending(all []thing, until int64) []thing {
 	return soon
 }
 
-// rows are the data of a table of things.
+// rows is the input of the template that renders a table of items.
 type rows struct {
 	Visit  *forms.Visit
 	Things []thing

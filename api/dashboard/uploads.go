@@ -29,8 +29,8 @@ func (d *Dashboard) newUpload(v *forms.Visit) error {
 	return v.Show("upload", "Upload a large file", uploadPage{Max: d.s.Settings().MaxUploadBytes, Days: extensionDays, Prices: d.prices()})
 }
 
-// storeUpload stores the file of a form as a paid upload. The form of the upload page sends it, and so does the script
-// of the front page for files that are too large for a paste.
+// storeUpload stores the file of a form as a paid upload. The request comes from the upload page,
+// or from the front page's script if a file is too large for a paste.
 func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	u, file, err := readUpload(v.R)
 	if err != nil {
@@ -40,7 +40,7 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	if !ok {
 		mediaType = ""
 	}
-	if content.CheckFilename(file.Filename) == nil { // an odd name must not fail the upload
+	if content.CheckFilename(file.Filename) == nil { // an invalid name is dropped, and does not fail the upload
 		u.Filename = file.Filename
 	}
 	made, _, err := d.s.Content.Put(v.R.Context(), v.Caller, u, file.Value, mediaType)
@@ -57,8 +57,8 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	return web.WriteJSON(v.W, http.StatusOK, answer)
 }
 
-// readUpload reads a form up to its file. The page's script adds two fields. "cents" is the price that it has
-// shown. "call" is an idempotency key, so that a retry after a lost answer is not charged again.
+// readUpload reads a form up to its file. The page's script adds two fields. "cents" is the price that the user
+// saw, and caps the cost. "call" is an idempotency key, so that a retry after a lost answer is not charged again.
 func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
 	const op = "dashboard.readUpload"
 	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))

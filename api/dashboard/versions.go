@@ -26,16 +26,16 @@ type version struct {
 	objects.Object
 
 	Name           string // without the folder
-	Path           string // of its bytes
+	Path           string // URL path that downloads this version
 	Latest, Marker bool
 	Hides          bool // it is a delete marker, and removing it brings the file back
 	Locked         bool
 }
 
-// Pick returns the name of the file as forms send it.
+// Pick returns the object key, percent-encoded for use as a form value.
 func (v version) Pick() string { return encodedName(v.Key) }
 
-// Final reports whether the lock is in compliance mode, in which nobody can end it early.
+// Final reports whether the version's object lock is in compliance mode, in which nobody can end the lock early.
 func (v version) Final() bool { return v.Traits.Lock.Mode == objects.LockCompliance }
 
 // Day returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a lock.
@@ -116,7 +116,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	// Without its own ACL, a private file in a public bucket would become public.
+	// The copy keeps the old version's ACL. Otherwise a private file in a public bucket would become public.
 	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: objects.Traits{Access: old.Traits.Access}}
 	_, err = d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: n}, to, false)
 	return err
@@ -181,8 +181,8 @@ func (d *Dashboard) dropVersions(v *forms.Visit) error {
 	return d.s.Objects.SetVersioning(v.R.Context(), v.Caller, v.Params.ByName("name"), false)
 }
 
-// allowLocks turns on object lock for a bucket. If it is on already, allowLocks does nothing, which
-// keeps a default retention that a client has set since the page was shown.
+// allowLocks turns on object lock for a bucket. If it is on already, allowLocks does nothing. Turning
+// it on again would erase a default retention that a client has set since the page was shown.
 func (d *Dashboard) allowLocks(v *forms.Visit) error {
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil || b.Lock.On {

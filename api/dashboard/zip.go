@@ -24,8 +24,8 @@ const (
 	zipBytesMax = 10 << 30
 )
 
-// zipSelected answers with a ZIP file of what is ticked. It writes the file while it reads the objects, and does not
-// compress them: most large files are compressed already.
+// zipSelected answers with a ZIP file of the ticked files and folders. It writes the file while it
+// reads the objects, and does not compress them: most large files are compressed already.
 func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	found, more, err := d.selected(v, zipFilesMax)
 	if err != nil {
@@ -63,7 +63,7 @@ func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	return nil
 }
 
-// addToZip adds a file. It leaves out one that was deleted in the meantime.
+// addToZip adds an object to the ZIP file. It skips an object that was deleted after it was listed.
 func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, o objects.Object, name string) error {
 	o, content, err := d.s.Objects.Open(v.R.Context(), v.Caller, objects.Name{Bucket: o.Bucket, Key: o.Key})
 	if storage.KindOf(err) == storage.KindNotFound {
@@ -87,7 +87,7 @@ func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, o objects.Object, 
 // zipNames chooses the names of the files and folders in a ZIP file. The names are valid and distinct on all
 // operating systems. None of them escapes the folder into which the file is unpacked.
 type zipNames struct {
-	given map[string]string // by the key of the object or folder
+	given map[string]string // the name chosen for each key of an object or folder
 	taken map[string]bool   // names in use: in lower case, without a slash at the end
 }
 

@@ -62,8 +62,8 @@ func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.
 	return answer(w, http.StatusOK, renderShown(shown))
 }
 
-// listReports lists the reported links that wait for a decision of the operator. With the query
-// parameter link it lists only that link.
+// listReports lists the links that were reported for abuse and wait for the operator's decision.
+// With the query parameter "link" it lists only that link.
 func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	limit, at, err := web.Paging(r.URL.Query(), pageDefault, pageMax)
 	if err != nil {

@@ -20,8 +20,8 @@ const (
 	pageMax     = 100
 )
 
-// authMethod is what HashBin's deployed service calls a login with an API key. Logins on the web
-// pages begin with a key, too.
+// authMethod is the value of "auth_method" that the original HashBin service returns for an API
+// key. Logins on the web pages report it too, because they begin with a key.
 const authMethod = "apikey"
 
 func (d *dialect) session(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -101,7 +101,7 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	// HashBin's deployed service offers keys with restricted rights, and ringbin does not. A client
+	// The original HashBin service offers keys with restricted rights, and ringbin does not. A client
 	// that asks for one must not get a key with all rights.
 	for _, limit := range []string{"scopes", "caveats"} {
 		if in.Has(limit) {
@@ -112,7 +112,7 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	// The deployed service has other names for the same values.
+	// The answer repeats some values under the names that the original HashBin service uses.
 	return answer(w, http.StatusOK, struct {
 		newKeyJSON
 
@@ -154,8 +154,8 @@ func (d *dialect) makeKey(r *http.Request, c accounts.Caller, account string, in
 	return newKeyJSON{key.ID, secret, key.Name, stamp(key.Created), stampOrNull(key.Expires)}, nil
 }
 
-// daysUntil returns the lifetime in days of a key that must expire at a time or shortly before. Clients
-// of the deployed service send the time, at most five years ahead.
+// daysUntil converts a key's expiry time to a lifetime in days, rounded down. Clients of the
+// original HashBin service send such a time, at most five years ahead.
 func daysUntil(text string) (int64, error) {
 	const leapDays = 2 // the most leap days in five years
 	at, err := fields.Time(text)

@@ -61,7 +61,7 @@ func idempotency(r *http.Request, body string) (*state.Idempotency, error) {
 	return &state.Idempotency{Key: key, Request: r.Method + " " + r.URL.EscapedPath() + "?" + r.URL.RawQuery + "\n" + body}, nil
 }
 
-// or returns *v, or the fallback `another` if v is nil, which means that the body has no such member.
+// or returns the value of an optional JSON member: *v, or the fallback `another` if v is nil.
 func or[T any](v *T, another T) T {
 	if v == nil {
 		return another
@@ -69,8 +69,8 @@ func or[T any](v *T, another T) T {
 	return *v
 }
 
-// required returns *v, the value of the body's member called name. It returns an error if v is nil,
-// which means that the member is missing, or if the body is invalid.
+// required returns *v, the value of the mandatory JSON member `name`. It returns an error if the
+// member is missing (v is nil), or if the body `in` is invalid.
 func required(op string, in *web.Object, v *string, name string) (string, error) {
 	if err := in.Err(); err != nil {
 		return "", err
@@ -222,7 +222,7 @@ func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprou
 func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	type entry struct {
 		CID     *string `json:"cid"`
-		Target  *string `json:"target"` // the blocked target of short links; null if content was blocked
+		Target  *string `json:"target"` // the URL, if the entry is about short links; null if it is about content
 		Blocked bool    `json:"blocked"`
 		Reason  string  `json:"reason"`
 		At      string  `json:"at"`

@@ -34,7 +34,7 @@ func (d *dialect) asCaller(h callerHandler) web.Handler {
 	}
 }
 
-// asUser is asCaller, but without an API key it accepts a login on the web pages.
+// asUser requires a valid API key or, in a request without a key, a login cookie. It applies the caller's rate limit.
 func (d *dialect) asUser(h callerHandler) web.Handler {
 	byKey := d.asCaller(h)
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
@@ -65,8 +65,8 @@ func (d *dialect) asBackup(h callerHandler) web.Handler {
 	return d.withToken(d.s.Accounts.AuthenticateBackup, h)
 }
 
-// withToken requires a token that authenticate accepts. If the setting admin_api switches the
-// operator's endpoints off, the public port answers as if they did not exist.
+// withToken requires a token that the function `authenticate` accepts. If the setting admin_api
+// switches the operator's endpoints off, the public port answers as if they did not exist.
 func (d *dialect) withToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h callerHandler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if !d.adminPort && !d.s.Settings().AdminAPI {

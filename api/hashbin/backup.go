@@ -44,7 +44,7 @@ func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprou
 	}{true})
 }
 
-// storedBlob sends the bytes of any stored content.
+// storedBlob sends a blob by its CID, for backups. It serves any stored content, not only uploads.
 func (d *dialect) storedBlob(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	cid, err := pathCID(p)
 	if err != nil {

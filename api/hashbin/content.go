@@ -25,8 +25,8 @@ func (d *dialect) read(w http.ResponseWriter, r *http.Request, p httprouter.Para
 	return d.serve(w, r, cid, "")
 }
 
-// readRoot serves content at /CID, as the 256t convention for content identifiers requires. An
-// extension after the CID only sets the Content-Type. A malformed name gives 404.
+// readRoot serves content at /CID, as 256t, the specification of HashBin's content identifiers,
+// requires. An extension after the CID only sets the Content-Type. A malformed name gives 404.
 func (d *dialect) readRoot(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	name, ext, dotted := strings.Cut(p.ByName("file"), ".")
 	cid, err := storage.ParseCID(name)
@@ -69,8 +69,8 @@ func (d *dialect) metadata(w http.ResponseWriter, r *http.Request, p httprouter.
 	return answer(w, http.StatusOK, newItem(cid, c.Uploaded, c.Expires, c.ContentType))
 }
 
-// itemJSON describes content or the caller's reference to it. Status is always
-// "active": expired and deleted content is not listed.
+// itemJSON describes stored content, or the caller's upload of it. Status is always "active":
+// expired and deleted content is not listed.
 type itemJSON struct {
 	CID         string `json:"cid"`
 	Size        int64  `json:"size"`
@@ -108,8 +108,8 @@ func (d *dialect) references(r *http.Request, c accounts.Caller) func(limit int,
 	}
 }
 
-// uploads lists the caller's uploads in the format of HashBin's deployed service. That service also
-// reports the numbers of uploads and downloads, which ringbin does not count.
+// uploads lists the caller's uploads in the format of the original HashBin service. That service
+// also reports the numbers of uploads and downloads, which ringbin does not count.
 func (d *dialect) uploads(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	if sort := r.URL.Query().Get("sort"); sort != "" && sort != "uploaded_at_desc" {
 		return storage.Invalid("hashbin.uploads", "invalid_parameter", "sort", "uploaded_at_desc, the only order")

@@ -17,8 +17,8 @@ type credentialJSON struct {
 	Kind     accounts.KeyKind `json:"kind"`
 	Name     string           `json:"name"`
 	Scopes   []string         `json:"scopes"`
-	Buckets  []string         `json:"buckets,omitempty"` // of S3 keys that are not for all buckets
-	TokenID  *int64           `json:"token_id"`          // number of a token in PasteWizard
+	Buckets  []string         `json:"buckets,omitempty"` // the buckets that an S3 key is restricted to, if any
+	TokenID  *int64           `json:"token_id"`          // the numeric id, if the key is a PasteWizard token
 	Created  string           `json:"created"`
 	Expires  *string          `json:"expires"`   // null: never
 	LastUsed *string          `json:"last_used"` // a day; null: never
@@ -105,8 +105,8 @@ func (d *dialect) revokeCredential(w http.ResponseWriter, r *http.Request, c acc
 	return answer(w, http.StatusOK, out)
 }
 
-// createOwnS3Key makes a key of S3 for the caller's account, as the dashboard does. Only the operator
-// chooses an access key id or a secret.
+// createOwnS3Key makes an S3 key for the caller's account, as the dashboard does. It refuses a
+// request that specifies the access key id or the secret, because only the operator may choose them.
 func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {

@@ -55,7 +55,7 @@ var messages = map[string]string{
 // ErrorTexts returns the default message of each error code that clients can get.
 func ErrorTexts() map[string]string { return maps.Clone(messages) }
 
-// kindCodes has the code of each error kind, for errors whose own code is not in messages.
+// kindCodes has a fallback code for each error kind. It applies to errors whose own code is not in the map `messages`.
 var kindCodes = map[storage.Kind]string{
 	storage.KindInvalid:         "invalid_parameter",
 	storage.KindUnauthenticated: "auth_invalid",

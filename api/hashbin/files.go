@@ -16,8 +16,9 @@ import (
 
 const oneEscapedValue = "one value, with %25 for a percent sign"
 
-// queryText returns a parameter of the query that may be sent once. A parameter that is not escaped properly is an
-// error. URL.Query would skip it, and a request for one file would then affect all files with the same content.
+// queryText returns a query parameter. It returns an error if the parameter is repeated or badly
+// escaped. URL.Query would silently drop a badly escaped filename, and a request to delete one file
+// would then delete all files with the same content.
 func queryText(r *http.Request, name string) (text string, sent bool, err error) {
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		key, value, _ := strings.Cut(pair, "=")
@@ -32,7 +33,7 @@ func queryText(r *http.Request, name string) (text string, sent bool, err error)
 	return text, sent, nil
 }
 
-// namedJSON is the part of an upload's answer that is there only if its filename was stored.
+// namedJSON holds the members that the answer to an upload has only if a filename was stored.
 type namedJSON struct {
 	Filename string `json:"filename,omitempty"`
 	Former   string `json:"former_cid,omitempty"` // the content that had the filename before
@@ -46,7 +47,7 @@ func newNamed(got content.UploadResult) namedJSON {
 	return n
 }
 
-// ownItemJSON is an item of an account's own lists. Only these lists contain filenames.
+// ownItemJSON is an upload as its owner sees it in a list. Only the owner's lists contain filenames.
 type ownItemJSON struct {
 	itemJSON
 

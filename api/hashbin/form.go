@@ -94,7 +94,7 @@ func (f *formBody) field(part *fields.Field) error {
 	case err != nil:
 		return formFault(err)
 	case len(b) > fields.ValueMax:
-		details := map[string]any{part.Name: "at most 64 KiB"} // set first, since the part may be named max_bytes
+		details := map[string]any{part.Name: "at most 64 KiB"} // the next line wins if the part is named max_bytes
 		details["max_bytes"] = fields.ValueMax
 		return &storage.Error{Op: "hashbin.form", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
 	case part.Name == "retention_months":

@@ -126,7 +126,7 @@ var (
 	anyOrigin = []string{"*"}
 	exposed   = []string{"Content-Length, Content-Range, ETag, X-Request-Id"}
 	sandboxed = []string{"default-src 'none'; sandbox"}
-	byWorker  = []string{"Service-Worker"} // for Vary: caches must not answer for service workers
+	byWorker  = []string{"Service-Worker"} // value of Vary: no cache may serve content as a service worker script
 )
 
 // setAnyOrigin lets pages of any origin read an answer. The Content-Security-Policy keeps browsers
@@ -137,8 +137,8 @@ func setAnyOrigin(h http.Header) {
 	h["Content-Security-Policy"] = sandboxed
 }
 
-// options answers OPTIONS. Any origin may read content. Only origins in the setting
-// cors_origins may use the other endpoints.
+// options answers CORS preflight requests (OPTIONS). Any origin may read content. Only origins in
+// the setting cors_origins may use the other endpoints.
 func (d *dialect) options(w http.ResponseWriter, r *http.Request, allow []string) {
 	h := w.Header()
 	switch {
@@ -167,7 +167,7 @@ func isPublicRead(u *url.URL) bool {
 }
 
 // allowListedOrigin lets a page read the answer if the setting cors_origins has the page's origin.
-// It reports whether the setting has it.
+// It reports whether the origin is allowed.
 func (d *dialect) allowListedOrigin(w http.ResponseWriter, r *http.Request) bool {
 	h := w.Header()
 	if !web.AllowOrigin(h, r, d.s.Settings().CORSOrigins) {

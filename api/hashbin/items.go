@@ -89,8 +89,9 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 	return web.ServeContent(w, r, content, time.Time{})
 }
 
-// importItem creates an item under its old id. The body is the item's description in one line of JSON,
-// followed by its content. The description is not in the URL, because it may contain a password hash.
+// importItem imports an item (such as a paste, link or bin) and keeps the id that it had at its
+// source. The body is the item's description in one line of JSON, followed by its content. The
+// description is not in the URL, because it may contain a password hash.
 func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	ctx, body := r.Context(), bufio.NewReaderSize(r.Body, itemLineMax)
 	in := moving.Incoming{Account: p.ByName("id")}
@@ -119,7 +120,8 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	return answer(w, http.StatusOK, map[string]bool{"created": created})
 }
 
-// checkTexts validates an item's language, name and target, and cleans a link's title, as the item's own API does.
+// checkTexts validates an imported item's language, name and target URL, and cleans a link's title.
+// The rules are those of the API that normally creates such items.
 func checkTexts(i *moving.Item) error {
 	switch {
 	case !languageName.MatchString(i.Language):
@@ -177,8 +179,8 @@ func (d *dialect) receiveItem(ctx context.Context, in *moving.Incoming, body io.
 	return release, describeContent(in, &text)
 }
 
-// describeContent sets the fields of an item that follow from its content. It refuses content that the
-// API of the item's kind would not store.
+// describeContent derives fields of an imported item from its content, such as the media type or
+// the CID. It refuses content that the normal API for such items would not store.
 func describeContent(in *moving.Incoming, text *naming.UTF8) error {
 	switch {
 	case in.Kind == moving.Note && !text.Valid():

@@ -9,7 +9,7 @@ import (
 	"ringbin/node/accounts"
 )
 
-// targetJSON is an address to which the cluster posts events of buckets. Its token is never shown.
+// targetJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.
 type targetJSON struct {
 	Name    string `json:"name"`
 	URL     string `json:"url"`

@@ -24,10 +24,9 @@ const retentionMax = 36_500
 // rawType is the media type of content whose type is unknown.
 const rawType = "application/octet-stream"
 
-// upload stores content. It accepts two kinds of requests. The first is the documented one.
-// Clients of HashBin's deployed service send the second. A multipart form, or retention_months in
-// the query, identifies the second kind. So does a request without the two required headers, if
-// the setting hashbin.plain_uploads is on.
+// upload stores content. It accepts two request formats: the one in HashBin's documentation, and the one that clients
+// of the original HashBin service really send. A multipart form, or retention_months in the query, selects the second
+// format. So does the lack of both X-Content-Hash and X-Retention-Days, if the setting hashbin.plain_uploads is on.
 func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	mediaType, _ := web.MediaType(r.Header.Get("Content-Type"))
 	if r.URL.Query().Has("retention_months") || mediaType == formType {
@@ -35,7 +34,7 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	}
 	u, err := documentedForm(r)
 	if err != nil && d.isPlain(r) {
-		plain := r.WithContext(r.Context()) // a copy: the server goes on with r
+		plain := r.WithContext(r.Context()) // a copy, because the HTTP server still uses r
 		plain.Body = &plainBody{ReadCloser: r.Body, empty: err}
 		return d.uploadSecondForm(w, plain, c, mediaType)
 	}
@@ -59,15 +58,15 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	}{got.CID.String(), got.CID.Size(), got.CostCents, stamp(got.Expires), got.BalanceCents, got.Existing, newNamed(got)})
 }
 
-// isPlain reports whether a request has a body but neither of the two required headers, and the
-// setting hashbin.plain_uploads accepts that.
+// isPlain reports whether a request has a body but neither X-Content-Hash nor X-Retention-Days. It
+// is always false if the setting hashbin.plain_uploads is off.
 func (d *dialect) isPlain(r *http.Request) bool {
 	return r.ContentLength != 0 && r.Header.Get("X-Content-Hash") == "" && r.Header.Get("X-Retention-Days") == "" &&
 		d.s.Settings().HashBin.PlainUploads
 }
 
-// plainBody is the body of an upload without the two required headers. If the body is empty, Read
-// returns the error for the missing headers, because the request is probably a mistake.
+// plainBody is the body of an upload without X-Content-Hash and X-Retention-Days. If the body is
+// empty, Read returns the error for the missing headers, because the request is probably a mistake.
 type plainBody struct {
 	io.ReadCloser
 
@@ -86,7 +85,7 @@ func (b *plainBody) Read(p []byte) (int, error) {
 }
 
 // headerFaults collects the faults in an upload's headers and query. The resulting error has the
-// code of the first one and lists all that have this code.
+// first fault's code, and lists only the faults with that code.
 type headerFaults struct {
 	code   string
 	faults []web.Fault
@@ -103,7 +102,7 @@ func (f *headerFaults) add(code, header, want string) {
 
 func (f *headerFaults) err() error { return web.Faults("hashbin.upload", f.code, f.faults...) }
 
-// documentedForm reads the headers of the documented kind of upload.
+// documentedForm reads the headers and query of an upload in the format that HashBin's documentation describes.
 func documentedForm(r *http.Request) (content.Upload, error) {
 	var f headerFaults
 	if t := r.Header.Values("Content-Type"); len(t) > 0 {
@@ -194,7 +193,7 @@ func identityOnly(h http.Header, f *headerFaults) {
 
 // uploadIdempotency reads the Idempotency-Key. It returns nil if the upload has none. Two uploads with the
 // same key count as the same upload if method, path, query, CID, days and the argument `form` are equal.
-// `form` names the kind of request: the documented one, or the one for HashBin's deployed service.
+// `form` names the request format: the documented one, or the one that the original HashBin service takes.
 func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Idempotency {
 	idem, err := idempotency(r, form)
 	if err != nil {
@@ -203,7 +202,7 @@ func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Ide
 	return idem
 }
 
-// uploadSecondForm stores content from clients that were written for HashBin's deployed service,
+// uploadSecondForm stores content from clients that were written for the original HashBin service,
 // whose requests differ from the documented ones. The content is the body or part of a multipart
 // form, and has any type. Retention may be in months, and X-Content-Hash is optional.
 func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c accounts.Caller, mediaType string) error {
@@ -215,7 +214,7 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	identityOnly(r.Header, &f)
 	form := "second " + mediaType
 	if mediaType == formType {
-		form = "second" // without the boundary, which differs in a retry; uploadForm adds the type
+		form = "second" // a retry has another multipart boundary; uploadForm adds the content's type
 	}
 	u.Idem = uploadIdempotency(r, form, &f)
 	u.CostMax = costMax(r, &f)
@@ -263,8 +262,8 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	})
 }
 
-// declaredType returns the media type to store with content. It returns "" if the client's type
-// is malformed. It drops parameters, since the type is replicated and sent with each read.
+// declaredType returns the media type to store with content. It returns "" if the client's type is
+// malformed. It drops parameters, since the type is stored on every node and sent with each download.
 func declaredType(contentType string) string {
 	mediaType, ok := web.MediaType(contentType)
 	if !ok {

@@ -17,16 +17,15 @@ import (
 	"github.com/alecthomas/chroma/v2/lexers"
 )
 
-// Limits of a listing. Text beyond them loses colours or line numbers. It is
-// never refused.
+// Limits of highlighting. A text that exceeds them is still shown, but without colours or line numbers.
 const (
-	BytesMax  = 1 << 20   // of a text with colours
-	LinesMax  = 50_000    // of a text with line numbers and anchors
-	colourMax = 256 << 10 // bytes from the start of a text that may have colours
-	lineMax   = 10 << 10  // bytes of a line with colours; that line and what follows it are plain
+	BytesMax  = 1 << 20   // a larger text gets no colours
+	LinesMax  = 50_000    // a text with more lines gets no line numbers and anchors
+	colourMax = 256 << 10 // only this many bytes at the start of a text get colours
+	lineMax   = 10 << 10  // in bytes; a longer line and all text after it get no colours
 	tokensMax = 100_000   // coloured tokens; the rest is plain
-	// TimeMax ends lexers that are stuck. Texts within the limits above need far less, so that a busy
-	// node shows the same colours as an idle one.
+	// TimeMax is the timeout for lexers that are stuck. Texts within the size limits need far less
+	// time, so a busy node shows the same colours as an idle one.
 	TimeMax = 5 * time.Second
 )
 
@@ -37,15 +36,15 @@ type Highlighter struct {
 	budget time.Duration
 }
 
-// New returns a Highlighter that spends at most the time budget on one text.
+// New returns a Highlighter that spends at most the duration `budget` on one text.
 func New(budget time.Duration) *Highlighter {
 	slots := max(1, runtime.GOMAXPROCS(0)/2)
 	return &Highlighter{slots: make(chan struct{}, slots), budget: budget}
 }
 
-// Within calls work with a context that ends when the time budget is used up. It first waits until
-// fewer than the allowed number of calls are running. If this wait takes the whole time budget,
-// Within returns without calling work.
+// Within calls the function `work` with a context that ends when the time budget is used up. It
+// first waits until fewer than the allowed number of calls are running. If this wait takes the
+// whole time budget, Within returns without calling work.
 func (h *Highlighter) Within(ctx context.Context, work func(context.Context)) {
 	ctx, cancel := context.WithTimeout(ctx, h.budget)
 	defer cancel()
@@ -68,8 +67,8 @@ type Listing struct {
 // Digits returns how many digits the largest line number has.
 func (l Listing) Digits() int { return len(strconv.FormatInt(l.Lines, 10)) }
 
-// List renders a text in the colours of its language, which it detects from
-// hint and text. The text must come from Text.
+// List renders a text in the colours of its language, which it detects from hint and text. The text
+// must have been normalized by [Text].
 func (h *Highlighter) List(ctx context.Context, text string, hint Hint) Listing {
 	l := Listing{Lines: int64(strings.Count(strings.TrimSuffix(text, "\n"), "\n")) + 1}
 	l.Numbered = l.Lines <= LinesMax
@@ -100,9 +99,9 @@ func colourable(text string) string {
 	return text[:end]
 }
 
-// Block renders a code block of another document, without line numbers. It colours at most `limit`
-// tokens. Callers must be inside the work function of Within. coloured is the number of coloured
-// tokens, which is 0 if there is no lexer for the language.
+// Block renders a code block inside a document (such as Markdown), without line numbers. It colours
+// at most `limit` tokens. It must be called inside [Highlighter.Within]. The result `coloured` is
+// the number of coloured tokens, which is 0 if there is no lexer for the language.
 func Block(ctx context.Context, language, code string, limit int) (block template.HTML, coloured int) {
 	tokens := plainTokens(code)
 	if lexer := lexers.Get(language); language != "" && lexer != nil && limit > 0 {
@@ -112,9 +111,8 @@ func Block(ctx context.Context, language, code string, limit int) (block templat
 	return rows(tokens, false), coloured
 }
 
-// Text converts raw bytes for a page, without a byte order mark. Lines end in \n, as in browsers
-// and lexers. A character that is cut off at the end is dropped, and other invalid
-// bytes become U+FFFD.
+// Text normalizes raw bytes for display. It removes a byte order mark, and turns all line ends into \n, as browsers
+// and lexers do. A character that is cut off at the end is dropped, and other invalid bytes become U+FFFD.
 func Text(raw []byte) string {
 	raw = bytes.TrimPrefix(raw, []byte("\uFEFF"))
 	text := strings.ToValidUTF8(string(raw), "\uFFFD")
@@ -138,8 +136,8 @@ func plainTokens(text string) []chroma.Token {
 	return []chroma.Token{{Type: chroma.Text, Value: text}}
 }
 
-// lex splits text with a lexer. The joined values are always the whole text. After `limit` tokens,
-// the rest is one plain token. Lexers come from many authors. If one panics, changes the text or is
+// lex splits text with a lexer. The tokens always add up to the whole text. After `limit` tokens,
+// the rest is one plain token. Lexers are third-party code: if one panics, changes the text or is
 // not done in time, the result is one plain token.
 func lex(ctx context.Context, lexer chroma.Lexer, text string, limit int) (tokens []chroma.Token) {
 	defer func() {

@@ -10,13 +10,13 @@ import (
 // Limits of the memory for rendered text, which stays in memory until the answer is sent. If
 // every character is escaped, the rendered text takes some twenty times its original size.
 const (
-	roomMax  = 16 << 20        // bytes of all texts that are being shown
+	roomMax  = 16 << 20        // total original size of the texts being rendered or sent
 	roomEach = 8 << 20         // bytes for one account or client address
 	roomFree = 64 << 10        // texts up to this size need no reservation
 	roomWait = 5 * time.Second // how long Take waits for memory
 )
 
-// Room is the memory budget for texts that are being shown.
+// Room is the memory budget for texts that are being rendered as HTML and sent.
 type Room struct{ bytes *share.Pool }
 
 // NewRoom returns a Room with all of its memory free.

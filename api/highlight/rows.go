@@ -65,15 +65,15 @@ func rows(tokens []chroma.Token, numbered bool) template.HTML {
 	return template.HTML(showDirections(b.String())) //nolint:gosec // every token went through writeToken, which escapes
 }
 
-// directionsMax is how many characters get markup from showDirections. Without a limit, a text made
-// only of such characters would produce a huge page.
+// directionsMax is how many bidirectional control characters showDirections marks up in one text.
+// Without a limit, a text made only of such characters would produce a huge page.
 const directionsMax = 10_000
 
 // showDirections wraps Unicode's invisible bidirectional control characters in a span. They can
 // make code look different from what a compiler reads. The style sheet shows their code point, and
 // confines their effect to the span. Those beyond directionsMax become U+FFFD.
 func showDirections(rows string) string {
-	const first = '\xe2' // the first byte of all of them
+	const first = '\xe2' // the first UTF-8 byte of each of these characters
 	var b strings.Builder
 	marked := 0
 	for {

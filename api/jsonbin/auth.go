@@ -36,7 +36,7 @@ func (c *call) requireRight(right string) error {
 	return c.needRight(right)
 }
 
-// requireBinRight sets c.caller from a key of the account that owns a bin. It accepts the master key, or an
+// requireBinRight requires a key of the bin's owner, and sets c.caller. It accepts the master key, or an
 // access key that has the given right. If the argument `right` is "", it accepts only the master key.
 func (c *call) requireBinRight(b bins.Bin, right string) error {
 	access := ""
@@ -67,7 +67,7 @@ func (c *call) identifyOptional(b bins.Bin, right string) error {
 	}
 	if err := c.identify(master, access); err != nil {
 		if c.r.Method == put && storage.KindOf(err) != storage.KindUnauthenticated {
-			return err // it is unknown whether the key is valid, and an update needs the account
+			return err // the key could not be checked, and the owner's update must not run as anonymous
 		}
 		return c.countStranger()
 	}
@@ -85,8 +85,8 @@ func (c *call) identify(master, access string) (err error) {
 	return err
 }
 
-// withKeyMessage replaces the message of an error about a key by the message that this route has
-// for it. It returns other errors unchanged.
+// withKeyMessage gives an authentication error the wording that JSONBin uses on this route. It
+// returns other errors unchanged.
 func (c *call) withKeyMessage(err error) error {
 	if storage.KindOf(err) != storage.KindUnauthenticated || err == nil {
 		return err
@@ -103,15 +103,14 @@ func (c *call) notOwner() error {
 	return &storage.Error{Op: "jsonbin.notOwner", Kind: storage.KindUnauthenticated, Code: code}
 }
 
-// admit counts a request against the limits of the caller's account. The key may have
-// been revoked since it was checked, so errors can be about the key.
+// admit counts a request against the limits of the caller's account. It can also return an
+// authentication error, because the key may have been revoked since it was checked.
 func (c *call) admit() error {
 	web.RecordOf(c.r).Counted = true
 	return c.s.Limits.AdmitBins(c.r.Context(), c.caller)
 }
 
-// countStranger counts a request whose keys are ignored against the rate limit of its client's
-// address.
+// countStranger treats a request as anonymous: it counts it against the rate limit of its client's address.
 func (c *call) countStranger() error {
 	return web.CountStranger(c.r, c.s.Limits, c.s.Config().TrustedProxies)
 }

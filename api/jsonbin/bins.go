@@ -15,8 +15,8 @@ import (
 	"ringbin/storage"
 )
 
-// binCreated is the metadata of a new bin. Its members have another order than the members of
-// binMeta, and clients may depend on the order.
+// binCreated is the metadata of a new bin. It differs from binMeta only in the order of the JSON
+// members, on which clients may depend.
 type binCreated struct {
 	ID           string `json:"id"`
 	CreatedAt    string `json:"createdAt"`
@@ -119,7 +119,7 @@ func (c *call) wrongBinName() error {
 }
 
 // readBin answers with the version in the path. If the path has no version, it answers with the
-// bin's base record, which has no version number.
+// bin's base record: the unnumbered record that precedes all versions.
 func (c *call) readBin() error {
 	c.setCaching()
 	id, err := c.id(invalidBinID)
@@ -219,9 +219,9 @@ func (c *call) mayReadAsOwner(b bins.Bin) error {
 // pathTimeMax is how long the evaluation of one JSONPath may take.
 const pathTimeMax = time.Second
 
-// render answers with a record. If path is not nil, it answers with the list of matches instead. It
-// adds the bin's metadata unless the client declined it. With metadata, the list appears twice, as
-// "record" and as "records", because some clients read one name and some the other.
+// render answers with a record. If path is not nil, it answers with the list of JSONPath matches
+// instead. It adds the bin's metadata unless the client declined it. With metadata, the list appears
+// twice, as "record" and as "records", because some clients read one name and some the other.
 func (c *call) render(b bins.Bin, record []byte, path *jsonpath.Path) error {
 	answer := asParts(record)
 	if path != nil {

@@ -23,16 +23,16 @@ import (
 	"ringbin/node/state"
 )
 
-// call is one request.
+// call holds the state of one request to this API. Handlers are its methods.
 type call struct {
 	s        *node.Service
 	w        http.ResponseWriter
 	r        *http.Request
 	params   httprouter.Params
-	keys     keyMessages // the route's messages about keys
+	keys     keyMessages // this route's error messages for missing and invalid keys
 	settings state.JSONBinSettings
 	caller   accounts.Caller // zero: anonymous
-	bin      bins.Bin        // the request's bin (of any size), for its owner's log; zero: none was found
+	bin      bins.Bin        // the bin that the request is about, for its owner's log; zero: none found
 }
 
 // idLength is the length of all ids in hex digits.
@@ -66,8 +66,8 @@ func owned[T any](c *call, wrong string, read func(context.Context, accounts.Cal
 // header returns the value of a header. An empty value counts as not sent.
 func (c *call) header(name string) string { return c.r.Header.Get(name) }
 
-// name returns the value of a header that holds a name, such as that of a bin or a key. sent is
-// also true for an empty value.
+// name returns the value of a header that holds a name, such as that of a bin or a key. The result
+// `sent` is true if the header is present, even if it is empty.
 func (c *call) name(header string) (name string, sent bool) {
 	values := c.r.Header.Values(header)
 	if len(values) == 0 {
@@ -120,9 +120,9 @@ func (c *call) needJSON() error {
 	return nil
 }
 
-// record reads the body as a record of at most limit bytes. The argument `name` is the word for the
-// body in the error for a larger one. The argument `blank` is the error message for a blank record.
-// release frees the memory of the body and is never nil.
+// record reads the body as a record of at most limit bytes. If the body is larger, the error
+// message calls it `name`, such as "Record". The argument `blank` is the error message for a blank
+// record. release frees the memory of the body and is never nil.
 func (c *call) record(name string, limit int64, blank string, allowBlank bool) (record []byte, release func(), err error) {
 	body, release, err := c.body(name, limit)
 	if err != nil {
@@ -165,7 +165,7 @@ func (c *call) reply(v any, err error) error {
 // they are, which saves copying a large record.
 func (c *call) replyText(parts ...[]byte) error { return c.replyParts(asParts(parts...)) }
 
-// replyParts is replyText for several sequences of parts.
+// replyParts answers with status 200 and a JSON text, which is the concatenation of all parts of all sequences.
 func (c *call) replyParts(all ...iter.Seq[[]byte]) error {
 	writeText(c.w, http.StatusOK, func(yield func([]byte) bool) {
 		for _, parts := range all {

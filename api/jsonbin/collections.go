@@ -142,7 +142,7 @@ func (c *call) binsOf(collection string) error {
 	}
 	page, err := c.s.Bins.BinsOfCollection(c.r.Context(), c.caller, list)
 	if storage.KindOf(err) == storage.KindInvalid {
-		return invalid(invalidBinID) // no page has ended with this id
+		return invalid(invalidBinID) // the id in the path is not a valid cursor for this list
 	}
 	items := make([]binItem, len(page))
 	for i, b := range page {

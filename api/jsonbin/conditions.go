@@ -23,7 +23,7 @@ func (c *call) ifMatch() *bins.IfMatch {
 		if tag == "*" {
 			m.Any = true
 		}
-		if revision, ok := revisionOf(tag); ok { // also from an ETag with a suffix, see setFormETag
+		if revision, ok := revisionOf(tag); ok { // ignores the hash suffix that setFormETag may add
 			m.Revisions = append(m.Revisions, revision)
 		}
 	}
@@ -56,7 +56,7 @@ func (c *call) form(path string) string {
 	return hex.EncodeToString(sum[:formBytes])
 }
 
-// formBytes is how many bytes of the hash an ETag has.
+// formBytes is how many bytes of the hash of a read's options are appended to its ETag.
 const formBytes = 4
 
 // isBare reports whether the client wants a record without its metadata.

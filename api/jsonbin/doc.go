@@ -2,6 +2,6 @@
 // docs and access keys under /v3. A handler reads credentials and parameters, calls
 // package node, and renders the result.
 //
-// A client gets back each token of a record exactly as it was written. So package
-// rawjson works on the JSON text; jsonpath and schema build on it.
+// A client gets back each token of a record exactly as it was written. Records are therefore never
+// decoded: package rawjson works on the JSON text, and the packages jsonpath and schema build on it.
 package jsonbin

@@ -9,9 +9,9 @@ import (
 	"ringbin/storage"
 )
 
-// SaveFor stores a record from a form on a page, for the user who is logged in. It follows the same rules
-// as the API. b.ID is the bin; if it is empty, SaveFor creates one with the name and privacy of b. An
-// existing bin must have the revision b.Revision. Errors have the messages of the API.
+// SaveFor stores a record from a form on a page, for the user who is logged in. It follows the same
+// rules as the API. b.ID names the bin to update. If it is empty, SaveFor creates a bin with b.Name and
+// b.Private. An existing bin must have the revision b.Revision. Errors have the messages of the API.
 func (d *Dialect) SaveFor(r *http.Request, user accounts.Caller, b bins.Bin, text []byte) (bins.Bin, error) {
 	c := &call{s: d.s, r: r, caller: user, settings: d.s.Settings().JSONBin}
 	saved, err := c.save(b, text)

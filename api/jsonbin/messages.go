@@ -71,7 +71,7 @@ type keyMessages struct {
 	none, master, access string
 }
 
-// forCode returns the message for one of the error codes in auth.go.
+// forCode returns the message for an authentication error, by its code.
 func (t keyMessages) forCode(code string) string {
 	switch code {
 	case codeMaster:

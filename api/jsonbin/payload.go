@@ -7,8 +7,8 @@ import (
 	"ringbin/node/accounts"
 )
 
-// These patterns repair the sample of an access key's rights in JSONBin's API reference, which is
-// not valid JSON. Its names have no quotes, and a comma follows the last member.
+// These patterns repair request bodies that were copied from JSONBin's API reference. Its example of
+// an access key's rights is not valid JSON: names have no quotes, and a comma follows the last member.
 var (
 	bareName  = regexp.MustCompile(`([{,]\s*)([a-z]+)(\s*:)`)
 	lastComma = regexp.MustCompile(`,(\s*\})`)
@@ -42,7 +42,7 @@ func parseRights(body []byte) (rights []string, ok bool) {
 	return rights, len(seen) == payloadMembers
 }
 
-// payloadMembers is the number of members in a valid body: bins and the four rights.
+// payloadMembers is the number of members in a valid body for an access key: "bins" and the four rights.
 const payloadMembers = 5
 
 func isRight(name string) bool {

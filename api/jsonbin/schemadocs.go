@@ -196,9 +196,9 @@ func (c *call) attach(l bins.Collection, doc string) error {
 // schemaTries is how often withSchema tries to store a record while the schema keeps changing.
 const schemaTries = 5
 
-// withSchema validates a record against the schema of its collection, and then calls propose to
-// store it. propose gets the schema that was used. If the schema has changed since, propose fails
-// with schema_changed, and withSchema starts again.
+// withSchema validates a record against the schema of its collection, and then calls the function
+// `propose` to store it. That function gets the schema that was used. If the schema has changed
+// since, it fails with schema_changed, and withSchema starts again.
 func withSchema[T any](c *call, collection, account string, record []byte, propose func(*bins.SchemaUsed) (T, error)) (T, error) {
 	var none T
 	for range schemaTries {
@@ -214,8 +214,8 @@ func withSchema[T any](c *call, collection, account string, record []byte, propo
 	return none, &storage.Error{Op: "jsonbin.withSchema", Kind: storage.KindUnavailable, Code: "schema_changed"}
 }
 
-// validate checks a record against the schema doc of a collection. It returns nil if the collection has no schema doc.
-// If the doc is not owned by the given account, neither is the collection, and the error is collection_not_found.
+// validate checks a record against the schema doc of a collection. It returns nil if the collection has no schema
+// doc. If the doc belongs to another account, so does the collection, and the error is collection_not_found.
 func (c *call) validate(collection, account string, record []byte) (*bins.SchemaUsed, error) {
 	const op = "jsonbin.validate"
 	doc, text, found, err := c.s.Bins.SchemaFor(c.r.Context(), collection)

@@ -14,8 +14,8 @@ import (
 	"ringbin/storage"
 )
 
-// logged runs a route. If the request was about a bin, it adds the request to the log of the bin's
-// owner.
+// logged calls the handler of a route. If the request was about a bin, it adds the request to the
+// log of the bin's owner.
 func (d *Dialect) logged(c *call, rt route) (err error) {
 	defer func() { // also if the handler cuts the connection with a panic
 		status := http.StatusInternalServerError
@@ -50,7 +50,7 @@ func (c *call) logUse(pattern string, status int) {
 	})
 }
 
-// dayForm is the form of days in paths and answers.
+// dayForm is the layout of dates (DD-MM-YYYY) in the paths and answers of the usage log.
 const dayForm = "02-01-2006"
 
 type usageDays struct {
@@ -135,8 +135,8 @@ func (c *call) readUsage() error {
 	return nil
 }
 
-// writeUsage writes the zip file. It has a list of the requests, and the names of nodes that did not
-// answer if there are any.
+// writeUsage writes one day's request log as a zip file. If some nodes did not answer, the zip file
+// also lists their names in missing.json.
 func (c *call) writeUsage(usage *requestlog.Usage, name string) error {
 	file := zip.NewWriter(c.w)
 	entry, err := file.Create(name)

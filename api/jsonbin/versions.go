@@ -52,7 +52,7 @@ func (c *call) deleteVersions() error {
 	}
 	keep := c.isTrue("X-Preserve-Latest")
 	if c.header("X-Preserve-Latest") != "" && c.flag("X-Preserve-Latest") == nil {
-		return invalid(unclearPreserve) // a guess could delete what the client wants to keep
+		return invalid(unclearPreserve) // guessing at an invalid value could delete the latest version
 	}
 	cleared, err := c.s.Bins.ClearVersions(c.r.Context(), c.caller, b.ID, keep, c.ifMatch())
 	if err != nil {

@@ -21,7 +21,8 @@ import (
 //go:embed templates
 var files embed.FS
 
-// Paths of this package. Operators enter callbackPath at their provider, so it never changes.
+// Paths of this package. callbackPath must never change, because operators register it with their
+// OpenID Connect provider.
 const (
 	userPath     = "/login/oidc"
 	operatorPath = userPath + "/operator"
@@ -36,7 +37,7 @@ const toMax = 400
 // After returns the page to open after a login. The argument `to` is the requested page, and is not trusted.
 type After func(to string) string
 
-// Pages serves the logins through the provider.
+// Pages serves the logins through the OpenID Connect provider.
 type Pages struct {
 	*web.Router
 
@@ -71,13 +72,14 @@ func (p *Pages) address(r *http.Request) site.Address {
 	return site.AddressOf(r, p.s.Config(), p.s.Config().PasteBaseURL, p.s.Settings().PasteWizard.BaseURL)
 }
 
-// login returns the handler of the link on a login page. A form would not work: browsers apply the
-// CSP directive form-action 'self' also to the redirect to the provider.
+// login returns the handler that redirects to the provider. Login pages reach it by a link. A form would
+// not work: browsers apply the CSP directive form-action 'self' also to the redirect to the provider.
 func (p *Pages) login(purpose accounts.Purpose) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 		query, base := r.URL.Query(), p.address(r).Base
-		// The provider sends the browser back to the site's configured address, so the ticket cookie must be set on
-		// that host. The parameter "moved" prevents a redirect loop behind a proxy that hides the host.
+		// The provider sends the browser back to the site's configured address, so the cookie with the
+		// login's state must be set on that host. Redirect there first. The parameter "moved" prevents a
+		// redirect loop behind a proxy that hides the host.
 		if here := site.AddressOf(r, p.s.Config()).Base; !strings.HasPrefix(base+"/", here+"/") && !query.Has("moved") {
 			query.Set("moved", "1")
 			return site.Redirect(w, http.StatusSeeOther, base+r.URL.Path+"?"+query.Encode())
@@ -124,8 +126,8 @@ func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller,
 	return location, err
 }
 
-// callback finishes a login. If the request does not match the ticket cookie, the cookie is kept.
-// It may belong to another tab, and a link from a third party must not cancel a login.
+// callback finishes a login. If the request does not match the cookie of the pending login (the ticket),
+// the cookie is kept. It may belong to another tab, and a link from a third party must not cancel a login.
 func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	ctx, query := r.Context(), r.URL.Query()
 	t, err := p.s.Accounts.OpenTicket(site.TicketCookie(r), query)

@@ -13,7 +13,7 @@ import (
 	"ringbin/storage"
 )
 
-// accountsMax is how many accounts a search looks through.
+// accountsMax is how many accounts one search request scans at most.
 const accountsMax = 10_000
 
 // quotaMiBMax is the largest quota in MiB: 4 EiB.

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage"
 )
 
-// verdict is what is wrong with the cluster, and what it means.
+// verdict is a notice on the cluster page: the state or a problem of the cluster, and its consequences.
 type verdict struct {
 	Class   string // CSS class of the notice: "", "warn" or "bad"
 	What    string // one sentence
@@ -41,11 +41,11 @@ type clusterPage struct {
 	Certificate certificate
 }
 
-// waiting is something that the operator has to do.
+// waiting is a task for the operator, shown on the cluster page.
 type waiting struct {
 	verdict
 
-	Path, Button string // the page for it; may be empty
+	Path, Button string // link and button text of the page for this task; may be empty
 }
 
 // pagesFor maps a health code to the page where the operator can act on it: its path and the text of its button.
@@ -66,7 +66,7 @@ func (c clusterPage) Need64() int64     { return int64(c.Need) }
 func (c clusterPage) Left64() int64     { return int64(c.Move.Left) }
 func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
-// clusterOf adds up what the members report.
+// clusterOf builds the cluster page from the members' status reports and this node's health.
 func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	page := clusterPage{ClusterStatus: s}
 	voters, there := 0, 0
@@ -100,7 +100,7 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 		case !said && !slices.Contains(health.Advisory, r.Code):
 			page.Verdict, said = v, true
 		case slices.ContainsFunc(todo, func(w health.Reason) bool { return w.Code == r.Code }):
-			v.Meaning = sentence(r.Text) // names the machine, or has a number
+			v.Meaning = sentence(r.Text) // unlike the general advice, r.Text has the node's name or a number
 			page.Waiting = append(page.Waiting, waiting{v, pagesFor[r.Code][0], pagesFor[r.Code][1]})
 		default:
 			page.Others = append(page.Others, v)
@@ -109,8 +109,8 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	return page
 }
 
-// awayOf returns how many copies can't be reached, because their nodes do not answer. This is an
-// estimate: it assumes that such a node has as many copies per partition as the others.
+// awayOf returns how many copies of blobs can't be reached, because their nodes do not answer. This
+// is an estimate: it assumes that such a node has as many copies per partition as the others.
 func awayOf(nodes []node.MemberStatus) int64 {
 	var copies, partitions, away int64
 	for _, m := range nodes {
@@ -198,7 +198,7 @@ func (p *Pages) cluster(v *forms.Visit) error {
 	return v.Show("cluster", "Cluster", page)
 }
 
-// eventsShown is how many events the first page has at most.
+// eventsShown is how many recent events the cluster page shows at most.
 const eventsShown = 10
 
 // event is an entry in the cluster's activity log.
@@ -229,7 +229,7 @@ func (p *Pages) hold(v *forms.Visit) error { return p.s.HoldMoves(v.R.Context(),
 
 func (p *Pages) release(v *forms.Visit) error { return p.s.HoldMoves(v.R.Context(), v.Caller, false) }
 
-// find returns the member that the path names.
+// find returns the cluster member that the URL path names, and the data of the cluster page.
 func (p *Pages) find(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
 	id, err := p.s.MemberID(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil {

@@ -56,8 +56,8 @@ func New(s *node.Service) *Pages {
 	return p
 }
 
-// IsPage reports whether a path is one of the operator's pages. Two paths below /admin belong to
-// PasteWizard.
+// IsPage reports whether a path is one of the operator's pages. Paths that begin with /admin/api_
+// are not: they belong to PasteWizard.
 func IsPage(path string) bool {
 	rest, found := strings.CutPrefix(path, site.OperatorPath)
 	return found && (rest == "" || rest[0] == '/' && !strings.HasPrefix(rest, "/api_"))

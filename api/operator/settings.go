@@ -18,16 +18,16 @@ import (
 	"ringbin/storage"
 )
 
-// setting is one setting with its value, as people write it.
+// setting is one row of the settings form. Its value is in human-readable form, such as "5 GiB".
 type setting struct {
 	state.SettingInfo
 
 	Value string
-	Typed string // what the visitor typed; at first the value
+	Typed string // the text in the input field; equals Value until the visitor edits it
 	kind  byte   // first character of the value in JSON
 }
 
-// Usual returns the default, as people write it.
+// Usual returns the setting's default value in human-readable form.
 func (s setting) Usual() string { return inUnits(s.Name, plainText(json.RawMessage(s.Default))) }
 
 // IsFlag reports whether the setting is either on or off.
@@ -68,7 +68,7 @@ func inUnits(name, value string) string {
 	return value
 }
 
-// parseNumber reads a whole number, or a size such as 5 GiB or 10 GB in bytes.
+// parseNumber reads a whole number, or a size such as 5 GiB or 10 GB, which it converts to bytes.
 func parseNumber(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err == nil {
@@ -81,14 +81,14 @@ func parseNumber(text string) (int64, error) {
 	return int64(size), err
 }
 
-// group are the settings of one API.
+// group is a section of the settings page: the settings of one API, or of the whole cluster.
 type group struct {
-	Name     string // before the dot in the names of its settings
+	Name     string // prefix of its settings' names, such as "paste69"
 	Settings []setting
-	Open     bool // it is unfolded
+	Open     bool // the section is shown expanded
 }
 
-// Title returns what the settings of the group are for.
+// Title returns the heading of the group on the settings page.
 func (g group) Title() string {
 	return cmp.Or(map[string]string{
 		"cluster": "Cluster", "hashbin": "Uploads", "paste69": "Pastes and links", "jsonbin": "JSON", "pastewizard": "Secret pastes", "s3": "Buckets",
@@ -132,8 +132,8 @@ func flatten(prefix string, text json.RawMessage, values map[string]json.RawMess
 	}
 }
 
-// plainText returns a value as people write it: strings without quotes, and lists with commas. It
-// returns text that is not JSON as it is.
+// plainText formats a JSON value for an input field: strings without quotes, and lists with commas.
+// It returns text that is not JSON as it is.
 func plainText(value json.RawMessage) string {
 	var word string
 	if json.Unmarshal(value, &word) == nil {
@@ -151,7 +151,7 @@ func plainText(value json.RawMessage) string {
 	return string(value)
 }
 
-// asJSON returns what somebody typed as the JSON that the setting needs.
+// asJSON converts the typed text to the setting's JSON type. If `numbers` is true, the items of a list are integers.
 func (s setting) asJSON(numbers bool) (any, error) {
 	text := strings.TrimSpace(s.Typed)
 	want := s.Range
@@ -226,7 +226,7 @@ func patchOf(changed []setting) (p state.SettingsPatch, err error) {
 
 type settingsPage struct {
 	Groups  []group
-	Changes []setting // to be confirmed; none: the page shows the form
+	Changes []setting // changes that await confirmation; if empty, the page shows the form
 }
 
 // typed returns a function that looks up the form's input for a setting, and falls back to the current value.
@@ -258,7 +258,7 @@ func (p *Pages) settings(v *forms.Visit) error {
 			i = len(page.Groups)
 			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || search != ""})
 		}
-		page.Groups[i].Open = page.Groups[i].Open || s.Typed != s.Value // show edits of a refused form
+		page.Groups[i].Open = page.Groups[i].Open || s.Typed != s.Value // after an error, keep edited groups expanded
 		page.Groups[i].Settings = append(page.Groups[i].Settings, s)
 	}
 	return v.Show("settings", "Settings", page)

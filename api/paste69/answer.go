@@ -48,7 +48,7 @@ type union struct {
 }
 
 // union returns an empty union. URLs in data are relative on main routes. They are absolute on
-// alias routes, the other paths under which clients find the same endpoints.
+// alias routes, which are alternative paths of the same endpoints.
 func (c *call) union() *union { return &union{base: c.base(), absolute: c.alias} }
 
 // like returns another empty union for the same request, for an item of a list.
@@ -63,7 +63,7 @@ func (u *union) split(name string, data, flat any) {
 	u.flat = append(u.flat, member{name, flat})
 }
 
-// link adds a URL of this server.
+// link adds a member whose value is a URL of this server. At the top level the URL is always absolute.
 func (u *union) link(name, path string) { u.split(name, u.inData(path), u.base+path) }
 
 // inData returns a URL of this server in the form that the object "data" uses: relative or absolute.
@@ -86,8 +86,8 @@ func items[T any](u *union, all []T, add func(*union, T)) (data, flat []object) 
 	return data, flat
 }
 
-// send answers with the union. message may be empty. Answers hold private data or
-// secrets, so caches must not store them.
+// send answers with the members of u, both inside "data" and at the top level. The argument
+// `message` may be empty. Answers hold private data or secrets, so caches must not store them.
 func (c *call) send(u *union, message string) error {
 	out := object{{"success", true}}
 	if message != "" {
@@ -97,7 +97,7 @@ func (c *call) send(u *union, message string) error {
 	return c.sendObject(append(out, u.flat...))
 }
 
-// done answers with a message alone.
+// done answers with success and a message, but no data.
 func (c *call) done(message string) error {
 	return c.sendObject(object{{"success", true}, {"message", message}})
 }

@@ -83,9 +83,9 @@ func (c *call) admit(rate limits.RateClass) error {
 	return c.service().Limits.Admit(rate, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 }
 
-// wrongSecret counts a request against the rate limit of its client's address if err shows that a
-// secret was wrong. If the address is above that limit, it returns the error of the limit.
-// Otherwise it returns err, which may be nil.
+// wrongSecret limits the guessing of secrets. If err shows that a secret was wrong, it counts the
+// request against the rate limit of its client's address. Above that limit it returns the rate
+// limit error. Otherwise it returns err, which may be nil.
 func (c *call) wrongSecret(err error) error {
 	if kind := storage.KindOf(err); kind != storage.KindUnauthenticated && kind != storage.KindNotFound {
 		return err

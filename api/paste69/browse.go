@@ -141,8 +141,8 @@ func isFormPost(r *http.Request) bool {
 	return mediaType == "multipart/form-data" || mediaType == "application/x-www-form-urlencoded"
 }
 
-// After an upload by form, a cookie carries the delete URL to the page that shows the paste. It lasts some
-// minutes, so that the author still sees the share card after a reload. The cookie authenticates nothing.
+// After an upload by form, a cookie carries the delete URL to the page that shows the paste. It lasts some minutes,
+// so that the author still sees the box with the paste's links after a reload. The cookie authenticates nothing.
 const (
 	cookieName    = "deletion_url"
 	cookieSeconds = 5 * 60
@@ -185,7 +185,8 @@ func (c *call) cookieKey(p pastes.Paste) string {
 	return key
 }
 
-// viewPaste answers with the page of a paste. For the paste's author, the page begins with a share card.
+// viewPaste answers with the page of a paste. For the paste's author, the page begins with a box
+// that has the links to share and to delete it.
 func (c *call) viewPaste(p pastes.Paste) error {
 	var text []byte
 	if _, media := pages.MediaKind(p.MediaType); !media {

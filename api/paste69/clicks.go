@@ -11,7 +11,7 @@ import (
 	"ringbin/api/paste69/naming"
 )
 
-// Limits of the headers of a click.
+// Limits on the request headers that are read to count a click on a short link.
 const (
 	userAgentMax = 1 << 10 // bytes of the User-Agent that are parsed
 	hostMax      = 253
@@ -67,7 +67,7 @@ var previewers = []string{
 	"google-pagerenderer", "snap url preview", "applebot", "rocket.chat",
 }
 
-// isPreview reports whether a program loads a link before a person has followed it. Browsers
+// isPreview reports whether a request for a link is automatic, and not made by a person. Browsers
 // prefetch links, and messengers load them for previews. Neither kind of request counts as a click.
 func isPreview(r *http.Request) bool {
 	for _, name := range []string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"} {
@@ -79,7 +79,7 @@ func isPreview(r *http.Request) bool {
 	return isPreviewer(r)
 }
 
-// isPreviewer reports whether a request comes from one of the previewers.
+// isPreviewer reports whether the User-Agent belongs to a known link preview bot.
 func isPreviewer(r *http.Request) bool {
 	agent := strings.ToLower(naming.CutText(r.Header.Get("User-Agent"), userAgentMax))
 	return slices.ContainsFunc(previewers, func(part string) bool { return strings.Contains(agent, part) })

@@ -7,8 +7,8 @@ import (
 	"ringbin/api/web"
 )
 
-// setOrigin lets pages of the origins that the operator lists read an answer. It never allows
-// credentials that browsers add themselves, such as cookies.
+// setOrigin sets the CORS headers that let a page read the answer, if the operator has listed the
+// page's origin. It never allows credentials that browsers add themselves, such as cookies.
 func setOrigin(h http.Header, r *http.Request, origins []string) {
 	if web.AllowOrigin(h, r, origins) {
 		h.Set("Access-Control-Expose-Headers", "Content-Disposition, Content-Length, Content-Range, ETag, Retry-After, X-Request-Id")

@@ -18,11 +18,11 @@ import (
 	"ringbin/storage"
 )
 
-// framingMax is how many bytes a body may have in addition to its content.
+// framingMax is how many bytes an upload's body may have besides the content, for other fields and encoding.
 const framingMax = 1 << 20
 
-// jsonTestMax limits the size of a body without a Content-Type that is still tested for JSON.
-// Larger ones are files.
+// jsonTestMax applies to bodies without a Content-Type. Up to this size, such a body is tested for
+// being a JSON request. A larger one is stored as a file.
 const jsonTestMax = 1 << 20
 
 var errNoForm = errors.New("too large for the test whether it is JSON")
@@ -41,8 +41,8 @@ const (
 	contentField = "content"
 	urlField     = "url"
 
-	// bucketField is a field of forms that upload a file to a bucket of the S3 API. They arrive here if the bucket has
-	// the name of a route of this package. They are refused, because the file may be private.
+	// bucketField identifies an S3 form upload. Such a form arrives here if its bucket is named like a
+	// route of this package. It is refused, so that a file that may be private does not become a paste.
 	bucketField = "x-amz-signature"
 )
 
@@ -51,8 +51,8 @@ type createOptions struct {
 	Limit int64                            // largest content in bytes: the upload limit of the caller
 	Keep  func(io.Reader) *spool.TwiceRead // makes a body readable twice
 	Typed bool                             // the fields were typed into a form on a page
-	Hours bool                             // a number without a unit in expires is in hours
-	Now   func() time.Time                 // for the expiry
+	Hours bool                             // in the option "expires", a bare number means hours
+	Now   func() time.Time                 // the clock from which the expiry is computed
 }
 
 // create reads an upload request. It is an io.Reader for the content. Options may come before and
@@ -61,7 +61,7 @@ type create struct {
 	o       createOptions
 	options *options
 	length  int64            // of the body in bytes; -1: unknown
-	query   string           // content from the query, for a body without content
+	query   string           // content sent in the URL's query; used if the body has none
 	src     fields.Reader    // fields of the body; nil for a raw body, and after the last field
 	kept    *spool.TwiceRead // copy of a body that is read twice; otherwise nil
 
@@ -129,7 +129,7 @@ func (c *create) open(r *http.Request, body io.Reader) error {
 	return err
 }
 
-// formOf returns a reader of the body's fields, or else a reader of the raw body.
+// formOf detects the body's format. It returns a reader of the fields if the body has fields, or else the raw body.
 func (c *create) formOf(r *http.Request, body io.Reader) (fields.Reader, io.Reader, error) {
 	contentType := r.Header.Get("Content-Type")
 	mediaType, _ := web.MediaType(contentType)
@@ -176,8 +176,8 @@ func namesFile(r *http.Request) bool {
 	return r.Header.Get("X-Filename") != "" || r.Header.Get("X-Extension") != ""
 }
 
-// decide finds out whether a body is a form by reading it to its end. It then rewinds, and returns
-// a reader of the fields if the body is a form, or else a reader of the raw body.
+// decide reads a body to its end, to find out whether it is a form (upload fields) or raw content. It then
+// rewinds, and returns a reader of the fields if the body is a form, or else a reader of the raw body.
 func (c *create) decide(body io.Reader, test fields.Test, open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
 	c.kept = c.o.Keep(body)
 	isForm := test.Passes(open(c.kept))
@@ -391,7 +391,7 @@ func (c *create) Read(p []byte) (int, error) {
 // URL returns the URL to fetch the content from, or "" if the request has its own content.
 func (c *create) URL() string { return c.target }
 
-// fetched sets the content that was fetched from a URL. c.close closes it.
+// fetched makes a body that was downloaded from a URL the content of the upload. c.close closes that body.
 func (c *create) fetched(body io.ReadCloser, name string) {
 	c.source, c.value, c.fetch, c.partName = urlField, body, body, name
 }
@@ -413,7 +413,7 @@ func (c *create) finish(head []byte) (pastes.NewPaste, error) {
 	return c.check(head)
 }
 
-// check returns a paste with the properties that the options ask for.
+// check validates the upload's options, and returns the paste to create. head is the beginning of the content.
 func (c *create) check(head []byte) (p pastes.NewPaste, err error) {
 	if p.Private, err = c.options.private(); err != nil {
 		return p, err

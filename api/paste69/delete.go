@@ -14,8 +14,8 @@ import (
 // ids of this length.
 const linkIDLength = 6
 
-// isLink reports whether the id in the path belongs to a short link and not to a paste. A custom id that a
-// link's owner chose may look like the id of a paste, so such links are only deleted below /u.
+// isLink reports whether the id in the path belongs to a short link and not to a paste. A link's custom
+// id may look like a paste's id, so such an id counts as a link only in paths that begin with /u/.
 func (c *call) isLink() bool {
 	if len(c.pasteID()) == linkIDLength {
 		return !c.service().Pastes.OwnsPaste(c.caller, c.pasteID())
@@ -67,8 +67,8 @@ func (c *call) deleted(message string, link bool) error {
 	return c.done(message)
 }
 
-// confirm shows a page that names the paste or short link behind a delete URL, and asks for confirmation. It
-// never deletes, because programs follow links in messages. Clients other than browsers get an error.
+// confirm shows a page that names the paste or short link behind a delete URL, and asks for confirmation. It never
+// deletes, because bots open the links in chat messages and emails. Clients other than browsers get an error.
 func (c *call) confirm() error {
 	if c.isLink() {
 		return c.confirmLink()

@@ -1,11 +1,10 @@
-// Package paste69 is the HTTP API of Paste69, which is the API of 0x45.st. It has the
-// routes and their handlers. A handler reads credentials and fields, calls package
-// node, and renders the result. Package node decides about rights, limits, ids and
-// rates.
+// Package paste69 is the HTTP API of Paste69, which is the API of the paste site 0x45.st. It has
+// the routes and their handlers. A handler reads credentials and fields, calls package node, and
+// renders the result. Package node decides about rights, limits, ids and rates.
 //
 // routes.go is the table of routes: who may call a route, which rate limit counts, and whether it is an
-// alias. A handler is a method of call. It answers with a page or with a union (answer.go), which has each
-// JSON member twice: inside "data", and at the top level. errors.go writes all errors.
+// alias. A handler is a method of the type call. It answers with a page or with the type union (answer.go),
+// which has each JSON member twice: inside "data", and at the top level. errors.go writes all errors.
 //
 // The packages below have one subject each:
 //

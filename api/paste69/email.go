@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Limits of an address (RFC 5321).
+// Length limits of an email address (RFC 5321).
 const (
 	emailMax     = 254
 	localPartMax = 64
 )
 
-// Parts of an address: words with dots between them (RFC 5322), and the labels of a domain.
+// Patterns for an email address: one dot-separated word of the local part (RFC 5322), and one label of the domain.
 const (
 	addressWord  = "[\\w!#$%&'*+/=?^`{|}~-]+"
 	addressLabel = `[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?`

@@ -54,8 +54,8 @@ type errorBody struct {
 	Error   string `json:"error"`
 }
 
-// WriteError answers with an error, as JSON. A browser gets a page if the route has
-// pages or there is no such route.
+// WriteError answers with an error, as JSON. A browser gets an HTML error page instead, if the
+// route serves HTML or no route matched.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	status, message := explain(err)
 	h := w.Header()
@@ -85,8 +85,8 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	_ = web.WriteJSON(w, status, errorBody{Error: message}) // can't fail: only a string and a bool
 }
 
-// inWords returns the message for people. For a paste that is too large, it names the size limit,
-// which the API's message omits.
+// inWords returns the error message to show to a person. For a paste that is too large, it names
+// the size limit, which the API's message omits.
 func inWords(err error, message string) string {
 	e, _ := errors.AsType[*storage.Error](err)
 	if e == nil {

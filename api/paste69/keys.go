@@ -97,7 +97,7 @@ func (c *call) redeem(token string) error {
 }
 
 func (c *call) describeKey() error {
-	if c.apiKey() == "" { // a browser's login may have been opened with a key of another API
+	if c.apiKey() == "" { // a login cookie is not enough: its key may belong to another API
 		return &storage.Error{Op: "paste69.describeKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
 	}
 	if err := c.identify(keyOnly); err != nil {

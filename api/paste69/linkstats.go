@@ -44,7 +44,7 @@ func (c *call) linkStats() error {
 	return c.send(u, "")
 }
 
-// countClicks adds up the counts of the days.
+// countClicks sums a link's daily statistics into totals and rankings.
 func countClicks(stats pastes.LinkStats, from, to int32) clicks {
 	k := clicks{link: stats.Link, days: chart.Range{From: from, To: to}}
 	for _, d := range stats.Days {
@@ -76,7 +76,7 @@ func putClicks(u *union, k clicks) {
 
 func dayTime(day int32) time.Time { return time.Unix(int64(day)*24*60*60, 0).UTC() }
 
-// top adds up the counts of each name, and returns the most frequent names first.
+// top ranks referrers, countries or browsers. It sums their daily counts and returns the topMax most frequent.
 func top(days []pastes.LinkDay, counts func(pastes.LinkDay) map[string]int64) []pages.Tally {
 	sums := map[string]int64{}
 	for _, d := range days {

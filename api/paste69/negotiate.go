@@ -21,8 +21,8 @@ const (
 // contentType is the media type that asks for formContent.
 const contentType = "application/vnd.0x45.paste+json"
 
-// wanted returns the form of a paste that a request asks for. The first rule that matches decides.
-// If no rule matches, the answer is the paste's bytes.
+// wanted returns the representation of a paste that a request asks for. The first rule that matches
+// decides. If no rule matches, the answer is the paste's bytes.
 func wanted(r *http.Request) form {
 	accepted := web.Accepted(r.Header)
 	switch {
@@ -39,7 +39,7 @@ func wanted(r *http.Request) form {
 }
 
 // wantsPreview reports whether a chat app's link previewer should get the HTML page of a paste. Previewers accept any
-// type, so by Accept alone they would get the raw bytes. They can preview those only for images, audio and video.
+// type, so by Accept alone they would get the raw bytes. Raw bytes give a preview only for images, audio and video.
 func wantsPreview(r *http.Request, mediaType string) bool {
 	_, media := pages.MediaKind(mediaType)
 	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")
@@ -63,8 +63,8 @@ func names(accepted []web.MediaRange, mediaType string) bool {
 	return slices.ContainsFunc(accepted, func(m web.MediaRange) bool { return m.Type == mediaType && m.Q > 0 })
 }
 
-// prefersJSON reports whether application/json alone has the highest quality. HTTP
-// libraries that always accept JSON list other types with the same quality.
+// prefersJSON reports whether application/json alone has the highest q-value in Accept. A tie does
+// not count, because some HTTP libraries list JSON beside other types in every request.
 func prefersJSON(accepted []web.MediaRange) bool {
 	best, count, isJSON := 0, 0, false
 	for _, m := range accepted {

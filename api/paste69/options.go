@@ -33,7 +33,7 @@ type readExpires func(text string, now time.Time) (pastes.Expiry, error)
 
 func newOptions(r *http.Request, names []string) *options {
 	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.In}
-	for name, text := range fields.Query(r.URL.RawQuery) { // url.ParseQuery leaves out what it finds malformed
+	for name, text := range fields.Query(r.URL.RawQuery) { // not url.ParseQuery, which drops malformed pairs
 		if slices.Contains(names, name) {
 			put(w.query, name, option{text: text()})
 		}
@@ -58,7 +58,7 @@ func (w *options) take(f *fields.Field) error {
 	return nil
 }
 
-// optionHeaders are the headers for options of requests with a raw body.
+// optionHeaders maps each option to the header that can set it, in a request whose body is the raw content.
 var optionHeaders = map[string]string{
 	"filename": "X-Filename", "extension": "X-Extension",
 	"expires_in": "X-Expires-In", "expires_at": "X-Expires-At", "private": "X-Private",
@@ -73,8 +73,8 @@ func (w *options) takeHeaders(h http.Header) {
 	}
 }
 
-// all returns the values of an option that has several names, from the body, then the query, then
-// the headers. The option's old name must be the last argument.
+// all returns every value of an option, in order of priority: body, query, headers. An option may
+// have several names. Pass its old name last.
 func (w *options) all(names ...string) []option {
 	var found []option
 	for _, source := range []map[string]option{w.body, w.query, w.header} {
@@ -87,7 +87,7 @@ func (w *options) all(names ...string) []option {
 	return found
 }
 
-// texts is like all, for options that must be text.
+// texts returns every value of an option, in order of priority. It returns an error if a value is not a string.
 func (w *options) texts(names ...string) ([]string, error) {
 	var texts []string
 	for _, v := range w.all(names...) {
@@ -126,8 +126,8 @@ func (w *options) private() (bool, error) {
 }
 
 // expiry returns the requested lifetime, or the zero Expiry if there is none. A request may have a
-// duration or a point in time, but not both, whatever their sources. If a request has both expires
-// and its newer name expires_in, the two values must be equal.
+// duration or a point in time, but not both, whatever their sources. If a request has both the
+// option "expires" and its newer name "expires_in", the two values must be equal.
 func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
 	in, alias, at := w.all("expires_in"), w.all("expires"), w.all("expires_at")
 	if len(at) > 0 && len(in)+len(alias) > 0 {

@@ -39,9 +39,9 @@ const (
 type Client struct {
 	Key     string        // API key or operator token
 	Timeout time.Duration // for all attempts of a call, until the answer begins
-	// Waiting, if not nil, is called when the client goes on trying: at once if no node could be
-	// reached, and after two seconds if nodes answer with errors. It gets the last error and the
-	// time that is left. It is called at most once for each API call.
+	// Waiting, if not nil, reports that the client is still retrying. It is called at once if no node
+	// could be reached, and after two seconds if nodes answer with errors. It gets the last error and
+	// the time that is left. It is called at most once for each API call.
 	Waiting func(last error, left time.Duration)
 	// Tried, if not nil, is called after each attempt with its URL. outcome is the status, or the
 	// error if no node has answered.
@@ -113,7 +113,7 @@ type Error struct {
 	code    string
 	details map[string]any // the fault of each parameter, by its name
 	retry   time.Duration
-	noTrace bool  // the node did nothing for this request
+	noTrace bool  // the request is known to have had no effect on the node
 	err     error // the cause, if the client failed
 }
 
@@ -161,8 +161,8 @@ type Request struct {
 	Header       map[string]string
 	Body         func() (body io.ReadCloser, size int64, err error) // called for each attempt; nil: no body
 	Write        bool                                               // adds an Idempotency-Key, which makes a retry safe
-	// Once is for writes of APIs without an Idempotency-Key. The request is sent again only if no
-	// node can have carried it out.
+	// Once marks a write to an API that does not support Idempotency-Key. Such a request is retried
+	// only if it is certain that no node has carried it out.
 	Once bool
 }
 
@@ -172,17 +172,17 @@ type Request struct {
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
-	defer limit.end() // it does not cover reading the answer
+	defer limit.end() // the timeout does not cover reading the answer's body
 	idem := ""
 	if r.Write {
 		idem = rand.Text()
 	}
 	p := pauses{c: c, began: time.Now(), next: retryPauseLeast, silent: true, told: c.Waiting == nil}
-	var last error // the last failure. The error of an attempt that the timeout ended does not replace it
+	var last error // the last failure; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
 		resp, err := c.once(ctx, r, idem, limit)
 		if err == nil {
-			c.replayed = c.replayed && try == 1 // else it may be the answer to an earlier try
+			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
 		}
 		if last == nil || ctx.Err() == nil {
@@ -227,7 +227,7 @@ func (p *pauses) after(ctx context.Context, try int, err error, asks time.Durati
 		p.asked = asks
 	}
 	if try%len(p.c.urls) != 0 {
-		return 0, false // the next node may do it
+		return 0, false // try the next node without a pause
 	}
 	if isFinal(err) || p.asked > p.c.Timeout {
 		return 0, true
@@ -304,11 +304,11 @@ func (p *waitLimit) renew() {
 }
 
 func (p *waitLimit) end() {
-	p.ended.Store(true) // renew may start the timer once more
+	p.ended.Store(true) // in case a concurrent renew restarts the timer
 	p.timer.Stop()
 }
 
-// once sends a request one time. It renews limit whenever a part of the body was sent.
+// once makes one attempt at a request. It restarts the timer in `limit` whenever a part of the body was sent.
 func (c *Client) once(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
 	var body io.Reader // not *sentBody: a nil pointer in an interface would count as a body
 	var sent *sentBody
@@ -389,7 +389,7 @@ type sentBody struct {
 
 // Read implements io.Reader.
 func (b *sentBody) Read(p []byte) (int, error) {
-	b.limit.renew() // the connection has taken what was read before
+	b.limit.renew() // progress: the connection has accepted the previous bytes
 	n, err := b.ReadCloser.Read(p)
 	b.left -= int64(n)
 	var fault error
@@ -411,11 +411,10 @@ func (b *sentBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// httpsOnly are the texts with which servers answer plain HTTP on an HTTPS port: Go's, and nginx's.
+// httpsOnly are the error texts that Go's server and nginx return for plain HTTP on an HTTPS port.
 var httpsOnly = []string{"HTTP request to an HTTPS server", "HTTP request was sent to HTTPS port"}
 
-// ReadError reads the body of an answer with a status of 300 or more. The caller
-// closes it.
+// ReadError turns an answer with a status of 300 or more into an Error. The caller must close the body.
 func ReadError(resp *http.Response) *Error {
 	e := &Error{Status: resp.StatusCode, message: resp.Status}
 	var b struct {

@@ -1,7 +1,6 @@
-// Package jsonpath evaluates JSONPath over the text of a record. It accepts the same expressions
-// and returns the same matches as the npm package jsonpath 1.x, whose filters are JavaScript.
-// Matches keep their spelling, and time and memory are limited. The package hides the grammar, the
-// scripts and how it reads the text.
+// Package jsonpath evaluates JSONPath over the text of a record. It accepts the same expressions and returns the same
+// matches as the npm package jsonpath 1.x, whose filters are JavaScript. Matches are returned exactly as the record
+// spells them. Time and memory are limited. The package hides the grammar, the scripts and how it reads the text.
 package jsonpath
 
 import (
@@ -26,8 +25,8 @@ const (
 
 // Units in which an evaluation counts and reserves its memory, in bytes.
 const (
-	memoryStep  = 256 << 10 // reserved at a time; the first step needs no reservation
-	memoryChild = 96        // for a child or a match in a list, including the spare capacity of the list
+	memoryStep  = 256 << 10 // size of one reservation; the first 256 KiB need none
+	memoryChild = 96        // cost of one child or match in a slice, including the slice's spare capacity
 )
 
 // ErrPath is the error for a path that is malformed or uses unsupported syntax. It also means
@@ -37,11 +36,10 @@ var ErrPath = errors.New("not a JSONPath that is evaluated here")
 // Path is a parsed JSONPath.
 type Path struct{ steps []step }
 
-// Find returns the values that the path matches in a record. The record must come from
-// rawjson.Compact. A value is repeated if several ways lead to it. Find calls reserve before it
-// uses more memory, with the number of bytes. The caller frees that memory after it has used the
-// matches. Find returns ErrPath if ctx ends or the evaluation exceeds a limit. If reserve fails,
-// Find returns the error of reserve.
+// Find returns the values that the path matches in a record. The record must come from rawjson.Compact. A
+// value is repeated if several ways lead to it. Before Find uses more memory, it calls the function
+// `reserve` with the number of bytes. The caller frees that memory after it has used the matches. Find
+// returns ErrPath if ctx ends or the evaluation exceeds a limit. If reserve fails, Find returns that error.
 func (p *Path) Find(ctx context.Context, record []byte, reserve func(int64) error) ([][]byte, error) {
 	w := &walk{
 		record: record, meter: rawjson.NewMeter(ctx), reserve: reserve, memory: memoryStep,
@@ -61,12 +59,12 @@ type walk struct {
 	reserve func(int64) error
 	memory  int // reserved bytes that are not used yet
 	nodes   int // children listed so far; limited by nodesMax
-	left    int // bytes that further matches may have
+	left    int // remaining budget for the total size of the matches, in bytes
 	found   [][]byte
 	err     error
 }
 
-// spend counts bytes that are read, and reports whether the evaluation goes on.
+// spend charges the meter for reading the given number of bytes, and reports whether the evaluation may go on.
 func (w *walk) spend(bytes int) bool {
 	if !w.meter.Spend(bytes) {
 		w.refuse()
@@ -149,7 +147,7 @@ func push[T any](list []T, v T) []T {
 	return append(list, v)
 }
 
-// follow applies the steps to a value, and adds the values that they lead to.
+// follow applies the steps of a path to a value, and appends the matches to w.found.
 func (w *walk) follow(value []byte, steps []step) {
 	if w.err != nil {
 		return
@@ -170,9 +168,9 @@ func (w *walk) follow(value []byte, steps []step) {
 	}
 }
 
-// descend applies a step to all containers below a node. Results come in the order of the npm
-// package jsonpath. A union takes all children of a node before their descendants. With any other
-// selector, descend finishes one child and its descendants before the next child.
+// descend applies a step to all containers below a node. Results come in the order of the npm package
+// jsonpath. A step with several selectors (a union) takes all children of a node before their descendants.
+// With a single selector, descend finishes one child and its descendants before the next child.
 func (w *walk) descend(n *node, s step, next func([]byte)) {
 	var inner []*node
 	for _, c := range w.list(n) {

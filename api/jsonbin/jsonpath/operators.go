@@ -48,7 +48,7 @@ func numeric(calculate func(a, b float64) float64) operator {
 	return func(w *walk, a, b any) any { return calculate(w.toNumber(a), w.toNumber(b)) }
 }
 
-// ordered returns an operator that compares two texts by their characters, and other values as
+// ordered returns an operator that compares two strings by their characters, and other values as
 // numbers. NaN is neither less nor greater than any number.
 func ordered(holds func(order int) bool) operator {
 	return func(w *walk, a, b any) any {
@@ -63,7 +63,7 @@ func ordered(holds func(order int) bool) operator {
 	}
 }
 
-// add is the operator +, which joins texts.
+// add is JavaScript's operator +. It concatenates if either operand is a string, and adds numbers otherwise.
 func (w *walk) add(a, b any) any {
 	a, b = w.toPrimitive(a), w.toPrimitive(b)
 	_, isText := a.(string)
@@ -78,7 +78,7 @@ func (w *walk) add(a, b any) any {
 	return text
 }
 
-// isIdentical is the operator ===. A container is identical only to itself.
+// isIdentical is the operator ===. An object or array is identical only to itself.
 func isIdentical(a, b any) bool {
 	x, ok := a.(container)
 	if !ok {

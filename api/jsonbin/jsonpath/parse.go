@@ -60,7 +60,7 @@ func (p *pathParser) step() (step, error) {
 	return s, nil
 }
 
-// word is a name without quotes.
+// word matches an unquoted member name at the start of a string.
 var word = regexp.MustCompile(`^[a-zA-Z0-9_$\-\x{80}-\x{10ffff}]+`)
 
 func named(name string, isDeep bool) selector {
@@ -136,7 +136,7 @@ func (p *pathParser) script() (script, error) {
 	return parseScript(source)
 }
 
-// quoted is a name in quotes. Its escapes are not decoded, as in the npm package.
+// quoted matches a member name in quotes. Like the npm package jsonpath, the parser does not decode its escapes.
 var quoted = regexp.MustCompile(`^('([^'\\]|\\['bfnrt/\\]|\\u[a-fA-F0-9]{4})*'|"([^"\\]|\\["bfnrt/\\]|\\u[a-fA-F0-9]{4})*")`)
 
 // indexMax limits integers, so that adding them never overflows. No list is that long.
@@ -148,11 +148,11 @@ func parseInteger(text string) (int, bool) {
 	if !integer.MatchString(text) {
 		return 0, false
 	}
-	n, _ := strconv.Atoi(text) // beyond its range it returns the nearest integer
+	n, _ := strconv.Atoi(text) // on overflow, Atoi returns the largest or smallest int
 	return min(max(n, -indexMax), indexMax), true
 }
 
-// parseSlice parses first:last:gap. Each of the three numbers may be missing.
+// parseSlice parses an array slice, start:end:step. Each of the three numbers may be missing.
 func parseSlice(text string) (selector, error) {
 	parts := strings.Split(text, ":")
 	if len(parts) > 3 {

@@ -19,7 +19,7 @@ type script struct {
 }
 
 // run evaluates a script. The argument `current` is the value of @ in the script. ok is false if
-// the script has no value; see [expression].
+// the evaluation fails; see [expression].
 func (s script) run(w *walk, current []byte) (v any, ok bool) {
 	if !w.spend(s.cost) {
 		return nil, false
@@ -27,8 +27,8 @@ func (s script) run(w *walk, current []byte) (v any, ok bool) {
 	return s.evaluate(w, current)
 }
 
-// expression evaluates a part of a script. ok is false if JavaScript would throw an error, or if
-// the npm package does not evaluate an operator. In both cases the whole script has no value.
+// expression evaluates a part of a script. ok is false if JavaScript would throw an error, or if the script uses
+// an operator that the npm package jsonpath does not evaluate. In both cases the whole script has no value.
 type expression func(w *walk, current []byte) (v any, ok bool)
 
 // parseScript parses a script. Scripts can only read data. The only call that parseScript accepts
@@ -52,7 +52,7 @@ func parseScript(source string) (script, error) {
 	}
 	group, ok := statement.Value.(*js.GroupExpr)
 	if !ok {
-		return script{}, ErrPath // the source closes our parenthesis
+		return script{}, ErrPath // the source has closed the parenthesis that we put around it
 	}
 	e, err := c.compile(group.X)
 	return script{e, len(source)}, err
@@ -200,8 +200,8 @@ func (c compiler) conditional(e *js.CondExpr) (expression, error) {
 	}, nil
 }
 
-// flagsOf maps the flags of JavaScript's regular expressions to RE2 syntax. The flags g and u
-// change nothing for a single test of a text.
+// flagsOf maps the flags of JavaScript's regular expressions to RE2 syntax. The flags g and u make
+// no difference to a single call of test().
 var flagsOf = map[rune]string{'i': "(?i)", 'm': "(?m)", 's': "(?s)", 'g': "", 'u': ""}
 
 // test compiles /pattern/flags.test(value), the only function call that scripts may make.

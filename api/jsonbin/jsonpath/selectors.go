@@ -8,13 +8,13 @@ import (
 )
 
 // step is one step of a path. It leads from a value to the children that one of the selectors
-// chooses. A deep step also starts from all descendants.
+// chooses. A deep step (written "..") also applies to all descendants of the value.
 type step struct {
 	isDeep    bool
-	selectors []selector // several are a union
+	selectors []selector // more than one, as in [a,b], form a union
 }
 
-// choose calls next for each child that the step leads to. A union chooses each child only once.
+// choose calls `next` for each child that the step selects. A child that several selectors match is passed only once.
 func (s step) choose(w *walk, n *node, next func([]byte)) {
 	if len(s.selectors) == 1 {
 		s.selectors[0].choose(w, n, next)
@@ -39,7 +39,7 @@ type selector interface {
 
 type (
 	wildcard struct{}
-	property string // also the length of a list or a text
+	property string // a member name; "length" also selects the length of an array or string
 	deepName string // a property after "..", where "length" is an ordinary name
 	item     int
 	slice    struct {
@@ -160,7 +160,7 @@ func (c computed) choose(w *walk, n *node, next func([]byte)) {
 	item(index).choose(w, n, next)
 }
 
-// noIndex is what indexOf returns for names that are no index. They sort last.
+// noIndex is what indexOf returns for a name that is not an array index. Such names sort after all indexes.
 const noIndex = math.MaxUint32
 
 // indexOf returns the array index that a name stands for in JavaScript, or noIndex.

@@ -16,13 +16,13 @@ import (
 // Scripts use the types of JavaScript. Their Go values are undefined, nil for null, bool,
 // float64, string, and container.
 
-// container is the text of an object or a list.
+// container is the JSON text of an object or an array.
 type container []byte
 
 // undefined is the value of a missing member.
 var undefined any = struct{}{}
 
-// textMax is the length of the longest text that a script may build, in bytes.
+// textMax is the length of the longest string that a script may build, in bytes.
 const textMax = 1 << 20
 
 // valueOf returns the value of a JSON text. Numbers are rounded as in JavaScript.
@@ -40,7 +40,7 @@ func valueOf(text []byte) any {
 	return parseNumber(string(text))
 }
 
-// parseLiteral returns the value of a literal. Texts have the escapes of JSON.
+// parseLiteral returns the value of a literal. String literals use JSON's escapes.
 func parseLiteral(literal js.LiteralExpr) (v any, ok bool) {
 	if js.IsNumeric(literal.TokenType) {
 		n := parseNumber(string(literal.Data))
@@ -54,8 +54,8 @@ func parseLiteral(literal js.LiteralExpr) (v any, ok bool) {
 	return v, err == nil
 }
 
-// memberOf returns a member of an object, an item of a list, a character of a text, or the length
-// of a list or a text.
+// memberOf returns a member of an object, an item of an array, a character of a string, or the
+// length of an array or a string.
 func (w *walk) memberOf(v any, name string) any {
 	switch v := v.(type) {
 	case container:
@@ -102,7 +102,7 @@ func isTrue(v any) bool {
 	return v != undefined
 }
 
-// toPrimitive returns the text of a container, and other values unchanged.
+// toPrimitive converts an object or array to a string, as JavaScript does. It returns other values unchanged.
 func (w *walk) toPrimitive(v any) any {
 	if _, ok := v.(container); ok {
 		return w.toText(v)
@@ -144,7 +144,7 @@ func parseNumber(text string) float64 {
 			break
 		}
 		if n, err := strconv.ParseUint(text, 0, 64); err == nil && !strings.Contains(text, "_") {
-			return float64(n) // as 0x1F
+			return float64(n) // an integer with a base prefix, such as 0x1F
 		}
 		return math.NaN()
 	}
@@ -180,8 +180,8 @@ func (w *walk) toText(v any) string {
 	return "undefined"
 }
 
-// join writes the text of a container as JavaScript does. For a list, that is the text of its
-// items with commas between them.
+// join converts an object or array to a string as JavaScript does, and writes it to b. An array
+// becomes its items, separated by commas.
 func (w *walk) join(b *strings.Builder, v container) {
 	if v[0] == '{' {
 		b.WriteString("[object Object]")

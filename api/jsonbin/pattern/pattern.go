@@ -63,8 +63,8 @@ func Compile(text string, sizeMax int) (*Pattern, error) {
 	return &Pattern{re, size}, nil
 }
 
-// Match reports whether a text matches. It charges the work to the meter: for each character, one
-// byte per instruction of the pattern. It returns false as soon as the meter stops the evaluation.
+// Match reports whether a text matches. It charges the work to the meter, which counts in bytes: each character
+// costs as many bytes as the pattern has instructions. It returns false as soon as the meter stops the evaluation.
 func (p *Pattern) Match(text string, meter *rawjson.Meter) bool {
 	if len(text) <= stepsAtOnce/p.size {
 		return meter.Spend(len(text)*p.size) && p.MatchString(text)
@@ -72,7 +72,7 @@ func (p *Pattern) Match(text string, meter *rawjson.Meter) bool {
 	return p.MatchReader(&reader{rest: text, cost: p.size, meter: meter}) && meter.Spend(0)
 }
 
-// reader reads a text until the meter ends the evaluation.
+// reader is an io.RuneReader over a text. It returns io.EOF early if the meter stops the evaluation.
 type reader struct {
 	rest  string
 	cost  int // of a character

@@ -19,10 +19,10 @@ import (
 	"ringbin/api/web/rawjson"
 )
 
-// keyword is a keyword that constrains the value itself, not its children.
+// keyword is a JSON Schema keyword, such as "minimum", that constrains a value itself and not its children.
 type keyword struct {
 	name  string
-	check func(c *checker, v rawjson.Span) string // the mismatch in words, or ""
+	check func(c *checker, v rawjson.Span) string // returns the message for a mismatch, or "" if v is valid
 }
 
 // before reports whether k is checked before the other keyword. The order is "type", then
@@ -203,7 +203,7 @@ func (r *rule) forStrings(s *jsonschema.Schema) {
 	if s.Format != nil {
 		holds := func(c *checker, v rawjson.Span) bool { return s.Format.Validate(rawjson.Unquote(c.value(v))) == nil }
 		if s.Format.Name == "regex" {
-			holds = (*checker).isPattern // the library would compile the text, whatever that costs
+			holds = (*checker).isPattern // the library's own check would compile the regexp without a cost limit
 		}
 		r.addFor(rawjson.TypeString, "format", holds, `should match format "`+s.Format.Name+`"`)
 	}
@@ -219,8 +219,8 @@ func (c *checker) isPattern(v rawjson.Span) bool {
 	return err == nil && size <= patternsMax
 }
 
-// bound adds a keyword such as minLength or maxItems, which limits the number that measure returns.
-// It does nothing if limit is nil.
+// bound adds a keyword such as minLength or maxItems, which limits a size that the function
+// `measure` computes. It does nothing if limit is nil.
 func (r *rule) bound(kind, name string, limit *int, measure func(c *checker, v rawjson.Span) int, text string) {
 	if limit == nil {
 		return
@@ -341,8 +341,8 @@ func (c *checker) badName(v rawjson.Span, names *jsonschema.Schema) string {
 	return ""
 }
 
-// canonical returns the same text for all spellings of equal values. For a
-// container it is a hash, so that its size does not grow with the nesting.
+// canonical returns a key that is equal for equal JSON values, however they are spelled. For an
+// object or array the key is a hash, so that its size does not grow with the nesting.
 func (c *checker) canonical(v rawjson.Span) string {
 	switch value := c.value(v); rawjson.TypeOf(value) {
 	case rawjson.TypeNumber:

@@ -30,8 +30,8 @@ const (
 	// patternsMax limits the size of all patterns of a schema together, as
 	// [pattern.Size] estimates it.
 	patternsMax = 1 << 18
-	// patternMax limits the length of one pattern in bytes, since it costs memory to
-	// find its size.
+	// patternMax limits the length of one pattern in bytes, since even estimating a pattern's compiled
+	// size costs memory.
 	patternMax = 4 << 10
 )
 
@@ -126,8 +126,8 @@ type noLoader struct{}
 
 func (noLoader) Load(string) (any, error) { return nil, ErrRemoteRef }
 
-// survey reads a schema before the compiler does. It finds references that point outside the
-// schema. It also deletes each $schema, because the compiler would follow it.
+// survey reads a schema before the compiler does. It finds references that point outside the schema.
+// It also deletes each $schema keyword, because the compiler would try to load the URL in it.
 type survey struct {
 	resources   map[string]bool // URLs of the schema and its parts, without fragment
 	references  []string        // URLs that the schema refers to, without fragment
@@ -141,7 +141,7 @@ var (
 	holdsData    = map[string]bool{"enum": true, "const": true, "default": true, "examples": true}
 )
 
-// schema surveys one schema, or a list of them.
+// schema walks a schema, or a list of them, and records the ids, references and definitions in it.
 func (s *survey) schema(v any, base *url.URL, pointer string) {
 	switch v := v.(type) {
 	case []any:
@@ -299,8 +299,8 @@ func patternsFit(all []string, lengthMax int) bool {
 	return true
 }
 
-// object returns the source of a compiled schema. It returns nil for the schemas true and false,
-// which are no objects.
+// object returns the JSON object from which the subschema `of` was compiled. It returns nil for the
+// boolean schemas true and false.
 func (s *Schema) object(of *jsonschema.Schema) map[string]any {
 	_, pointer, _ := strings.Cut(of.Location, "#")
 	at := s.doc

@@ -20,8 +20,8 @@ import (
 // Limits of one validation. A schema of a few lines can cause endless work. The caller limits the
 // time.
 const (
-	depthMax = 10_000 // of schemas that refer to each other
-	// stepCost is the cost of one step, in addition to the bytes that it reads.
+	depthMax = 10_000 // deepest recursion, reached by schemas that refer to each other
+	// stepCost is the fixed cost of one validation step, counted in bytes. The bytes that the step reads are extra.
 	stepCost = 256
 )
 
@@ -86,7 +86,7 @@ func (c *checker) matches(compiled jsonschema.Regexp, text string) bool {
 	return c.spend(0) && matched
 }
 
-// check returns the first mismatch of a value with all of the schemas.
+// check validates a value and its children against all the schemas, and returns the first mismatch, or nil.
 func (c *checker) check(v rawjson.Span, schemas []*jsonschema.Schema) *Mismatch {
 	c.depth++
 	defer func() { c.depth-- }()
@@ -142,7 +142,7 @@ func (c *checker) expand(v rawjson.Span, schemas []*jsonschema.Schema) []*jsonsc
 	return all
 }
 
-// own returns the first mismatch of a value itself. It does not check the children.
+// own validates a value, but not its children, against the schemas in `all`. It returns the first mismatch, or nil.
 func (c *checker) own(v rawjson.Span, all []*jsonschema.Schema) *Mismatch {
 	var first *keyword
 	text := ""
@@ -236,7 +236,7 @@ func (c *checker) count(v rawjson.Span) int {
 
 var identifier = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]*$`)
 
-// pathPart returns one step of a mismatch's path.
+// pathPart formats a child as one step in the path of a mismatch, such as .name or [0].
 func pathPart(one rawjson.Child) string {
 	if one.Name == nil {
 		return "[" + strconv.Itoa(one.Index) + "]"
