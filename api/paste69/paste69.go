@@ -36,9 +36,9 @@ type Dialect struct {
 	reserved map[string]bool // first path segments, which are never used as ids
 }
 
-// New returns the handler of Paste69's requests on a node. The argument `others` lists the node's other
-// routes. The handler serves every path at the root except those, and never issues an id that equals their
-// first segment.
+// New returns the handler of Paste69's requests on a node. The argument `others` lists the node's other routes.
+// The handler serves all remaining paths at the root. It never issues an id that equals the first path segment
+// of any route.
 func New(s *node.Service, others []web.Route) *Dialect {
 	rendered, err := pages.New(highlight.New(highlight.TimeMax))
 	if err != nil {
@@ -106,8 +106,8 @@ func (d *Dialect) CreateFor(w http.ResponseWriter, r *http.Request, c accounts.C
 	return made.createPaste()
 }
 
-// IsReserved reports whether an id must not be issued: it equals the first segment of
-// a route, or it is a CID, under which clients find content.
+// IsReserved reports whether an id must not be issued. That is so if it equals the first path segment of a
+// route, or is a valid content identifier (CID), which clients use to fetch content.
 func (d *Dialect) IsReserved(id string) bool {
 	_, err := storage.ParseCID(id)
 	return err == nil || d.reserved[id]
@@ -136,8 +136,8 @@ type call struct {
 	r      *http.Request
 	params httprouter.Params
 	alias  bool            // the route is an alias, on which all URLs are absolute
-	plain  bool            // the client expects what 0x0.st does, see createAtRoot
-	typed  bool            // the request is the form for new pastes, see CreateFor
+	plain  bool            // the client is a script for the file host 0x0.st, see createAtRoot
+	typed  bool            // the request comes from the web form for new pastes, see CreateFor
 	caller accounts.Caller // zero: anonymous
 	unsure error           // why the API key could not be checked; only set for reads
 }

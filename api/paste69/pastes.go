@@ -62,9 +62,9 @@ func (c *call) createPaste() error {
 	})
 }
 
-// createAtRoot handles POST /, to which scripts for 0x0.st send files. If the setting plain_links is on, a
-// multipart upload gets only the link as its answer, and its field "expires" is read as hours. That does not
-// apply if the Accept header names application/json.
+// createAtRoot handles POST /, which scripts written for the file host 0x0.st use. If the setting plain_links
+// is on, it treats a multipart upload as that host does: it answers with only the link, and reads the field
+// "expires" as hours. Requests whose Accept header names application/json are handled as ordinary uploads.
 func (c *call) createAtRoot() error {
 	mediaType, _ := web.MediaType(c.r.Header.Get("Content-Type"))
 	c.plain = c.service().Settings().Paste69.PlainLinks && mediaType == "multipart/form-data" &&
@@ -89,7 +89,7 @@ func (c *call) createDocument() error {
 	return c.create(func(p pastes.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
 }
 
-// rawType is the media type that makes a body be stored as raw content, even if it looks like a form.
+// rawType is the media type for raw content. A body of this type is stored unparsed, even if it looks like a form.
 const rawType = "application/octet-stream"
 
 // create reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
@@ -139,7 +139,7 @@ func (c *call) keep(body io.Reader) *spool.TwiceRead {
 	return c.service().Pastes.Keep(c.r.Context(), body)
 }
 
-// storePaste stores the content, reads the fields after it, and creates the paste.
+// storePaste stores the uploaded content, reads any form fields that follow it in the body, and creates the paste.
 func (c *call) storePaste(in *create) (p pastes.Paste, deleteKey string, err error) {
 	incoming, err := c.service().Pastes.Begin(c.r.Context(), c.caller, pastes.Announcement{ContentLength: in.size()})
 	if err != nil {
@@ -241,8 +241,8 @@ func (c *call) text(p pastes.Paste, limit int64, part bool) ([]byte, error) {
 	return text, nil
 }
 
-// isOldText reports whether a paste is text in UTF-16 or in an old encoding. Pages show
-// it decoded; its bytes stay as they are.
+// isOldText reports whether a paste is text in UTF-16 or a legacy encoding such as Latin-1. Pages convert it to
+// UTF-8 for display; the stored bytes do not change.
 func isOldText(p pastes.Paste) bool { return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/") }
 
 func (c *call) rawPaste() error {

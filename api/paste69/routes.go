@@ -6,7 +6,7 @@ import (
 	"ringbin/node/limits"
 )
 
-// who defines how a route uses API keys.
+// who is a route's authentication mode: it defines how the route treats API keys.
 type who uint8
 
 const (

@@ -20,8 +20,8 @@ import (
 // smallMax is the largest body of the routes in this file.
 const smallMax = 64 << 10
 
-// Fields of the routes with small bodies: shorten, change of expiry, key request and
-// token.
+// Field names that the routes with small bodies accept. These routes create or edit a short link, change an
+// expiry, request an API key, or redeem a token.
 var (
 	shortenFields = []string{urlField, "title", "ending", "expires_in", "expires", "expires_at", "private"}
 	linkFields    = []string{urlField, "title"}
@@ -36,8 +36,8 @@ type shortenForm struct {
 	Expiry             pastes.Expiry
 }
 
-// readShorten reads the input of POST /u and checks the URL. The caller also checks
-// that it is not a short link of this server (weburl.RefuseOwn).
+// readShorten reads the input of POST /u and validates the target URL. The caller must also check that the
+// target is not a short link of this server (weburl.RefuseOwn).
 func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	var form shortenForm
 	w, err := readSmall(r, shortenFields)
@@ -242,8 +242,8 @@ func testXML(body []byte, names []string) error {
 
 const apiKeyField = "api_key"
 
-// formTest returns the test that decides whether an urlencoded body is a form. Curl also sends
-// files with that type by default. A file hardly ever passes the test.
+// formTest returns the test that decides whether a body declared as URL-encoded really is a form. It is needed
+// because curl sends files with that Content-Type by default. A file hardly ever passes the test.
 func formTest(names []string) fields.Test {
 	return fields.Test{
 		Names: append(slices.Clone(names), apiKeyField), Once: true,

@@ -35,8 +35,8 @@ func pasteTail(p pastes.Paste) string {
 	return p.ID + "." + p.Extension
 }
 
-// linkDeletePath returns the path that deletes a short link. A custom id, which the owner chose, may look
-// like a paste id. So ids of a non-standard length get a path below /u/ instead of /delete/.
+// linkDeletePath returns the path that deletes a short link. The path /delete/ serves both pastes and links,
+// and a custom link id may look like a paste id. So link ids of a non-standard length use /u/ instead.
 func linkDeletePath(id, deleteKey string) string {
 	path := deletePath(id, deleteKey)
 	if len(id) == linkIDLength {

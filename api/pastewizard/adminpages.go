@@ -11,7 +11,7 @@ import (
 	"ringbin/storage"
 )
 
-// The pages of administrators. On these pages they can do the same as with the API's endpoints for
+// This file has the web pages for administrators. They offer the same functions as the API's endpoints for
 // tokens and logs.
 
 func (v *visit) showTokens() error {

@@ -60,7 +60,7 @@ func (c *call) tokenAhead() string {
 	head, _ := ahead.Peek(web.BodyStep) // readBody will return the same error
 	c.r.Body = body{ahead, c.r.Body}
 	if len(head) < web.BodyStep {
-		return "" // a short body is parsed whole, and its token counts only if that succeeds
+		return "" // the caller parses a short body in full, and uses its token only if the body is valid
 	}
 	contentType := c.r.Header.Get("Content-Type")
 	var src formfields.Reader

@@ -46,8 +46,8 @@ const (
 	typeParts = "multipart/form-data"
 )
 
-// unreadable returns the error for a body that does not match its type. PasteWizard has a message
-// of its own for malformed JSON only.
+// unreadable returns the error for a body that can't be parsed as its Content-Type. Only malformed JSON has a
+// specific message in PasteWizard; all other bodies get "Unsupported content type".
 func unreadable(contentType string, err error) error {
 	message := unsupportedType
 	if t, _ := web.MediaType(contentType); t == typeJSON {
@@ -86,8 +86,7 @@ func parseBody(contentType string, body []byte) (fields, error) {
 
 var errNoObject = errors.New("not an object")
 
-// parseJSON reads an object. A member that is null counts as absent. Of members
-// with the same name the last one counts.
+// parseJSON reads a JSON object. A member that is null counts as absent. If a name occurs twice, the last value wins.
 func parseJSON(body []byte) (fields, error) {
 	var all fields
 	if err := json.Unmarshal(body, &all); err != nil {

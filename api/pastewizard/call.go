@@ -81,8 +81,8 @@ func (c *call) status() int {
 	return http.StatusInternalServerError
 }
 
-// unknownEndpoint is logged in place of paths that do not look like an endpoint. A client may
-// have put a hash or a token into such a path.
+// unknownEndpoint is logged in place of paths that do not look like an endpoint. Such a path could contain a
+// secret: a note's id or a token.
 const unknownEndpoint = "unknown"
 
 // endpointMax is the longest name of an endpoint that is logged, in bytes.
@@ -96,8 +96,8 @@ func (c *call) logName() string {
 	return unknownEndpoint
 }
 
-// isEndpointName reports whether s looks like the name of an endpoint. Hashes and
-// tokens do not: they have no dot.
+// isEndpointName reports whether s looks like the name of an endpoint, such as paste.php. Note ids and tokens
+// never match, because they have no dot.
 func isEndpointName(s string) bool {
 	word, isScript := strings.CutSuffix(s, ".php")
 	return isScript && len(s) <= endpointMax && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz_") == ""

@@ -41,12 +41,12 @@ func IsPage(path string) bool {
 	return false
 }
 
-// ClaimsPaste reports whether PasteWizard answers a request below /p/. It does if the path is /p/:id, without
-// escapes, and the id belongs to a note whose existence the visitor may know of. Paste69 answers all other
-// requests below /p/. It can't reach notes, so no other path or method reads, changes or deletes them.
+// ClaimsPaste reports whether PasteWizard, rather than Paste69, answers a request below /p/. It does if the
+// path is /p/:id, without escapes, and the id names a note (a PasteWizard paste) that is not hidden from the
+// visitor. Paste69 can't access notes, so no other path or method below /p/ reads, changes or deletes them.
 //
-// PasteWizard also answers a POST to an id under which the visitor finds nothing, since Paste69 has no forms
-// there. So the id of a private note gets the same answer as an unknown id.
+// PasteWizard also answers a POST to an unknown id, which Paste69 has no use for. That way, a POST to a hidden
+// private note gets the same answer as one to an unknown id.
 func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	id, ok := strings.CutPrefix(r.URL.Path, "/p/")
 	if !ok || r.URL.RawPath != "" || !isHash(id) {

@@ -8,8 +8,8 @@ import (
 	"ringbin/storage"
 )
 
-// Messages for clients, in the words that PasteWizard uses, and error codes of package node.
-// explain creates the messages for invalid fields.
+// Messages for clients, in PasteWizard's wording, followed by error codes of package node. The function explain
+// builds the messages for invalid fields.
 const (
 	missingHash        = "Missing hash"
 	contentRequired    = "Content is required"

@@ -160,7 +160,7 @@ var privacies = map[string]notes.Privacy{
 	"public": notes.PrivacyPublic, "unlisted": notes.PrivacyUnlisted, "private": notes.PrivacyPrivate,
 }
 
-// privacyWord returns the value of the field privacy for p.
+// privacyWord returns the API's word for p: "public", "unlisted" or "private".
 func privacyWord(p notes.Privacy) string {
 	for word, of := range privacies {
 		if of == p {
@@ -256,8 +256,7 @@ func (in *input) scopes() []string {
 // scopeNames are all scopes, in the order that answers use.
 var scopeNames = []string{accounts.TokenRead, accounts.TokenWrite, accounts.TokenAdmin}
 
-// paging reads the number of items on a page and the cursor of the page. The cursor of the first
-// page is "".
+// paging reads the page size and the cursor of a list request. The cursor of the first page is "".
 func (in *input) paging() (limit int, cursor string) {
 	limit = pageDefault
 	if n := in.number("limit", 1, pageMax); n != nil {

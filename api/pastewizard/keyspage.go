@@ -12,9 +12,8 @@ import (
 // tokensPerPage is the number of tokens on a page.
 const tokensPerPage = 50
 
-// tokenList returns one page of the tokens of an account, or of all accounts if account is "". path
-// and query are the path and the query of the request, from which tokenList builds links to other
-// pages. tokenList changes query.
+// tokenList returns one page of an account's tokens, or of all tokens if account is "". It builds the links to
+// other pages from the request's `path` and `query`, and modifies `query` in doing so.
 func (v *visit) tokenList(path, account string, query fields) (tokensPage, error) {
 	page := tokensPage{DefaultLimit: v.service().Settings().PasteWizard.RateLimitDefault}
 	in := query.input()
@@ -121,8 +120,8 @@ func (f fields) ticked(offered []string) []string {
 	return scopes
 }
 
-// createToken creates a token. The page that follows shows it once. A reload of that page does not
-// send the form again, so it creates no second token.
+// createToken creates a token and redirects to the page `back`, which shows it once. Because of the redirect, a
+// reload does not resubmit the form and create a second token.
 func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	if t.Name = in.name(); len(t.Scopes) == 0 {
 		in.wrong("scopes")
@@ -138,8 +137,8 @@ func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	return v.redirect(http.StatusSeeOther, back)
 }
 
-// revokeToken revokes a token. Tokens that were created with it stay valid, so the answer lists
-// them. If there are none, it redirects to the list of tokens.
+// revokeToken revokes a token. Other tokens that it had created stay valid, so the answer lists them. If there
+// are none, it redirects to the list of tokens.
 func (v *visit) revokeToken(form fields, back string) error {
 	in := form.input()
 	number := in.tokenID()

@@ -20,8 +20,8 @@ func isLanguage(s string) bool {
 	return s != "" && len(s) <= languageMax && strings.Trim(s, web.Alphanumeric+"+#._-") == ""
 }
 
-// guessLanguage returns the probable language of content. It uses a title without
-// spaces and slashes as a file name.
+// guessLanguage returns the probable programming language of content. If the title has no spaces or slashes, it
+// is taken as a file name and serves as a hint.
 func guessLanguage(title string, content []byte) string {
 	var hint highlight.Hint
 	if !strings.ContainsAny(title, " \t\r\n/") {

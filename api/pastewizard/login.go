@@ -12,7 +12,7 @@ import (
 	"ringbin/storage"
 )
 
-// loginKeyMax is the size in bytes above which a text can't be a key.
+// loginKeyMax is the length of the longest API key that the login form accepts, in bytes.
 const loginKeyMax = 256
 
 // identify sets v.caller to the user who is logged in. Without a valid session it
@@ -24,8 +24,8 @@ func (v *visit) identify() (err error) {
 
 func (v *visit) logins() site.Logins { return site.Logins{Accounts: v.service().Accounts} }
 
-// AfterLogin returns the page to open after a login, see [site.AfterLogin]. It accepts `to` if that is a page
-// that needs a login, or the front page, which offers more to logged-in users.
+// AfterLogin returns the page to open after a login, see [site.AfterLogin]. It returns `to` if that is the front page,
+// which offers more to logged-in users, or a page that needs a login. Otherwise it returns the dashboard.
 func AfterLogin(to string) string {
 	return site.AfterLogin(to, site.DashboardPath, func(path string) bool {
 		return dashboard.IsPage(path) || slices.Contains([]string{"/", keysPath, tokensPath, logsPath}, path)

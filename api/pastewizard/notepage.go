@@ -23,8 +23,8 @@ const (
 	unlockSeconds = 10 * 60
 )
 
-// noteReader describes the visitor who reads a note, so that package node can check their rights.
-// The visitor counts as anonymous if the key of their login lacks the read scope.
+// noteReader returns the visitor's credentials for reading a note, which package node checks. A visitor who
+// logged in with a key that lacks the read scope counts as anonymous.
 func (v *visit) noteReader(hash string) notes.NoteReader {
 	r := notes.NoteReader{Web: true, Addr: v.addr()}
 	if v.caller.Can(accounts.TokenRead) {
@@ -61,8 +61,8 @@ func (v *visit) showNote() error {
 	return v.deliver(reader, n)
 }
 
-// openNote answers the forms of a note: its password, and the confirmation that
-// shows and burns it.
+// openNote handles the two forms that a reader can submit for a note: the password prompt, and the confirmation
+// to show and delete a burn-after-reading note.
 func (v *visit) openNote() error {
 	hash := v.params.ByName("hash")
 	form, err := v.form()
@@ -103,7 +103,7 @@ func (v *visit) ready(n notes.Note) *site.Ready {
 	}
 	at := v.siteData()
 	card := &site.Ready{
-		Encrypted: n.Title == encrypted.Name, // judged by the title: only the reader may open the content
+		Encrypted: n.Title == encrypted.Name, // judged by the title, since reading the content could burn the note
 		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: at.Path(site.DashboardPath + "/files/note/" + n.Hash),
 		Files: at.Path(site.DashboardPath + "/files"), Home: at.Path("/"), Burns: n.Burn, Expires: n.Expires,
 	}
@@ -148,8 +148,8 @@ func (v *visit) setUnlock(hash, unlock string) {
 	})
 }
 
-// deliver reads a note and answers with its page. Reading may burn the note, so deliver first
-// reserves the memory for showing it.
+// deliver reads a note and answers with its page. It reserves the memory for the page first, because reading
+// deletes a burn-after-reading note, and a later failure would lose it.
 func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
 	ctx := v.r.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
@@ -213,8 +213,8 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 // followCode redirects from a short URL to the note, even if the note has expired or burned. For
 // another user's private note it answers 404, as the note's own page does.
 //
-// Unlisted notes made by older versions have codes of 6 symbols, which can be guessed. So an unknown code
-// counts against the rate limit for wrong secrets. Above that limit, no code is looked up.
+// Unlisted notes made by older versions have codes of 6 symbols, which can be guessed. So an unknown code counts
+// against the client's rate limit for wrong secrets. A client over that limit is refused before the lookup.
 func (v *visit) followCode() error {
 	if err := v.service().Limits.CheckWrongSecrets(v.addr()); err != nil {
 		return err

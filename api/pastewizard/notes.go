@@ -14,7 +14,7 @@ type userBody struct {
 	DisplayName string `json:"display_name"`
 }
 
-// pasteHead and pasteTail are the members of a paste before and after its content.
+// pasteHead and pasteTail are the JSON members that an answer has before and after a paste's "content".
 type pasteHead struct {
 	Hash  string  `json:"hash"`
 	Title *string `json:"title"`
@@ -74,8 +74,8 @@ func (c *call) readRequest() (hash string, r notes.NoteReader, err error) {
 	return hash, r, in.err
 }
 
-// view reads a note, which counts a view and may burn it. For HEAD it does neither: it only checks
-// that the client could read the note, answers, and returns nil.
+// view reads a note, which counts as a view and deletes a burn-after-reading note. For HEAD it only checks that
+// the client could read the note, sends the answer itself, and returns a nil NoteView.
 func (c *call) view(contentType string) (*notes.NoteView, error) {
 	hash, r, err := c.readRequest()
 	if err != nil {
@@ -112,8 +112,8 @@ func (c *call) readPaste() error {
 // textType is the type of content in raw.php.
 const textType = "text/plain; charset=utf-8"
 
-// rawPaste answers with nothing but the content. It ignores ranges and conditions:
-// a client that gets only a part of a burned note can't ask for the rest.
+// rawPaste answers with nothing but the content. It ignores Range and conditional headers, because a client
+// that got only part of a burn-after-reading note could not ask for the rest.
 func (c *call) rawPaste() error {
 	v, err := c.view(textType)
 	if v == nil {

@@ -94,7 +94,7 @@ func (t tokenRow) Limit() string {
 	return strconv.FormatInt(t.RatePerMinute, 10)
 }
 
-// Choice returns the boxes with which an administrator changes the scopes.
+// Choice returns the checkboxes with which an administrator edits the token's scopes.
 func (t tokenRow) Choice() scopeBoxes { return scopeBoxes{adminScopes, t.Key.Scopes} }
 
 // Scopes that users and administrators can give to tokens.
@@ -112,7 +112,7 @@ type tokensPage struct {
 	Next         string // route of the next page; "" on the last one
 	Other        string // route of the same list with Revoked toggled
 	User         string // number of the account that the list is limited to; "" for all
-	Back         string // query of this page, for the way back from a form
+	Back         string // URL query of this page, so that a form can redirect back to it
 	DefaultLimit int64  // requests per minute
 	New          scopeBoxes
 }

@@ -33,7 +33,7 @@ const (
 	nothingThere = "There is nothing under this link. It may be gone already"
 )
 
-// mayReport returns a not-found error until all members of the cluster support reports of abuse.
+// mayReport returns a not-found error until every node in the cluster runs a version that supports abuse reports.
 func (v *visit) mayReport() error {
 	if !v.service().Abuse.Open() {
 		return refused(storage.KindNotFound, noReports)

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// fields are the parameters of a request. Unknown members of a JSON body share one
-// entry under the empty name, so that no request fills the memory with them.
+// fields are the parameters of a request. All unknown members of a JSON body map to the single key "", so that
+// a request can't fill memory with them.
 type fields map[fieldName]value
 
 // fieldName is one of fieldNames, or empty.
@@ -59,8 +59,8 @@ const (
 // textOf returns the value for a text.
 func textOf(s string) value { return value{kind: valueText, text: s, bad: !utf8.ValidString(s)} }
 
-// UnmarshalJSON sets v from JSON. It decodes a string only one time, since the string may be large.
-// encoding/json replaces characters that are not valid, so v marks such a string as bad.
+// UnmarshalJSON sets v from JSON. It decodes a string only once, since the string may be large. It sets v.bad
+// if the string has invalid characters, which encoding/json silently replaces with U+FFFD.
 func (v *value) UnmarshalJSON(raw []byte) error {
 	switch {
 	case string(raw) == "null":
@@ -78,8 +78,8 @@ func (v *value) UnmarshalJSON(raw []byte) error {
 	return nil
 }
 
-// rawMax is the largest value other than text that is kept, in bytes. The longest
-// that a field can use is a list of scopes.
+// rawMax is the size in bytes of the largest non-string JSON value that is kept. That is enough for the longest
+// valid one, a list of scopes.
 const rawMax = 1 << 10
 
 // wholeCharacters matches a JSON string in which no \u escape is an unpaired UTF-16 surrogate. Such a

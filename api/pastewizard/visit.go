@@ -101,7 +101,7 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 		web.SetRetryAfter(w.Header(), err)
 	}
 	v := &visit{d: d, w: w, r: r, at: d.addressOf(r)}
-	_ = v.identify() // on failure, the page only lacks the user's name
+	_ = v.identify() // on failure, the page is shown without the user's name
 	if d.pages.frame.ShowProblem(w, r, v.siteData(), site.Problem{Status: status, Message: message}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
@@ -174,7 +174,7 @@ func (v *visit) redirect(status int, route string) error {
 	return nil
 }
 
-// siteData returns what the frame of every page shows.
+// siteData returns the data for the layout that all pages share, such as the header and footer.
 func (v *visit) siteData() site.Site {
 	shown := site.Site{Base: v.at.Base, Now: v.service().Now(), Reports: v.service().Abuse.Open(), Contact: v.service().Settings().Contact, Visitor: v.logins().Visitor(v.caller)}
 	if v.ends != 0 {

@@ -40,8 +40,8 @@ const checksumHeader = "X-Amz-Checksum-"
 // aboutChecksums are the suffixes of the X-Amz-Checksum-* headers that carry no checksum value.
 var aboutChecksums = []string{"Algorithm", "Mode", "Type"}
 
-// body reads the content that a request carries, without framing. It computes all checksums that the
-// request gives, and the ETag. The content is right only if finish returns no error.
+// body reads a request's content and strips any aws-chunked framing. It computes the ETag and every checksum
+// that the client sent. The content is verified only when the method finish returns no error.
 type body struct {
 	content io.Reader
 	size    int64 // announced by the client; -1: unknown
@@ -79,7 +79,7 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	if err := b.unframe(sign); err != nil {
 		return nil, err
 	}
-	if values := r.Header["Content-Md5"]; values != nil { // refused if empty: the client has lost its checksum
+	if values := r.Header["Content-Md5"]; values != nil { // an empty value is refused, not ignored
 		sum, err := base64.StdEncoding.DecodeString(values[0])
 		if err != nil || len(sum) != md5.Size {
 			return nil, &storage.Error{Op: "s3.newBody", Kind: storage.KindInvalid, Code: codeInvalidMD5, Field: "Content-MD5"}
@@ -100,7 +100,8 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	return b, nil
 }
 
-// compute makes finish return a checksum with the given algorithm, unless the client sends a checksum itself.
+// compute makes the server calculate a checksum with the given algorithm, which b.finish then returns. It does
+// nothing if the client sends a checksum itself.
 func (b *body) compute(algorithm string) {
 	if create := objects.Hashes[algorithm]; create != nil && b.checksum == nil {
 		b.algorithm, b.checksum, b.own = algorithm, create(), true
@@ -192,9 +193,8 @@ func incomplete(text string) error {
 	return &storage.Error{Op: "s3.body", Kind: storage.KindInvalid, Code: codeIncomplete, Text: text}
 }
 
-// finish checks everything that the request says about its content, and returns the ETag and the
-// client's checksum. The caller must have read the content. If finish returns an error, the content
-// must not be stored.
+// finish verifies the content against the size and checksums in the request, and returns the ETag and the client's
+// checksum. The caller must have read the content. If finish returns an error, the content must not be stored.
 func (b *body) finish() (etag string, sum objects.Checksum, err error) {
 	if !b.ended && b.failed == nil { // the caller may have stopped at the announced size, before the trailer
 		_, _ = b.Read(make([]byte, 1)) // sets failed or ended

@@ -118,8 +118,8 @@ func wholeChecksum(h http.Header) objects.Checksum {
 	return objects.Checksum{}
 }
 
-// setAskedSums sets the ETag header of an object. If the client asks for it, it also sets the checksum of the
-// object or of the requested part.
+// setAskedSums sets the ETag header of an object. If the request has X-Amz-Checksum-Mode: ENABLED, it also sets
+// the checksum header of the object or of the requested part.
 func (c *call) setAskedSums(o objects.Object) {
 	sum := o.Checksum
 	if !strings.EqualFold(c.r.Header.Get("X-Amz-Checksum-Mode"), "ENABLED") {
@@ -147,7 +147,7 @@ func (c *call) partSum(o objects.Object) objects.Checksum {
 	return parts[0].Checksum
 }
 
-// attributes answers with the attributes that the client asks for.
+// attributes handles GetObjectAttributes. It answers with the attributes listed in X-Amz-Object-Attributes.
 func (c *call) attributes() error {
 	type part struct {
 		PartNumber int

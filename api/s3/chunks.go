@@ -24,7 +24,7 @@ const (
 // after the last one. In a signed body every chunk and the trailer have a signature, which also covers the
 // previous signature.
 //
-// A chunk's bytes are returned before its signature is known. So the content is valid only when
+// Read returns a chunk's bytes before it has verified the chunk's signature. So the content is valid only when
 // Read has returned io.EOF.
 type chunkReader struct {
 	from    *bufio.Reader

@@ -34,8 +34,8 @@ type corsRules struct {
 	Other     []unknown  `xml:",any"`
 }
 
-// corsRule says which pages may send which requests. Each origin and header may have one asterisk, which stands for any
-// text.
+// corsRule defines which origins may send which cross-origin requests. Each origin and header may contain one
+// wildcard (*), which matches any text.
 type corsRule struct {
 	ID      string    `xml:",omitempty"`
 	Origins []string  `xml:"AllowedOrigin"`
@@ -142,8 +142,8 @@ func fits(pattern, text string) bool {
 	return len(text) >= len(before)+len(after) && strings.HasPrefix(text, before) && strings.HasSuffix(text, after)
 }
 
-// allow lets a page of an origin read an answer. It never allows credentials that browsers add themselves, such as
-// cookies.
+// allow sets the CORS headers that let a web page from `origin` read the answer. It never allows credentials
+// that browsers add themselves, such as cookies.
 func (r *corsRule) allow(h http.Header, origin string) {
 	if slices.Contains(r.Origins, "*") {
 		origin = "*"
@@ -209,8 +209,8 @@ func allowListed(h http.Header, r *http.Request, origins []string) bool {
 	return allowed
 }
 
-// pageWriter adds CORS headers to an answer, errors included. It looks up the bucket's rules only when the
-// answer begins: by then, the operation has waited for the newest metadata.
+// pageWriter adds CORS headers to an answer, errors included. It looks up the bucket's rules only when the status is
+// written. By then the operation has waited for this node's metadata to catch up, so the rules are current.
 type pageWriter struct {
 	http.ResponseWriter
 
@@ -249,7 +249,7 @@ func (w *pageWriter) allow() {
 		allowListed(w.Header(), w.r, w.s.Settings().CORSOrigins)
 		return
 	}
-	w.Header().Add("Vary", "Origin") // in each answer: a browser may show an image first, and read it by a script later
+	w.Header().Add("Vary", "Origin") // even without Origin: a script may later fetch an image that the browser cached
 	origin := w.r.Header.Get("Origin")
 	if origin == "" {
 		return

@@ -15,8 +15,8 @@ const (
 	encryption       = "AES256" // the only one: others need keys that this server does not manage
 )
 
-// checkEncryption refuses requests that ask for an encryption which the nodes lack. They must not be ignored: the client
-// would believe that its bytes are encrypted.
+// checkEncryption refuses a request for server-side encryption that the nodes do not provide. If it were
+// ignored, the client would believe that its data is encrypted.
 func (c *call) checkEncryption(wanted string) error {
 	switch {
 	case wanted == "":
@@ -50,7 +50,7 @@ type bucketEncryption struct {
 type encryptionRule struct {
 	Algorithm string    `xml:"ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
 	Key       string    `xml:"ApplyServerSideEncryptionByDefault>KMSMasterKeyID,omitempty"`
-	BucketKey bool      `xml:"BucketKeyEnabled"` // only about keys in a KMS
+	BucketKey bool      `xml:"BucketKeyEnabled"` // ignored: it applies only to keys in a key management service
 	Other     []unknown `xml:",any"`
 }
 

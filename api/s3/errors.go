@@ -141,7 +141,7 @@ type errorBody struct {
 	ActualObjectSize *int64 // only if the object lacks the range
 }
 
-// replyTo returns the answer to an error. Its text is complete. Internal errors give clients no details.
+// replyTo returns the S3 status, code and final message for an error. Internal errors give clients no details.
 func replyTo(err error) reply {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
 		return reply{405, "MethodNotAllowed", "The resource does not have this method"}
@@ -208,12 +208,12 @@ const (
 	codeUnknownTarget  = "unknown_target"
 )
 
-// invalid returns the error for an invalid header, parameter or element. want says what it must be.
+// invalid returns the error for an invalid header, parameter or XML element. `want` describes a valid value.
 func invalid(field, want string) error {
 	return storage.Invalid("s3.request", web.CodeInvalidParameter, field, want)
 }
 
-// unsupported returns the error for a function that this server lacks.
+// unsupported returns the error for an S3 feature that this server lacks.
 func unsupported(what string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
 }

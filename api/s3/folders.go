@@ -128,8 +128,8 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 	return id, all, nil
 }
 
-// withoutLocation removes the statements that only make GetBucketLocation public, unless the policy has
-// another public grant. MinIO's client adds such a statement when it shares a folder.
+// withoutLocation removes the statements that only make GetBucketLocation public. MinIO's client adds one when
+// it shares a folder. They are kept as long as the policy has any other public grant.
 func withoutLocation(all []oneStatement) []oneStatement {
 	for _, s := range all {
 		if slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account == "" && g.Acts != objects.ActLocate }) {

@@ -23,9 +23,9 @@ import (
 	"ringbin/storage"
 )
 
-// Forms let a browser upload an object to a bucket without a key. The owner of the bucket signs a policy,
-// which says what the form may send, and until when. Signature and policy are fields of the form, so only the
-// path distinguishes a form from requests to the other APIs.
+// Forms let a browser upload an object to a bucket without an access key. The bucket's owner signs a policy,
+// which limits what the form may send, and until when. The signature is a field in the body, not a header. So
+// only the path distinguishes such an upload from requests to the other APIs.
 
 // Limits of the fields before the file.
 const (
@@ -169,7 +169,7 @@ type formPolicy struct {
 	least, most int64 // bytes of the file
 }
 
-// formCondition is what one field must be, or how it must begin.
+// formCondition requires a form field to equal a value or, if `begins` is set, to start with it.
 type formCondition struct {
 	field, value string
 	begins       bool

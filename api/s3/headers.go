@@ -20,8 +20,8 @@ const (
 	invocationMax  = 100                   // bytes of amz-sdk-invocation-id; longer ones are ignored
 )
 
-// unsupportedHeaders lists headers that ask for something which this server does not do. A request
-// with one of them fails, because the client would rely on it: on encryption, for example.
+// unsupportedHeaders lists the name prefixes of headers that ask for unsupported features. Such a request is
+// refused, because otherwise the client would assume that the feature, such as encryption, was applied.
 var unsupportedHeaders = []string{
 	"X-Amz-Copy-Source-Server-Side-Encryption-", "X-Amz-Grant-", "X-Amz-If-Match-",
 	"X-Amz-Rename-Source", encryptionHeader + "-", "X-Amz-Website-Redirect-Location", "X-Amz-Write-Offset-Bytes",
@@ -31,11 +31,11 @@ var unsupportedHeaders = []string{
 const (
 	aclPrivate = "private"
 	aclPublic  = "public-read"
-	aclOwner   = "bucket-owner-full-control" // says nothing about others
+	aclOwner   = "bucket-owner-full-control" // makes an object neither public nor private
 )
 
-// checkHeaders refuses requests that ask for a function which this server lacks. `public` is true if the
-// server supports public buckets.
+// checkHeaders refuses requests that ask for a feature which this server lacks. `public` is true if the server
+// supports public buckets.
 func checkHeaders(h http.Header, public bool) error {
 	for name, values := range h {
 		if !strings.HasPrefix(name, "X-Amz-") || strings.Join(values, "") == "" {
@@ -69,8 +69,8 @@ func hasPrefix(name string, all []string) bool {
 	return false
 }
 
-// ownParameters lists the parameters of signed URLs that are not headers. The checksum parameters describe an
-// empty body, because the client did not have the body when it signed the URL.
+// ownParameters lists the X-Amz- query parameters of signed URLs that must not be turned into headers. That
+// includes checksums: the client signed the URL before it had the body, so they describe an empty body.
 var ownParameters = []string{
 	"X-Amz-Algorithm", "X-Amz-Checksum-", "X-Amz-Content-Sha256", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Decoded-Content-Length", "X-Amz-Expires",
 	"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Security-Token", "X-Amz-Signature", "X-Amz-Signedheaders", "X-Amz-Trailer",
@@ -160,7 +160,7 @@ func setHeader(h http.Header, kept objects.Header) {
 	}
 }
 
-// condition returns the condition of a write or deletion.
+// condition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
 func condition(h http.Header) (objects.Condition, error) {
 	match, none := h.Get("If-Match"), h.Get("If-None-Match")
 	cond := objects.Condition{Absent: none == "*", ETag: unquote(match)}
@@ -180,8 +180,8 @@ func condition(h http.Header) (objects.Condition, error) {
 	return cond, nil
 }
 
-// wantETag is the error text for an empty ETag, which is only quotes. A client that has lost the ETag sends
-// that, and its condition must not be dropped.
+// wantETag is the error text for an ETag that consists only of quotes. A client that has lost the ETag sends
+// that. The request is refused, so that it does not run without its precondition.
 const wantETag = "must be an ETag, not an empty one"
 
 func unquote(etag string) string { return strings.Trim(strings.TrimSpace(etag), `"`) }

@@ -23,8 +23,8 @@ type lifecycle struct {
 
 type lifecycleRule struct {
 	ID         string           `xml:",omitempty"`
-	Prefix     *string          // the form of old clients
-	Filter     *lifecycleFilter // the form of new ones
+	Prefix     *string          // legacy syntax
+	Filter     *lifecycleFilter // current syntax, which replaces Prefix
 	Status     string
 	Expiration *lifecycleExpiration
 	Abort      *lifecycleAbort `xml:"AbortIncompleteMultipartUpload"`

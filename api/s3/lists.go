@@ -230,7 +230,7 @@ func (c *call) listUploads() error {
 	return c.answer(out)
 }
 
-// folded returns the common prefix that stands for a key in a list, or "" if the key is listed itself.
+// folded returns the common prefix under which a listing groups `key`, or "" if the key is listed individually.
 func folded(key, prefix, delimiter string) string {
 	rest, ok := strings.CutPrefix(key, prefix)
 	if !ok || delimiter == "" {

@@ -20,9 +20,9 @@ import (
 // uploading lists the operations that are allowed with a login session.
 var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "AbortMultipartUpload"}
 
-// Upload carries out an operation that uploads an object, or a part of one. The query of the request
-// selects it. The query parameter "call" replaces the header amz-sdk-invocation-id, because that header
-// would route the request to the S3 API, which needs a signature.
+// Upload runs the S3 upload operation that the request's query selects, for a logged-in user. The dashboard
+// sends its invocation id in the query parameter "call". The usual header, amz-sdk-invocation-id, would route
+// the request to the S3 API, which needs a signature.
 func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
 	c := d.loggedIn(w, r, caller, bucket, key)
 	op, err := c.operation()

@@ -12,7 +12,7 @@ import (
 // to read objects, continue listings and open folders. The functions in this file map such names back to the
 // real keys. Writes and deletions take every name literally.
 
-// shown returns a character as a list in XML shows it.
+// shown returns r as an XML listing shows it: control characters that XML forbids become U+FFFD.
 func shown(r rune) rune {
 	if r < ' ' && r != '\t' && r != '\n' && r != '\r' {
 		return utf8.RuneError
@@ -33,9 +33,9 @@ func meantBy(name, key string) string {
 	return key[:at]
 }
 
-// meant returns the first real key or key prefix that a listing shows as `name`, or `name` itself if there is
-// none. The result `only` is false if several match. Reading one page of the listing suffices, because keys
-// with a control character sort before all others with the same prefix.
+// meant maps a name from an XML listing, where control characters appear as U+FFFD, back to the real key or prefix. It
+// returns the first match, or `name` itself if there is none. `only` is false if several match. One page of the listing
+// suffices, because keys with a control character sort before all others with the same prefix.
 func (c *call) meant(name string) (key string, only bool, err error) {
 	before, _, replaced := strings.Cut(name, string(utf8.RuneError))
 	if !replaced || c.query.Get("encoding-type") != "" {
@@ -64,7 +64,8 @@ func (c *call) meant(name string) (key string, only bool, err error) {
 	return key, true, nil
 }
 
-// readMeant replaces c.key by the real key that a listing shows under that name, if exactly one matches.
+// readMeant restores control characters in c.key that an XML listing had replaced by U+FFFD. It changes c.key
+// only if exactly one stored key matches.
 func (c *call) readMeant() error {
 	if c.sign == nil { // anonymous clients see no listings
 		return nil

@@ -19,7 +19,7 @@ import (
 // deletionsMax is the largest number of keys in one DeleteObjects.
 const deletionsMax = 1000
 
-// write returns what the headers of a request say about the object to be written.
+// write parses the headers of a write request: the object's ACL, metadata, lock and tags, and the precondition.
 func (c *call) write() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key}
 	if public := publicACL(c.r.Header); public != nil && *public {
@@ -188,8 +188,8 @@ func (c *call) isPlainRange() bool {
 		h.Get("If-Modified-Since") == "" && h.Get("If-Unmodified-Since") == ""
 }
 
-// quoteETags adds the quotes to conditions that are a single ETag without them. S3 accepts both
-// forms, and some clients send the plain one. http.ServeContent accepts only quoted ETags.
+// quoteETags puts quotes around a single unquoted ETag in If-Match, If-None-Match or If-Range. S3 accepts
+// unquoted ETags and some clients send them, but http.ServeContent needs the quotes.
 func (c *call) quoteETags() {
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Range"} {
 		if tag := c.r.Header.Get(name); tag != "" && tag != "*" && !strings.ContainsAny(tag, `" `) { // dates have spaces
@@ -199,7 +199,7 @@ func (c *call) quoteETags() {
 	}
 }
 
-// replaceHeader sets the headers that the query of a request asks for, as in
+// replaceHeader overrides response headers with the values of query parameters such as
 // response-content-type=text/plain.
 func replaceHeader(h http.Header, q map[string][]string) {
 	for name := range fieldsOf(&objects.Header{}) {
@@ -217,9 +217,9 @@ type objectWriter struct {
 	part bool // the client asks for a part of an upload
 }
 
-// WriteHeader sets the length of a whole object, which http.ServeContent leaves out if the object has a
-// Content-Encoding. It removes the checksum from an answer that has only a range of the object, or
-// nothing, because clients would compare it with what they got.
+// WriteHeader sets Content-Length for a whole object, since http.ServeContent omits it if there is a
+// Content-Encoding. It removes the checksum headers from answers that have only a byte range or no content,
+// because clients would compare the checksum with the bytes they received.
 func (w *objectWriter) WriteHeader(status int) {
 	h := w.Header()
 	if status == http.StatusOK {
@@ -269,8 +269,8 @@ func (c *call) copyObject() error {
 	if to.KeepTags, err = keepsTags(c.r.Header); err != nil {
 		return err
 	}
-	// On other servers these headers can change an object, so clients send them to copy an object onto
-	// itself. Here all objects have the same encryption and storage class anyway.
+	// Clients copy an object onto itself with one of these headers to change its encryption or storage class.
+	// Such a copy is allowed, although both are the same for all objects here.
 	to.Renew = c.r.Header.Get(encryptionHeader) != "" || c.r.Header.Get("X-Amz-Storage-Class") != ""
 	replace := false
 	switch directive := c.r.Header.Get("X-Amz-Metadata-Directive"); directive {
@@ -321,8 +321,8 @@ type deletion struct {
 	Size             string
 }
 
-// deletions is the list of DeleteObjects. It refuses a list that is too long before it has read all of
-// it.
+// deletions is the list of objects in a DeleteObjects request. Decoding stops with an error as soon as the list
+// exceeds deletionsMax.
 type deletions []deletion
 
 // UnmarshalXML implements xml.Unmarshaler for each entry.
@@ -424,7 +424,7 @@ func (c *call) wantedDeletion(one deletion) (d objects.Deletion, err error) {
 // client sent, or "".
 func deletedAs(named string, d objects.Deleted) deletedObject {
 	out := deletedObject{Key: d.Key, Marker: d.Marker}
-	if d.Version != "" || named != objects.VersionNull { // in a bucket without versions, null is the object itself
+	if d.Version != "" || named != objects.VersionNull { // an unversioned bucket does not echo the version id "null"
 		out.VersionID = named
 	}
 	if d.Marker {

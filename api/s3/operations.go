@@ -21,7 +21,7 @@ const (
 	object               // "/BUCKET/KEY"
 )
 
-// operation is one function of the API. Its name is the one in Amazon's documentation. It is also
+// operation is one S3 operation, such as PutObject, named as in Amazon's documentation. The name also labels
 // the route in the access log and in the metrics.
 type operation struct {
 	name        string
@@ -120,10 +120,11 @@ func operations() []operation {
 // table is the result of operations. It must not be changed.
 var table = operations()
 
-// otherSubresources lists subresources that select no operation here, and whose query parameter can have a value.
+// otherSubresources lists S3 subresources that have no entry in `table`. Their query parameter can have a
+// value, so they would otherwise be taken for ordinary parameters.
 var otherSubresources = []string{"analytics", "append", "intelligent-tiering", "inventory", "metrics", partNumber, "select", "select-type"}
 
-// plainParameters lists parameters that may be empty and select no operation.
+// plainParameters lists ordinary query parameters. They never count as a subresource, even if their value is empty.
 var plainParameters = []string{
 	"continuation-token", "delimiter", "encoding-type", "fetch-owner", "key-marker", "list-type", "marker", "max-buckets", "max-keys", "max-parts",
 	"max-uploads", "part-number-marker", "prefix", "start-after", "upload-id-marker", "version-id-marker", "versionId", "x-id",
@@ -209,7 +210,7 @@ func (c *call) exists() error {
 	return err
 }
 
-// missing returns an operation that reports a configuration as not set.
+// missing returns a handler that answers 404 with the given S3 error code, to report a configuration as not set.
 func missing(code string) func(*call) error {
 	return func(c *call) error {
 		if err := c.exists(); err != nil {
@@ -259,7 +260,8 @@ func (c *call) owner() owner { return owner{c.caller.Account, c.caller.Account} 
 // everybody is the URI of the S3 group that includes all users, even anonymous ones.
 const everybody = "http://acs.amazonaws.com/groups/global/AllUsers"
 
-// acl answers that the owner has full access, and everybody can read if the bucket or object is public.
+// acl handles GetBucketAcl and GetObjectAcl. The owner always has FULL_CONTROL. If the bucket or object is
+// public, all users also have READ.
 func (c *call) acl() error {
 	type grantee struct {
 		Namespace string `xml:"xmlns:xsi,attr"`

@@ -11,8 +11,9 @@ import (
 	"ringbin/storage"
 )
 
-// A bucket policy is a JSON document. Each statement allows some actions to accounts or to everybody. newGrants turns
-// it into a list of grants. It refuses any element that grants can't express, because the owner would rely on it.
+// A bucket policy is a JSON document. Each statement allows some actions to accounts or to everybody. newGrants
+// turns it into a list of grants. It refuses any element that grants can't express, because the owner would
+// wrongly assume that the element is enforced.
 
 // policyMax is the size of the largest policy in bytes.
 const policyMax = 20 << 10
@@ -23,8 +24,8 @@ const codeMalformedPolicy = "malformed_policy"
 // everyone is the Principal that stands for everybody.
 const everyone = "*"
 
-// policyActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions ignore
-// case. A wildcard covers only what non-owners can do in a bucket, which excludes the bucket's settings.
+// policyActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions
+// ignore case. Wildcards such as s3:* never grant access to the bucket's settings, which only the owner has.
 var policyActions = map[string]objects.Acts{
 	"s3:getobject":         objects.ActGet,
 	"s3:getobjectversion":  objects.ActGetVersions,
@@ -89,7 +90,8 @@ func newGrants(text []byte, bucket string) ([]objects.Grant, error) {
 	return p.grants, nil
 }
 
-// items returns the items of an array, or else the value itself. It returns nothing for a value that is not there.
+// items returns the elements of a JSON array. It treats any other value as an array of one, and an absent value
+// as an empty array.
 func (p *policyText) items(at rawjson.Span) (all []rawjson.Span) {
 	if at.End == 0 {
 		return nil
@@ -103,7 +105,7 @@ func (p *policyText) items(at rawjson.Span) (all []rawjson.Span) {
 	return all
 }
 
-// texts returns the strings of an element, which has one or an array of them.
+// texts returns the values of a policy element, which must be a string or an array of strings.
 func (p *policyText) texts(element string, at rawjson.Span) ([]string, error) {
 	var all []string
 	for _, item := range p.items(at) {
@@ -266,7 +268,8 @@ func isPattern(text string) bool {
 	return strings.ContainsAny(text, "*?") || strings.Contains(text, "${")
 }
 
-// actions returns what a statement allows. Each action must be about one of its resources: objects or the bucket.
+// actions returns the rights that a statement's Action element grants. Each action must apply to a kind of
+// resource that the statement names: objects (ofObjects) or the bucket (ofBucket).
 func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) (acts objects.Acts, err error) {
 	all, err := p.texts("Action", at)
 	for _, name := range all {
@@ -366,7 +369,7 @@ func (c *call) getPolicy() error {
 	return nil
 }
 
-// policyStatus answers whether the policy gives everybody a right.
+// policyStatus handles GetBucketPolicyStatus. It reports whether the policy grants any public access.
 func (c *call) policyStatus() error {
 	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
 	if err != nil {

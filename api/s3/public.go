@@ -53,7 +53,7 @@ func (c *call) visit() error {
 		if name == partNumber || name == "versionId" || slices.ContainsFunc(table, func(op operation) bool { return name != "" && op.level == object && op.subresource == name }) {
 			return unsigned
 		}
-		if strings.HasPrefix(name, "response-") { // a link could turn a text into a page
+		if strings.HasPrefix(name, "response-") { // else a link could have a text file served as HTML
 			return invalid(name, "can only be used in a signed URL")
 		}
 	}
@@ -63,7 +63,7 @@ func (c *call) visit() error {
 	if err := c.getObject(); err != nil {
 		return c.orFolder(err)
 	}
-	web.RecordOf(c.r).Path = "/" + c.bucket // never the key, as for signed requests
+	web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	return nil
 }
 
@@ -77,7 +77,7 @@ func (c *call) orFolder(err error) error {
 		return err
 	}
 	path := c.r.URL.EscapedPath()
-	to := "./" + path[strings.LastIndexByte(path, '/')+1:] + "/" // relative: a path such as //host/ would lead away
+	to := "./" + path[strings.LastIndexByte(path, '/')+1:] + "/" // relative: //host/ would lead to another site
 	if c.r.URL.RawQuery != "" {
 		to += "?" + c.r.URL.RawQuery
 	}

@@ -107,8 +107,8 @@ type Memory interface {
 
 // Customers limits how many requests each account may have open.
 type Customers interface {
-	// Become counts a request for an account, and no longer for the address of its client. It
-	// returns the request with the account in its context.
+	// Become moves a request from the count for its client's IP address to the count for `account`. It returns
+	// the request with the account in its context.
 	Become(r *http.Request, account string) (*http.Request, error)
 }
 
@@ -144,8 +144,8 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Render = Name, d.WriteError
 	if r.ContentLength == 0 && r.Header.Get("Expect") != "" {
-		// net/http sends this status when a body is read, so never for an empty one. boto3 and aws
-		// would then misread the next answer on the connection.
+		// net/http sends 100 Continue on the first read of a body, so never for an empty one. Without that
+		// status, boto3 and the AWS command line would misread the next answer on the connection.
 		w.WriteHeader(http.StatusContinue)
 	}
 	setRequestID(w.Header())
@@ -244,7 +244,7 @@ func (c *call) admit() error {
 	return err
 }
 
-// checkRequest refuses requests that ask for a function which this server lacks.
+// checkRequest refuses requests that ask for a feature which this server lacks.
 func (c *call) checkRequest() error {
 	if err := checkHeaders(c.r.Header, c.s.Config().S3Domain != ""); err != nil {
 		return err

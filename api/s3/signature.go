@@ -54,7 +54,7 @@ func Signed(r *http.Request) bool {
 		strings.Contains(strings.ToLower(strings.Join(r.Header.Values("Access-Control-Request-Headers"), ",")), "x-amz-")
 }
 
-// signature is what a request says about its signature.
+// signature holds the parsed AWS signature of a request.
 type signature struct {
 	keyID     string
 	given     string   // the signature itself
@@ -156,7 +156,8 @@ func (s *signature) verify(r *http.Request, q url.Values, secret string, now tim
 		return err
 	}
 	s.derive(secret)
-	// Proxies rewrite Accept-Encoding, and some clients sign it. No answer depends on it.
+	// Some clients sign Accept-Encoding, and proxies rewrite it. So the usual original values are tried as
+	// well. That is safe, because no answer depends on this header.
 	encodings := []string{strings.Join(r.Header.Values("Accept-Encoding"), ",")}
 	if slices.Contains(s.headers, "accept-encoding") {
 		encodings = append(encodings, "identity", "gzip")
@@ -189,8 +190,8 @@ func (s *signature) derive(secret string) {
 	}
 }
 
-// mismatch returns the error for a wrong signature. Its details show what the node signed: behind a
-// proxy, they show which header has changed. They hold no secret.
+// mismatch returns the error for a wrong signature. Its details have the text that the node expected to be
+// signed, so that users can see which header a proxy has changed. They contain no secret.
 func mismatch(stringToSign, canonicalRequest string) error {
 	e := &storage.Error{Op: "s3.signature", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
 	if len(canonicalRequest) <= shownMax {

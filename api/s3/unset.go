@@ -2,9 +2,8 @@ package s3
 
 import "net/http"
 
-// deletable lists the configurations that S3 deletes without an error if they are not set. Provisioning tools
-// delete them without checking first. So DELETE also succeeds for configurations that this server does not
-// support.
+// deletable lists the bucket configurations for which DELETE succeeds even if this server does not support them.
+// Provisioning tools delete them without checking first, and Amazon S3 returns no error if they are not set.
 var deletable = []string{"cors", "encryption", "ownershipControls", "policy", "publicAccessBlock", "replication", "tagging", "website"}
 
 func (c *call) deleteUnset() error {

@@ -43,7 +43,7 @@ func (c *call) createUpload() error {
 	}{Namespace: namespace, Bucket: c.bucket, Key: c.key, UploadID: u.ID})
 }
 
-// uploadedPart returns the upload and the number of the part that a request is about.
+// uploadedPart returns the upload id and the part number from the request's query.
 func (c *call) uploadedPart() (upload string, number int, err error) {
 	n, ok := web.ParseUint(c.query.Get(partNumber), partNumberMax)
 	if !ok || n < 1 {
@@ -111,8 +111,8 @@ func parseRange(text string) (offset, length int64, err error) {
 	return from, to - from + 1, nil
 }
 
-// partList is the list of CompleteMultipartUpload. It refuses a list that is too long before it has
-// read all of it.
+// partList is the list of parts in a CompleteMultipartUpload request. Decoding stops with an error as soon as
+// the list exceeds partNumberMax.
 type partList []objects.Part
 
 // UnmarshalXML implements xml.Unmarshaler for each entry.

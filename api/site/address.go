@@ -53,10 +53,9 @@ const CrossSite = "This form was sent from another site"
 // cross-site request forgery. Browsers send the source of a form in Sec-Fetch-Site. Old browsers
 // send only Origin.
 //
-// Browsers send no Sec-Fetch-Site to a site on plain HTTP (a.Untrusted), and Origin is "null" because of our
-// Referrer-Policy. So IsOwn has to accept null there. That is safe, because a form from another site arrives
-// without cookies. Browsers keep no login cookie on plain HTTP, and they don't send the cookie of a note
-// (SameSite=Lax) with such a form. So the form has no more rights than its author.
+// On plain HTTP (a.Untrusted), browsers send no Sec-Fetch-Site, and our Referrer-Policy makes Origin "null". So
+// IsOwn has to accept null there. That is safe, because a forged form arrives without cookies, and so gains no
+// rights. Browsers reject the login cookie over plain HTTP, and the cookie that unlocks a note is SameSite=Lax.
 func (a Address) IsOwn(r *http.Request) bool {
 	if from := r.Header.Get("Sec-Fetch-Site"); from != "" {
 		return from == "same-origin" || from == "none"

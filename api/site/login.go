@@ -14,8 +14,8 @@ import (
 	"ringbin/storage"
 )
 
-// The cookies of logins. Because of the prefix __Host- browsers keep them only if they are Secure
-// and for this host alone. They treat plain HTTP to their own machine as secure.
+// Names of the login cookies. With the prefix __Host-, browsers accept a cookie only if it is Secure and
+// limited to this host. Browsers count plain HTTP to localhost as secure.
 const (
 	userCookie     = "__Host-ringbin"
 	operatorCookie = "__Host-ringbin-operator"
@@ -56,8 +56,8 @@ func SetOperatorLogin(w http.ResponseWriter, value string, life time.Duration) {
 // TicketCookie returns the ticket of the OpenID Connect login that this browser has begun, or "".
 func TicketCookie(r *http.Request) string { return cookieOf(r, ticketCookie) }
 
-// SetTicket sets the cookie for TicketCookie; "" deletes it. The browser comes back from another site, so it would not
-// send a cookie with SameSite=Strict.
+// SetTicket sets the cookie that tracks an OpenID Connect login in progress; "" deletes it. It is SameSite=Lax,
+// because the browser would not send a Strict cookie when it returns from the provider's site.
 func SetTicket(w http.ResponseWriter, value string) {
 	cookie := &http.Cookie{
 		Name: ticketCookie, Value: value, Path: "/", MaxAge: int(accounts.TicketLife.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode,
@@ -83,9 +83,9 @@ func AfterLogin(to, home string, isPage func(route string) bool) string {
 	return (&url.URL{Path: route, RawQuery: u.RawQuery}).String()
 }
 
-// newKeyCookie carries a new key from the form that made it to the page that shows it once. The name
-// ends with the route of that page, so that no other page shows the key. Pages of other hosts below
-// the same domain can set cookies for this site, but none whose name begins with __Host-.
+// newKeyCookie carries a new API key from the form that made it to the page that shows it once. The route of
+// that page is appended to the name, so that no other page shows the key. The prefix __Host- keeps other hosts
+// in the same domain from setting this cookie.
 const (
 	newKeyCookie  = "__Host-ringbin-new-key"
 	newKeySeconds = 60
@@ -115,8 +115,8 @@ func TakeSecret(w http.ResponseWriter, r *http.Request) string {
 	return secret
 }
 
-// Logins finds out who sent a request, by the cookies of logins. The rights of a login are those of
-// the caller that it returns; package accounts decides them.
+// Logins identifies the sender of a request by its login cookie. It returns a Caller, whose rights package
+// accounts decides.
 type Logins struct{ Accounts *accounts.Service }
 
 // User returns the user who is logged in, or the zero Caller. The error says why this node could
@@ -133,8 +133,8 @@ func (l Logins) User(ctx context.Context, r *http.Request) (accounts.Caller, err
 	return c, err
 }
 
-// Operator returns the operator if the request has the cookie of the operator's login, and the end
-// of that login in Unix milliseconds. Otherwise it returns the zero Caller.
+// Operator checks the operator's login cookie. If it is valid, it returns the operator's Caller and the time
+// when the login expires, in Unix milliseconds. Otherwise it returns the zero Caller.
 func (l Logins) Operator(r *http.Request) (c accounts.Caller, ends int64) {
 	cookie := cookieOf(r, operatorCookie)
 	if cookie == "" {
@@ -218,8 +218,8 @@ func Tabs(c accounts.Caller) []Tab {
 	return tabs
 }
 
-// tokenTabs are the pages of PasteWizard for users with the scope accounts.TokenAdmin. The operator's
-// pages Accounts and Activity link to them.
+// tokenTabs are the tabs of PasteWizard's admin pages, for users with the scope accounts.TokenAdmin. The
+// operator reaches these pages by links on the pages "Accounts" and "Activity".
 var tokenTabs = []Tab{{"/admin/api_tokens", "All tokens"}, {"/admin/api_logs", "Requests with tokens"}}
 
 // OperatorTabs returns the operator's tabs, and the counts to show beside them, which it takes from a health report.

@@ -47,7 +47,7 @@ func (t Typed) Label() string {
 	return strings.ToUpper(name[:min(1, len(name))]) + name[min(1, len(name)):]
 }
 
-// IsTyped reports whether fields have anything that the visitor typed or chose.
+// IsTyped reports whether `fields` has any input from the visitor, as opposed to hidden fields only.
 func IsTyped(fields []Typed) bool {
 	return slices.ContainsFunc(fields, func(t Typed) bool { return !t.Hidden() })
 }

@@ -1,6 +1,6 @@
-// Package site is the frame of all web pages: header and footer, one style sheet and one script, the page of
-// an error, and who is logged in. It hides templates, assets, headers and compression. The pages of each
-// subject are templates of their own packages, which Parse puts into the frame.
+// Package site provides the shared layout ("frame") of all web pages: header and footer, one style sheet, one
+// script, the error page, and the logged-in user. It handles templates, assets, headers and compression. Other
+// packages supply the templates of their own pages, and Parse embeds them in the frame.
 //
 // The package decides nothing about access. Package node does.
 package site
@@ -75,8 +75,8 @@ type Page struct {
 	// Open marks a page that is the same for everybody who is not logged in. Caches may store it,
 	// and search engines list it if Index is set.
 	Open, Index bool
-	// Secret marks a page with a key or password beside text that a stranger may have chosen. It is
-	// not compressed: its length would then depend on both, and reveal the secret bit by bit.
+	// Secret marks a page that has a key or password, and also text that an attacker may have chosen. It is not
+	// compressed, because the compressed length would leak the secret bit by bit (the BREACH attack).
 	Secret bool
 	Sends  bool   // the page's script sends requests
 	Script string // asset that the page runs after the script of all pages; may be empty
@@ -88,8 +88,8 @@ type Page struct {
 	Text func(io.Writer) error
 }
 
-// Mark is the placeholder in a template for the output of [Page.Text]. No other text of a page contains it,
-// because templates replace zero bytes.
+// Mark is the placeholder in a template for the output of [Page.Text]. No other text of a page can contain it,
+// because it has NUL bytes, which html/template replaces in all data.
 const Mark template.HTML = "\x00text\x00"
 
 // Report returns the link to the form for reports of abuse, or "".
@@ -112,9 +112,9 @@ const (
 	cacheKeep   = "public, max-age=31536000, immutable" // assets whose URL has the hash of their bytes
 )
 
-// policyFormat allows a page to load the style sheet, images and media from its host, its own scripts,
-// and to send forms to its host. Content of users is in pages as text, or as sanitised HTML. If the
-// sanitiser fails, this policy still makes the browser refuse its scripts and styles.
+// policyFormat is the Content-Security-Policy of pages. A page may run its own scripts, load styles, images and
+// media from its host, and send forms there. User content appears in pages as text or as sanitised HTML. If the
+// sanitiser fails, this policy still blocks the scripts and styles in that content.
 //
 // Each script is allowed by its hash: uploads have the same host, so 'self' would allow an uploaded
 // script.
@@ -160,9 +160,8 @@ func Parse(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
 	return p, nil
 }
 
-// Show renders a page and sends it with all headers but cookies, which the caller sets. It executes
-// the template before it sends the first byte, so after an error the caller can still send an error
-// page.
+// Show renders a page and sends it. It sets all headers except cookies, which the caller sets. It executes the
+// template before it sends the first byte, so after an error the caller can still send an error page.
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	var text bytes.Buffer
 	in := struct {

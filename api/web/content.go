@@ -142,10 +142,9 @@ func SentFromStart(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// withSaneRange returns a request whose Range http.ServeContent handles well.
-// It drops the header for empty content, for too many ranges, if it is malformed,
-// and if it has another unit than bytes: then clients get the whole content, as RFC 9110
-// says. It removes ranges that ask for the last 0 bytes.
+// withSaneRange returns r with a Range header that http.ServeContent handles well. It drops a header that is
+// malformed, has too many ranges or a unit other than bytes, or asks for empty content. Clients then get the
+// whole content, as RFC 9110 says. It also removes ranges that ask for the last 0 bytes.
 func withSaneRange(r *http.Request, size int64) *http.Request {
 	header := r.Header.Get("Range")
 	sane := saneRange(header, size)
@@ -197,7 +196,7 @@ func saneRange(header string, size int64) string {
 	return "bytes=" + strings.Join(kept, ",")
 }
 
-// bound reads one end of a range. A number that is too large becomes the largest one.
+// bound parses one end of a byte range. A number that overflows becomes math.MaxInt64.
 func bound(text string) (clean string, n int64) {
 	text = strings.TrimSpace(text)
 	if !isOf(text, digits) {

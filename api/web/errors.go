@@ -60,8 +60,8 @@ func Status(k storage.Kind) int {
 	return http.StatusInternalServerError
 }
 
-// Outcome returns the effect of a request that failed with err: "none", or
-// "unknown" if nobody can know yet whether it had one.
+// Outcome returns the effect of a request that failed with err: "unknown" if it may have changed something, and
+// "none" otherwise.
 func Outcome(err error) string {
 	if storage.KindOf(err) == storage.KindUnknown {
 		return "unknown"
@@ -69,8 +69,8 @@ func Outcome(err error) string {
 	return "none"
 }
 
-// setOutcome sets the X-Outcome header on answers after which clients retry. If
-// the answer exposes headers to pages of other sites, it exposes this one too.
+// setOutcome sets the header X-Outcome on 503 and 507 answers, so that clients can see before a retry whether
+// the request may have had an effect. It adds the header to Access-Control-Expose-Headers, if that is set.
 func setOutcome(h http.Header, status int, err error) {
 	const name = "X-Outcome"
 	if status != http.StatusServiceUnavailable && status != http.StatusInsufficientStorage {
@@ -106,7 +106,7 @@ func SetRetryAfter(h http.Header, err error) {
 	h.Set("Retry-After", strconv.FormatInt(RetryAfter(err), 10))
 }
 
-// Messages are an API's texts for errors: by code, and by kind for errors whose code has no text.
+// Messages holds an API's error texts, by error code. The texts by kind are the fallback for codes without a text.
 type Messages struct {
 	Codes map[string]string
 	Kinds map[storage.Kind]string

@@ -192,8 +192,8 @@ func Decode[T any](o *Object, name string) *T {
 	return v
 }
 
-// faultIn returns the name of the nested member that could not be decoded, or just name if the
-// nested member is not known.
+// faultIn returns the path of the nested member that caused the decoding error, as "name.field". If err names
+// no field, it returns just `name`.
 func faultIn(name string, err error) string {
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && e.Field != "" {
 		return name + "." + e.Field
@@ -230,9 +230,8 @@ func (o *Object) Canonical() string {
 	return string(b)
 }
 
-// Unasked returns the name of a member that was sent and not asked for, or "". Most requests ignore
-// unknown members. A request that changes settings must refuse them, because a misspelt setting
-// would have no effect.
+// Unasked returns the name of a member that the client sent but the handler never read, or "". Most handlers ignore
+// unknown members. One that changes settings must refuse them, or a misspelt setting would be silently ignored.
 func (o *Object) Unasked() string {
 	for _, name := range slices.Sorted(maps.Keys(o.members)) {
 		if _, asked := o.asked[name]; !asked && string(o.members[name]) != "null" {

@@ -35,9 +35,8 @@ func NewLinger(closing context.Context) *Linger {
 	return &Linger{closing: closing, places: make(chan struct{}, lingersMax)}
 }
 
-// After finishes an answer that began before the client had sent its whole request. It is called
-// when the handler has returned. It sends what is still buffered, then reads and drops the rest of
-// the request.
+// After must be called when the handler has returned. If the answer began before the client had sent its whole
+// request, it flushes the answer, then reads and discards the rest of the request.
 func (l *Linger) After(w *Response) {
 	if !w.early {
 		return
@@ -57,9 +56,8 @@ func (l *Linger) After(w *Response) {
 	w.body.drop(l.closing)
 }
 
-// drop reads until the client has sent everything, is silent, or a limit is
-// reached. If the client has not sent everything, drop leaves a read deadline
-// in the past. So net/http, which closes the connection next, reads no further.
+// drop discards the rest of the body until it ends, the client stalls, or a limit is reached. If the body has not
+// ended, drop leaves a read deadline in the past. So net/http, which closes the connection next, reads no further.
 func (b *Body) drop(closing context.Context) {
 	past := time.Unix(1, 0)
 	defer context.AfterFunc(closing, func() { _ = b.ctl.SetReadDeadline(past) })()

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Limits for slow clients. A body of any size may take long, as long as it makes progress. Every
-// rateMin bytes extend the deadline by a second. No pause may be longer than rateGrace. Answers are
-// written in parts: a pause may also last as long as the current part takes at rateMin.
+// Limits for slow clients. A transfer has no overall timeout, but it must make progress: every rateMin bytes
+// extend its deadline by a second. No pause may be longer than rateGrace. Each write of an answer gets extra
+// time, as much as its bytes take at rateMin.
 const (
 	rateMin   = 10 << 10 // bytes a second
 	rateGrace = 30 * time.Second
@@ -27,7 +27,7 @@ func (p *pace) deadline(now time.Time) time.Time {
 	if p.start.IsZero() {
 		p.start = now
 	}
-	// In whole seconds: bytes times nanoseconds would overflow.
+	// Computed in whole seconds, because the byte count times nanoseconds would overflow.
 	bought := min(p.bytes/rateMin, int64(now.Sub(p.start)/time.Second))
 	return p.start.Add(time.Duration(bought)*time.Second + rateGrace)
 }
@@ -57,9 +57,9 @@ type Response struct {
 	early  bool // the answer began while the client was still sending
 }
 
-// Track wraps the request's body and the response, to enforce a minimum transfer rate on both. The request r
-// must be a copy of the request that net/http created. net/http looks at the type of its own request's body to
-// find out whether the client still waits for 100-continue.
+// Track wraps the request's body and the response, to enforce a minimum transfer rate on both. It replaces
+// r.Body, so r must be a copy of net/http's request. The original must keep its body, because net/http checks
+// that body's type to see whether the client still waits for 100-continue.
 func Track(w http.ResponseWriter, r *http.Request) *Response {
 	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r)}
 	if r.Body != nil && r.Body != http.NoBody {
@@ -133,8 +133,8 @@ func (w *Response) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Finish sets a new write deadline for what net/http still buffers. Otherwise
-// the connection would keep an older deadline.
+// Finish renews the write deadline, so that net/http has time to flush what it still buffers. Otherwise the
+// deadline of an earlier write would apply.
 func (w *Response) Finish() { _ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace)) }
 
 // Unwrap is for http.ResponseController.

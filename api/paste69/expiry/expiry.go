@@ -24,8 +24,8 @@ const (
 	fractionDigitsMax = 3
 )
 
-// Spans below a second are counted in picoseconds. A picosecond is a thousandth of the smallest
-// unit, so three decimals are exact.
+// Durations below a second are counted in picoseconds. The smallest unit is the nanosecond and numbers have at
+// most three decimals, so no precision is lost.
 const (
 	picosOfSecond = 1_000_000_000_000
 	picosOfNano   = 1_000
@@ -200,8 +200,8 @@ func (p *durationParser) word() string {
 	return word
 }
 
-// lower turns ASCII letters into lower case. strings.ToLower would also turn other characters into
-// letters of units, such as the sign for kelvin into k.
+// lower converts only ASCII letters to lower case. strings.ToLower would also map the Unicode Kelvin sign to
+// "k", for example, which would then be accepted in the name of a unit.
 func lower(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {

@@ -72,8 +72,8 @@ func New(o Options) *Fetcher {
 	return &Fetcher{o: o, slots: share.New(fetchesMax, fetchesEach)}
 }
 
-// failed returns fetch_failed, the error that this package reports for every failure. It copies the text of
-// err and does not wrap it. So the result contains neither io.EOF nor another Kind.
+// failed returns fetch_failed, the error that this package reports for every failure. It copies the text of err
+// instead of wrapping it, so that callers can't find io.EOF or another Kind in the error chain.
 func failed(err error) error {
 	return &storage.Error{
 		Op: "paste69", Kind: storage.KindInvalid, Code: "fetch_failed", Text: "Failed to fetch URL", Err: errors.New(err.Error()),

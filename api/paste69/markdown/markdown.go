@@ -34,10 +34,10 @@ import (
 // ids of the page around it.
 const headingPrefix = "md-"
 
-// Limits of a document. The parser can't be stopped, and a few kilobytes can keep it busy for minutes. It
-// takes more than linear time for the inline syntax characters ("marks") of one paragraph. It recurses for
-// each level of nesting. It fills every row of a table up to the width of its head. Documents that people
-// write are far below these limits.
+// Limits of a document. The parser can't be cancelled, and a few kilobytes can keep it busy for minutes. Its
+// time grows faster than linearly with the inline syntax characters ("marks") in a paragraph. It recurses for
+// each level of nesting, and pads every table row to the width of the header row. Documents that people write
+// are far below these limits.
 const (
 	nestingMax    = 64     // blocks that one line opens
 	marksMax      = 4_096  // in one paragraph
@@ -86,8 +86,8 @@ func prosePolicy() *bluemonday.Policy {
 	return p
 }
 
-// tokenClasses matches the classes that colour code. A document can't use the
-// classes of the page's layout.
+// tokenClasses returns a pattern that matches only the CSS classes for syntax highlighting. This keeps a
+// document from using the classes of the page's layout.
 func tokenClasses() *regexp.Regexp {
 	classes := []string{"turn"}
 	for _, class := range chroma.StandardTypes {
@@ -125,8 +125,8 @@ func affordable(source string) bool {
 // marker matches the start of a quote or of a list item at the beginning of a line.
 var marker = regexp.MustCompile(`^[ \t]*(?:>|(?:[-+*]|[0-9]{1,9}[.)])(?:[ \t]|$))`)
 
-// nesting returns how many blocks a single line opens at most. Nesting by indentation
-// needs no limit: n levels take about n² bytes.
+// nesting returns the largest number of nested quotes and list items that any one line opens. Nesting by
+// indentation needs no limit, because n levels take about n² bytes of source.
 func nesting(source string) int {
 	deepest := 0
 	for line := range strings.Lines(source) {
@@ -140,8 +140,8 @@ func nesting(source string) int {
 	return deepest
 }
 
-// cells returns an upper bound for the cells of all tables. A table has no empty
-// line, and at most as many columns as its widest line has bars.
+// cells returns an upper bound for the number of cells in all tables. It relies on two facts: a table has no
+// empty line, and no more columns than its widest line has "|" characters.
 func cells(source string) int {
 	all, lines, bars := 0, 0, 0
 	for line := range strings.Lines(source) {
@@ -157,8 +157,8 @@ func cells(source string) int {
 	return all
 }
 
-// marks returns how many characters of inline syntax a single paragraph has at most.
-// It parses blocks only, which takes linear time.
+// marks returns the largest number of inline syntax characters, such as * or [, in any one paragraph. It parses
+// only the block structure, which takes linear time.
 func marks(source []byte) int {
 	blockParser := parser.NewParser(parser.WithBlockParsers(parser.DefaultBlockParsers()...), parser.WithParagraphTransformers(
 		util.Prioritized(parser.LinkReferenceParagraphTransformer, 100),

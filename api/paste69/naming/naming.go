@@ -23,9 +23,9 @@ type Description struct {
 	Name, Extension, MediaType string
 }
 
-// Describe returns the name, extension and media type of a paste. names and extensions are the ones
-// that the client sent, the most important first. head is the start of the content. isText is the
-// result of [Text]. A name that is empty after cleaning counts as absent.
+// Describe returns the name, extension and media type of a paste. The arguments `names` and `extensions` are
+// the candidates that the client sent, in order of priority. `head` is the start of the content, and isText is
+// the result of [Text]. A name that is empty after cleaning counts as absent.
 func Describe(names, extensions []string, head []byte, isText bool) Description {
 	found := sniff(head, isText)
 	d := Description{MediaType: found.mediaType}
@@ -63,7 +63,7 @@ func cleanName(name string) string {
 	if name == "-" {
 		return ""
 	}
-	return name // . and .. are trimmed away
+	return name // trimEnd has already turned "." and ".." into ""
 }
 
 // visible is a mapping for strings.Map. It drops characters that are invisible or misleading: control, bidi

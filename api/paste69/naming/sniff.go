@@ -21,8 +21,8 @@ type sniffed struct {
 	text      bool
 }
 
-// sniff detects the type of content that starts with head. isText reports whether the whole content
-// is text, because the first bytes of a text may look like the first bytes of a program.
+// sniff detects the type of content from its first bytes, `head`. Set isText if the whole content is text. That
+// overrides a binary result, because a text may happen to begin like an executable.
 func sniff(head []byte, isText bool) sniffed {
 	// The limit applies to the whole process. The library treats input that is shorter than the
 	// limit as a complete file. So it would not recognise JSON that is cut off below the limit.

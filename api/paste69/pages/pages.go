@@ -155,16 +155,16 @@ type Paste struct {
 	Text []byte
 	// Rendered asks for rendered Markdown (?view=rendered). Other text is shown as source.
 	Rendered bool
-	// DeleteKey is set for the paste's author, for some minutes after the upload. The page then
-	// has the card to share it, and caches don't store it.
+	// DeleteKey is set only for the paste's author, for some minutes after the upload. The page then shows a
+	// card for sharing the paste, and must not be cached.
 	DeleteKey string
 	Owned     bool // it belongs to an account
 	Mine      bool // it belongs to the account of the visitor's login
 	// Unasked marks a page that is sent to a chat's link preview bot. Its request has the same Accept header
 	// as a request for the raw bytes, so caches must not reuse the page for those.
 	Unasked bool
-	// QueryKey is the API key of the request's ?api_key=. The links of a private paste
-	// need it too, because nothing else authenticates them.
+	// QueryKey is the API key from the request's ?api_key=. Links on the page of a private paste repeat it,
+	// because requests for those links have no other credential.
 	QueryKey string
 }
 
@@ -194,8 +194,8 @@ type Token struct {
 	Token, Name, Email string
 }
 
-// Key is the page that answers the POST of [Token]'s button. It shows the new API key, which no
-// page ever shows again.
+// Key is the page that follows when the user submits the [Token] page. It shows the new API key, which no page
+// ever shows again.
 type Key struct {
 	Site
 	Key, Name, Email string
@@ -285,9 +285,8 @@ type Page interface {
 	page() site.Page
 }
 
-// Show renders a page and sends it with all headers but cookies, which the caller sets. It renders
-// the whole page before it sends the first byte, so after an error the caller can still send an
-// error page.
+// Show renders a page and sends it. It sets all headers except cookies, which the caller sets. It renders the
+// whole page before it sends the first byte, so after an error the caller can still send an error page.
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	framed := page.page()
 	if paste, ok := page.(Paste); ok {

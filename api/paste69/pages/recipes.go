@@ -11,8 +11,8 @@ import (
 	"ringbin/storage"
 )
 
-// recipes are the files that set up other programs to upload to this server, by the
-// names under which the docs page offers them.
+// recipes holds the generators of config files for upload tools such as ShareX. The map's keys are the file
+// names that the docs page offers for download.
 var recipes = map[string]func(Site) string{
 	"ringbin.sxcu": shareXUploader, "ringbin-links.sxcu": shareXShortener, "flameshot.sh": flameshotScript,
 }
@@ -63,9 +63,9 @@ func shareX(kind string) shareXConfig {
 	}
 }
 
-// shareXUploader uploads images, text and files. ShareX needs absolute URLs, which are in the top-level fields
-// of an answer. The recipe has no API key, because uploads work without one and a placeholder would be
-// refused.
+// shareXUploader returns the ShareX config for uploading images, text and files. ShareX needs absolute URLs, so
+// the config reads the top-level fields of the answer. It has no API key, because uploads work without one and
+// a placeholder would be refused.
 func shareXUploader(s Site) string {
 	c := shareX("ImageUploader, TextUploader, FileUploader")
 	delete(c.Headers, "Authorization")
@@ -73,7 +73,7 @@ func shareXUploader(s Site) string {
 	return indented(c)
 }
 
-// shareXShortener shortens URLs. Users have to fill in their API key.
+// shareXShortener returns the ShareX config for shortening URLs. Users have to fill in their API key.
 func shareXShortener(s Site) string {
 	c := shareX("URLShortener")
 	c.Name += " links"
@@ -92,8 +92,7 @@ func indented(c shareXConfig) string {
 	return b.String()
 }
 
-// flameshotScript takes a screenshot, uploads it and copies the link to the
-// clipboard.
+// flameshotScript returns a shell script that takes a screenshot, uploads it and copies the link to the clipboard.
 func flameshotScript(s Site) string {
 	return strings.ReplaceAll(flameshotText, "SERVER", "'"+strings.ReplaceAll(s.Base, "'", `'\''`)+"'")
 }

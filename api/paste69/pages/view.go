@@ -59,7 +59,7 @@ func (v viewPage) preview() *site.Preview {
 	}
 	p := &site.Preview{Link: v.Link(), Text: cmp.Or(site.Excerpt(v.Text), v.MediaType+", "+site.Size(v.Size))}
 	if v.Kind == "image" {
-		p.Image = v.Link() + "?raw" // robots.txt forbids the path of Raw
+		p.Image = v.Link() + "?raw" // not v.Raw(), because robots.txt disallows /raw/
 	}
 	return p
 }
@@ -153,7 +153,7 @@ func (page Paste) Rendering() string {
 // Link returns the absolute URL of the paste.
 func (page Paste) Link() string { return page.URL(page.route("/")) }
 
-// Ready returns the card with which the author shares a new paste.
+// Ready returns the "Your paste is ready" card, which shows the author of a new paste the link to share.
 func (page Paste) Ready() site.Ready {
 	route := "/delete/" + page.ID + "/" + page.DeleteKey
 	card := site.Ready{

@@ -20,9 +20,9 @@ import (
 // Max is the length of the longest URL in bytes.
 const Max = 8192
 
-// Read returns the URL that a browser opens when text is pasted into its address bar. It drops white
-// space at both ends, escapes blanks and single percent signs, and puts https:// before a host name.
-// Read returns an error for clients if text can't be the target of a short link.
+// Read normalises text to a URL, as a browser's address bar would. It trims white space, escapes inner spaces
+// and stray percent signs, and puts https:// before a bare host name. It returns an error for clients if the
+// result can't be the target of a short link.
 func Read(text string) (string, error) {
 	text = strings.TrimFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\u200b' || r == '\ufeff' // the last two have no width
@@ -129,8 +129,8 @@ func Port(u *url.URL) (port int64, ok bool) {
 	return port, ok && port > 0
 }
 
-// RefuseOwn refuses a short link of this server as the target of another one.
-// bases are the URLs under which clients reach the server.
+// RefuseOwn returns an error if the URL in `text` is a short link of this server, so that short links can't
+// point to each other. `bases` are the URLs under which clients reach the server.
 func RefuseOwn(text string, bases ...string) error {
 	u, err := Parse(text)
 	if err != nil {

@@ -31,10 +31,9 @@ type Range struct {
 	Days     []Day // ascending; days with a count of 0 may be left out
 }
 
-// A chart is an SVG in the page, with labels above and below it. It has classes and no styles or
-// scripts, because the page's Content-Security-Policy refuses styles and scripts, and because
-// classes follow the reader's colour scheme. The drawing stretches with the page, and the labels
-// keep their size. Strokes and dots are drawn so that they don't stretch either.
+// A chart is an inline SVG with labels outside it. It is styled only by CSS classes, because they follow the
+// reader's colour scheme, and the page's Content-Security-Policy blocks inline styles and scripts. The drawing
+// stretches with the page, but labels, strokes and dots keep their size.
 const (
 	chartSide = 1000.0 // of the canvas, in units of the SVG
 	barsMax   = 92     // with more days, a bar stands for several
@@ -80,7 +79,7 @@ func (c *canvas) end(class string, below []string, caption string) template.HTML
 	return template.HTML(c.out.String()) //nolint:gosec // numbers and escaped words only
 }
 
-// ticks returns at most n+1 round values. The first is zero, and the last is at least `most`.
+// ticks returns at most n+1 round values for the ticks of an axis. The first is zero, and the last is at least `most`.
 func ticks(most float64, n int) []float64 {
 	if most <= 0 {
 		most = 1
@@ -101,8 +100,8 @@ func ticks(most float64, n int) []float64 {
 	}
 }
 
-// days returns how many days a paste of a given size is kept. It is only for the curve: package
-// node has the rule that applies.
+// days returns how many days a paste of a given size is kept. It is used only to draw the chart; package node
+// computes the real expiry.
 func (r Retention) days(withKey bool, size float64) float64 {
 	low, high := r.AnonymousMinDays, r.AnonymousMaxDays
 	if withKey {

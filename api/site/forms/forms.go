@@ -1,6 +1,6 @@
-// Package forms serves pages with forms. It hides what all such pages have in common: reading
-// the fields, refusing forms of other sites, and answering a refused form with the same page, its
-// fields filled in. A page is two functions: one shows it, the other carries out a form.
+// Package forms serves pages with forms. It reads the fields and refuses cross-site submissions. If a form is
+// refused, it shows the same page again with the input filled in. Each page supplies a function that shows it,
+// and handlers for its forms.
 package forms
 
 import (
@@ -22,14 +22,14 @@ import (
 	"ringbin/storage"
 )
 
-// Page is a page at a path. Forms of the page are sent to the same path. Their field "do" selects the handler
-// in the map Do. After it has succeeded, the browser opens Visit.Next.
+// Page is a web page whose forms post to the page's own path. A form's field "do" selects the handler in the
+// map Do. If the handler succeeds, the browser is redirected to Visit.Next.
 type Page struct {
 	Pattern string
 	Show    func(*Visit) error
 	Do      map[string]func(*Visit) error
-	// Max returns the largest form in bytes; nil: formMax. A page with a higher limit reserves memory
-	// for its forms.
+	// Max returns the size limit of the page's forms in bytes. If Max is set, memory is reserved for each form;
+	// if it is nil, the limit is formMax.
 	Max func() int64
 	// Files handles forms with files, and PUT and DELETE requests from the page's script. It reads their
 	// bodies itself, because they don't fit into memory. It may be nil.
@@ -45,8 +45,8 @@ type Options struct {
 	Pages   *site.Pages
 	Address func(*http.Request) site.Address
 	Now     func() int64 // Unix milliseconds
-	// Enter finds out who is logged in and sets the fields of the visit. If the visitor has to log in
-	// first, it returns the path of the login, else "".
+	// Enter identifies the logged-in user and fills in the Visit. It returns the path of the login page if the
+	// visitor has to log in first, and "" otherwise.
 	Enter func(*Visit) (login string, err error)
 	// Reserve reserves memory for a large form.
 	Reserve func(r *http.Request, size int64) (release func(), err error)
@@ -168,7 +168,7 @@ func isTyped(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded")
 }
 
-// WantsJSON reports whether the page's script has sent a request, and not the browser itself.
+// WantsJSON reports whether a request accepts application/json. That marks it as sent by the page's script.
 func WantsJSON(r *http.Request) bool {
 	return slices.ContainsFunc(web.Accepted(r.Header), func(m web.MediaRange) bool { return m.Type == "application/json" })
 }
@@ -200,7 +200,7 @@ func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
 	}
 	next := v.Path(v.Next)
 	if v.Next == here {
-		next += "#saved" // the page then says so
+		next += "#saved" // makes the page show that the change was saved
 	}
 	return site.Redirect(v.W, http.StatusSeeOther, next)
 }
@@ -219,10 +219,10 @@ func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 	v := h.visit(w, r, nil)
 	if isTyped(r) && v.At.IsOwn(r) {
-		release, _ := h.read(v, Page{}, true) // on failure, the page only lacks the input
+		release, _ := h.read(v, Page{}, true) // on failure, the page is shown without the input
 		defer release()
 	}
-	_, _ = h.o.Enter(v) // on failure, the page only lacks the user's name
+	_, _ = h.o.Enter(v) // on failure, the page is shown without the user's name
 	if h.showProblem(v, err, site.Problem{Typed: v.typed}) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
@@ -270,7 +270,7 @@ type Visit struct {
 	pages  *site.Pages
 }
 
-// Field returns what the visitor typed into a field, or the parameter of the URL with its name.
+// Field returns the submitted value of a form field or, if the form has none, the URL parameter of that name.
 func (v *Visit) Field(name string) string { return v.fields.Get(name) }
 
 // Fields returns all values of a field, of which checkboxes can have several.
