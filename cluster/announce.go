@@ -17,8 +17,8 @@ type announcements struct {
 	newer map[storage.NodeID]*raft.AppendEntriesRequest
 }
 
-// begin reports whether req can be sent to the follower now. If another request is in flight, it
-// queues req for the method next, replacing any request that was queued before.
+// begin reports whether req can be sent to the follower now. If another request is in flight, it queues req
+// instead, replacing any request that was queued before. [announcements.next] returns the queued request.
 func (p *announcements) begin(id storage.NodeID, req *raft.AppendEntriesRequest) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

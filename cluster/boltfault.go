@@ -8,10 +8,10 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// boltFault wraps the bbolt Raft log and reports failed writes. Raft itself would carry on, and the
-// node would stay a member whose log does not grow. Also, after a failed sync the contents of the
-// disk are unknown. A full disk is not reported: the node deletes its ballast file (reserved
-// space), and the next write may succeed.
+// boltFault wraps the bbolt Raft log and reports failed writes as fatal. Raft itself would keep
+// running, so the node would stay a member although it stores no more entries. Also, after a failed
+// sync the contents of the disk are unknown. A full disk is not reported: the node deletes its
+// ballast file (reserved space), and the next write may succeed.
 type boltFault struct {
 	raftDisk
 	report func(error)

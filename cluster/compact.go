@@ -18,7 +18,7 @@ import (
 // node reads its whole log before it takes part.
 const (
 	snapshotThreshold = 8192            // new entries; fewer are never worth a snapshot
-	snapshotDelayMax  = 8               // after this multiple of the threshold a snapshot is taken in any case
+	snapshotDelayMax  = 8               // a log of this many times the threshold always gets a snapshot
 	snapshotLogMax    = 256 << 20       // bytes in new entries, after which a snapshot is taken in any case
 	snapshotCheap     = 8 << 20         // bytes; a smaller snapshot is taken at the threshold
 	snapshotInterval  = 2 * time.Minute // between checks; a random time of the same length is added
@@ -50,9 +50,9 @@ func (r *Raft) newLog() (l newLog) {
 }
 
 // compact takes snapshots, after which Raft drops old log entries. It returns when r closes. Raft's
-// own timer knows only a fixed number of entries, so it is not used. The first check comes soon
-// after the start. Otherwise the log of a node that restarts every minute would grow for ever. That
-// check is staggered across the nodes, because they may all have started together.
+// own snapshot timer is not used, because it considers only the number of entries, not their size. The
+// first check comes soon after the start. Otherwise the log of a node that restarts every minute would
+// grow for ever. That check is staggered across the nodes, because they may all have started together.
 func (r *Raft) compact() {
 	threshold := cmp.Or(r.opts.Tuning.SnapshotThreshold, snapshotThreshold)
 	interval := cmp.Or(r.opts.Tuning.SnapshotInterval, snapshotInterval)

@@ -118,7 +118,7 @@ func (r *Raft) askTerm(ctx context.Context, id storage.NodeID) (uint64, error) {
 func (r *Raft) sendHeartbeat(id storage.NodeID) (uint64, error) {
 	term := r.Term()
 	if !r.IsLeader() || r.Term() != term || r.ctx.Err() != nil {
-		return 0, notLeader("cluster.sendHeartbeat", nil) // a receiver of the heartbeat would take this node for the leader
+		return 0, notLeader("cluster.sendHeartbeat", nil) // a heartbeat would falsely claim that this node leads
 	}
 	req := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.opts.ID), Addr: []byte(r.opts.ID)},

@@ -16,7 +16,7 @@ import (
 // each record costs about as much as encrypting it.
 const (
 	recordBytes      = 16 << 10
-	writeBytesMax    = 17 * recordBytes      // sent in one write; fits a piece of content with its checksum
+	writeBytesMax    = 17 * recordBytes      // most bytes per write; enough for one blob chunk and its checksum
 	writeBufferBytes = writeBytesMax + 8<<10 // with the overhead of the TLS records
 	readBufferBytes  = 128 << 10
 )
@@ -122,7 +122,7 @@ type rawConn struct {
 	buffering bool
 	writeBuf  *[writeBufferBytes]byte
 	buffered  []byte // records that TLS has written since startBuffering; begins in writeBuf
-	err       error  // of a flush; later writes fail too, because part of a record is missing
+	err       error  // error of a failed flush; later writes fail too, as part of a TLS record is missing
 
 	unread  []byte // received but not returned yet; only Read uses this field and the next two
 	readBuf *[readBufferBytes]byte

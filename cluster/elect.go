@@ -33,9 +33,8 @@ const (
 // that notices the closed connections and the closed port starts an election as soon as the
 // leader's lease is over. If the leader is only silent, the follower waits for silenceMax.
 //
-// The elections that a follower starts in these cases are ordinary ones. Raft's pre-votes prevent
-// them while a majority is in contact with the leader. So a follower that is wrong about the leader
-// does no harm.
+// An election that a follower starts early is an ordinary Raft election. Raft's pre-vote phase stops such an election
+// while a majority is still in contact with the leader. So a follower that is wrong about the leader does no harm.
 
 // electEarly is called when a connection from a node has ended. If that node was the leader and its
 // process has ended, electEarly starts an election.
@@ -79,9 +78,8 @@ func (r *Raft) watchLeader() {
 	}
 }
 
-// replaceLeader starts an election once the leader, named by id, has been silent for the given
-// time. The followers start their elections one after the other. Each of them refuses votes until
-// it considers the leader lost itself.
+// replaceLeader starts an election once the leader with this id has been silent for the given time. Followers
+// stagger their elections. A follower refuses to vote for another one until it, too, considers the leader lost.
 func (r *Raft) replaceLeader(id storage.NodeID, silence time.Duration) {
 	wait := silence + r.stretch(electionStagger)*time.Duration(r.electionTurn(id)) - r.silence()
 	if !r.pause(wait) || !r.follows(id) || r.silence() < silence {
@@ -91,8 +89,8 @@ func (r *Raft) replaceLeader(id storage.NodeID, silence time.Duration) {
 	r.elect()
 }
 
-// silence returns how long the leader has been silent. It returns 0 on a new node that still
-// handles the first message of its first leader, which may be a large snapshot.
+// silence returns how long the leader has been silent. It returns 0 if Raft has recorded no contact yet.
+// That happens while a new node is still processing its first message, which may be a large snapshot.
 func (r *Raft) silence() time.Duration {
 	heard := r.raft.LastContact()
 	if heard.IsZero() {

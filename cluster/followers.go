@@ -21,8 +21,8 @@ const (
 	// larger. An append that waits for its follower keeps up to appendEntriesMax entries in memory.
 	appendBytesMax = 1 << 20
 
-	// heartbeatRPCTimeout is the timeout of a heartbeat. After that time the follower has started
-	// an election.
+	// heartbeatRPCTimeout is the timeout of a heartbeat request. Waiting longer is pointless,
+	// because by then the follower has started an election.
 	heartbeatRPCTimeout = 2 * heartbeatTimeout
 
 	// heartbeatsPool is how many connections to a follower are kept for heartbeats. Raft sends one
@@ -35,11 +35,10 @@ const (
 	retryPauseLast  = 250 * time.Millisecond
 )
 
-// followers is the transport that Raft uses. It bypasses Raft's backoff after a failed append,
-// which doubles up to 10 s. A follower that came back would get nothing until the backoff ends. So
-// followers does not return a failed append to Raft. It waits until there is contact with the
-// follower again, and then resends the append at once. Contact means that the follower answers a
-// heartbeat or opens a connection.
+// followers is the transport that Raft uses. It bypasses Raft's backoff after a failed append, which doubles
+// up to 10 s. A follower that came back would get nothing until the backoff ends. So this transport does not
+// report a failed append to Raft. It waits until there is contact with the follower again, and then resends
+// the append at once. Contact means that the follower answers a heartbeat or opens a connection.
 //
 // An append stops waiting when this node no longer leads in the append's term, when the follower is
 // removed, when leadership is transferred, and on close. Raft then gets the error of the last
@@ -53,8 +52,8 @@ type followers struct {
 
 	ctx    context.Context //nolint:containedctx // ends all waiting and all connections
 	cancel context.CancelFunc
-	// sends reports whether this node still sends entries of a term to a node. watch returns a
-	// channel that ticks after each change of that result.
+	// The callback `sends` reports whether this node should still send a term's entries to the given
+	// node. The callback `watch` returns a channel that is signaled whenever that answer changes.
 	sends    func(id storage.NodeID, term uint64) bool
 	watch    func() (ticks <-chan struct{}, stop func())
 	contacts *contacts
@@ -80,8 +79,8 @@ func newFollowers(r *Raft, log hclog.Logger) *followers {
 	return f
 }
 
-// sends reports whether this node sends entries of a term to id. The result is true if this node
-// leads in that term, is not transferring its leadership, and id is a member.
+// sends reports whether this node should still replicate to the node with this id. That requires that
+// this node leads in the given term, is not transferring its leadership, and the other node is a member.
 func (r *Raft) sends(id storage.NodeID, term uint64) bool {
 	<-r.opened
 	return r.IsLeader() && r.Term() == term && r.transfers.Load() == 0 &&
@@ -99,7 +98,7 @@ type leaderStream struct {
 	opening sync.WaitGroup
 }
 
-// opening is a dial in progress. Its fields conn and err are valid once the channel done is closed.
+// opening is a connection that is still being dialed. Its fields `conn` and `err` are valid once `done` is closed.
 type opening struct {
 	done chan struct{}
 	conn net.Conn
@@ -166,8 +165,8 @@ func (*leaderStream) Close() error { return nil }
 // abort cancels all waiting for other nodes.
 func (f *followers) abort() { f.cancel() }
 
-// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats in the
-// goroutine of their connection, for which its Shutdown does not wait.
+// SetHeartbeatHandler implements raft.Transport. It wraps the handler so that endHeartbeats can wait for it.
+// Raft runs the handler in the connection's goroutine, and Raft's Shutdown does not wait for that goroutine.
 func (f *followers) SetHeartbeatHandler(handle func(raft.RPC)) {
 	f.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		f.handling.RLock()
@@ -255,7 +254,8 @@ func (*followers) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// isHeartbeat recognizes heartbeats by the same rule as the receiver.
+// isHeartbeat reports whether a request is a heartbeat: it has no entries, no log position and no
+// commit index. Raft's transport on the receiving node uses the same rule.
 func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
 }
@@ -275,9 +275,8 @@ func fitting(entries []*raft.Log) int {
 // the reader `data` can be read only once. Instead it waits until there is contact with the
 // follower again, and then returns the error. Raft then sends the newest snapshot.
 //
-// The connection does not end with this node's term. A snapshot has only committed entries, so the
-// follower can use it under any leader. Otherwise a leader that steps down for a moment would send
-// hundreds of megabytes again.
+// The transfer continues even if this node loses its leadership. A snapshot has only committed entries, so the follower
+// can use it under any leader. Otherwise a leader that steps down for a moment would send hundreds of megabytes again.
 func (f *followers) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	began := time.Now()
 	err := f.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
@@ -287,7 +286,7 @@ func (f *followers) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return err //nolint:wrapcheck // an error of raft
 }
 
-// retry calls try until it succeeds or this node stops sending entries to id.
+// retry calls the function `try` until it succeeds, or until this node stops replicating to the given node.
 func (f *followers) retry(id storage.NodeID, term uint64, try func() error) error {
 	for pause := retryPauseFirst; ; pause = min(2*pause, retryPauseLast) {
 		began := time.Now()

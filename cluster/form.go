@@ -80,10 +80,11 @@ type FormOptions struct {
 	Expect int      // number of founders of a new cluster; 0: only join one
 	Join   []string // RPC addresses of other founders or of members
 	Hello  func(ctx context.Context, addr string, q HelloRequest) (HelloReply, error)
-	// Promised is the set of founders in the promise that this node stored before a restart, see
-	// [Formation]. It is empty if the node has made no promise.
+	// Promised lists the founders with which this node promised to form a cluster before it
+	// restarted, see [Formation]. It is empty if the node has made no promise.
 	Promised []storage.NodeID
-	// Promise stores a promise durably. Other nodes see the promise only after that.
+	// Promise durably stores this node's promise to form a cluster only with the given founders.
+	// Other nodes see the promise only after it is stored.
 	Promise   func([]storage.NodeID) error
 	ClusterID string // set if this node is already a member
 	Logger    *slog.Logger
@@ -106,9 +107,9 @@ type JoinTarget struct {
 // Formation forms one cluster of exactly the expected number of blank nodes.
 //
 // Before a node founds a cluster, it promises to do so only with one set of founders. It makes one
-// such promise in its life, and stores it durably. It promises a set only when all nodes of the set
-// have found exactly these nodes. It bootstraps only when all of them have promised the set. Two
-// clusters could only form from one set of nodes if some node promised twice. All founders
+// such promise in its life, and stores it durably. It promises a set only when every node in the
+// set has discovered exactly that set. It bootstraps only when all of them have promised the set.
+// Two clusters could only form from one set of nodes if some node promised twice. All founders
 // bootstrap the same configuration, so a founder that bootstraps late joins the same cluster.
 type Formation struct {
 	o FormOptions
@@ -201,11 +202,11 @@ func (f *Formation) foundAlone() (FormResult, error) {
 
 // roundResult has the replies of the other nodes in one round of hellos.
 type roundResult struct {
-	replies map[storage.NodeID]HelloReply // of blank nodes, by id, including this one
+	replies map[storage.NodeID]HelloReply // from nodes without a cluster, including this node
 	known   map[storage.NodeID]Candidate  // all nodes that replied, including members
 	members []JoinTarget                  // one for each cluster
 	failed  []string                      // address: reason
-	asked   int                           // addresses that are not this node's own
+	asked   int                           // how many addresses were asked, excluding this node's own
 	foreign []string                      // addresses of nodes with another cluster secret
 }
 
@@ -261,7 +262,7 @@ func (f *Formation) handleMembers(found roundResult, promise []storage.NodeID) (
 		}
 	}
 	if len(found.members) > 1 {
-		// Either choice could be the wrong one, and a member can't change its cluster.
+		// Join none of the clusters: any could be the wrong one, and a node can't switch clusters later.
 		f.logProgress("the join addresses belong to different clusters: this node joins none of them. Wipe the nodes that were not meant, or take them out of --join",
 			"clusters", joinMemberships(found.members))
 		return FormResult{}, false, nil

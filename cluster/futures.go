@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// futuresTimeout is how long Close waits for pending requests to Raft. A leader without a majority
-// steps down within its lease.
+// futuresTimeout is how long Close waits for pending requests to Raft. It is long enough even for a
+// leader without a majority, which steps down within its lease and then fails the requests.
 const futuresTimeout = 3 * time.Second
 
 var errClosing = errors.New("raft is closing")

@@ -190,8 +190,8 @@ func hostPort(addr string) (string, int, error) {
 	return host, port, nil
 }
 
-// rejoin joins the members that Known returns but that do not seem alive. It tries every second
-// until it finds another member, then every 30 s.
+// rejoin keeps contacting the members in GossipOptions.Known that do not seem alive. It tries every
+// second until it finds another member, then every 30 s.
 func (g *Gossip) rejoin(ctx context.Context) {
 	for {
 		missing := g.addresses(ctx, g.missing())
@@ -212,8 +212,8 @@ func (g *Gossip) rejoin(ctx context.Context) {
 	}
 }
 
-// missing returns the members that do not seem alive. It compares node ids,
-// since Known may return host names and gossip has IP addresses.
+// missing returns the members that do not seem alive. It compares node ids rather than addresses,
+// because GossipOptions.Known may return host names, whereas memberlist has IP addresses.
 func (g *Gossip) missing() []GossipPeer {
 	return slices.DeleteFunc(slices.Clone(g.o.Known()), func(p GossipPeer) bool { return g.Alive(p.ID) })
 }
@@ -273,7 +273,7 @@ func (g *Gossip) alone() bool {
 	return len(g.alive) <= 1
 }
 
-// Events returns a channel that ticks after each change of the nodes that seem alive.
+// Events returns a channel that is signaled whenever the set of live nodes, or the data of one of them, changes.
 func (g *Gossip) Events() <-chan struct{} { return g.events }
 
 // Close stops gossiping. It does not announce that this node leaves, because the node may be

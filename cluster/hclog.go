@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// hcSink passes the logs of HashiCorp's libraries to slog, one or two levels lower. Their Info
-// messages are mostly noise. Most of their errors mean that a peer is unreachable, which the health
-// check reports anyway.
+// hcSink passes the logs of HashiCorp's libraries to slog, with their severity lowered by one or
+// two levels. Their Info messages are mostly noise. Most of their errors mean that a peer is
+// unreachable, which the health check reports anyway.
 type hcSink struct {
 	logger  *slog.Logger
 	repeats *repeats

@@ -16,15 +16,15 @@ import (
 // lack the entry. So terms and votes have a checksum, and a node reads its whole Raft log before it
 // takes part in consensus.
 
-// checkedStable is a stable store that adds a checksum to its values, and checks it when they are
-// read. The checksum follows the value, so the eight bytes of a number stay at the front.
+// checkedStable is a stable store that adds a checksum to its values, and checks it when they are read.
+// The checksum is appended to the value, so a stored uint64 still occupies the first eight bytes.
 type checkedStable struct{ raft.StableStore }
 
 const checksumBytes = 4
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum covers the key, too, so that a value is not accepted under another key.
+// checksum returns the CRC-32C of key and value. Including the key detects a value that is stored under the wrong key.
 func checksum(key, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
@@ -70,10 +70,10 @@ func (s checkedStable) GetUint64(key []byte) (uint64, error) {
 // values.
 var voteKeys = []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"}
 
-// verifyStores reads this node's term and vote, and its Raft log from start to end. It returns an error if an
-// entry is missing, unreadable or out of order. It also returns an error if the callback intact rejects the
-// data of a command. If intact is nil, commands are not checked. It returns the total size in bytes of the
-// entries that follow the log index in the argument `snapshot`.
+// verifyStores reads this node's term and vote, and its Raft log from start to end. It returns an
+// error if an entry is missing, unreadable or out of order. It also returns an error if the callback
+// `intact` rejects the data of a command. If `intact` is nil, commands are not checked. It returns
+// the total size in bytes of the entries that follow the log index in the argument `snapshot`.
 func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot uint64, intact func([]byte) error) (stored int64, err error) {
 	if err := errors.Join(voteFaults(stable)...); err != nil {
 		return 0, err
@@ -87,7 +87,7 @@ func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot uint64, 
 	return stored, err
 }
 
-// voteFaults returns an error for each value of voteKeys that can't be read.
+// voteFaults reads the stored term and vote (see voteKeys), and returns an error for each value that is unreadable.
 func voteFaults(stable raft.StableStore) (faults []error) {
 	for _, key := range voteKeys {
 		if _, err := stable.Get([]byte(key)); err != nil && err.Error() != errNotFound.Error() {

@@ -9,16 +9,16 @@ import (
 	"ringbin/storage"
 )
 
-// Watch returns a channel that ticks after each change of the leader, of this node's role, or of
-// the members. Several ticks that were not received yet merge into one. stop ends the ticks.
+// Watch returns a channel that is signaled whenever the leader, this node's role or the membership
+// changes. Pending signals are coalesced into one. Call `stop` to unsubscribe.
 func (r *Raft) Watch() (ticks <-chan struct{}, stop func()) { return r.watchers.Watch() }
 
 // observationsMax is the size of the queue for Raft's observations. Raft drops observations when it
 // is full.
 const observationsMax = 64
 
-// observe turns Raft's observations into ticks, without blocking Raft. When this node stops
-// leading, observe also closes the connections that it used as a leader.
+// observe subscribes to Raft's state changes and signals the channels of [Raft.Watch], without blocking
+// Raft. When this node stops leading, observe also closes the connections that it used as a leader.
 func (r *Raft) observe() {
 	ch := make(chan raft.Observation, observationsMax)
 	r.observer = raft.NewObserver(ch, false, func(o *raft.Observation) bool {

@@ -30,9 +30,9 @@ var LibraryMetrics = sync.OnceValues(func() (prometheus.Collector, error) {
 	return sink, nil
 })
 
-// presentSink drops samples whose time is before the start of the process. Such samples come from tests that
-// run in the same process with a simulated clock, years in the past. After one of them, a Prometheus summary
-// would advance to the present in steps of 2 s at each later sample, and use all the CPU time.
+// presentSink drops samples whose time is before the start of the process. Such samples come from tests that run in
+// the same process with a simulated clock, years in the past. After such a sample, a Prometheus summary would have
+// to catch up with the present in steps of 2 s. It would do so at each later sample, and use all the CPU time.
 type presentSink struct {
 	*metricsprom.PrometheusSink
 	start time.Time // wall clock time: a simulation has its own monotonic clock

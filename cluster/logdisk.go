@@ -12,7 +12,7 @@ type measuredDisk struct {
 	raftDisk
 	onWrite func(took time.Duration)  // called after each write of entries; may be nil
 	stored  atomic.Int64              // bytes in the entries that were stored
-	failing atomic.Pointer[time.Time] // when writes of entries began to fail; nil: the last one succeeded
+	failing atomic.Pointer[time.Time] // when writes began to fail; nil if the last write succeeded
 }
 
 // StoreLog implements raft.LogStore.

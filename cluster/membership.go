@@ -50,8 +50,8 @@ func (r *Raft) Voters() []storage.NodeID {
 
 // Bootstrap writes the first configuration, the list of members, into a blank Raft log. Every
 // founder may call it: all of them write the same configuration, and a leader still needs votes.
-// The error is KindConflict if the log is not blank any more. Then another founder has already
-// requested a vote, and its entries will bring the same configuration.
+// The error is KindConflict if the log is not blank any more. That means that another founder has
+// already requested this node's vote. The same configuration then arrives by replication.
 func (r *Raft) Bootstrap(ids []storage.NodeID) error {
 	var c raft.Configuration
 	for _, id := range ids {

@@ -116,7 +116,7 @@ func (m *Mux) handshake(raw *admission.Conn) {
 		return
 	}
 	m.hosts.Add(raw.RemoteAddr().String())
-	// A protocol without a running server must not block the others.
+	// Each protocol has its own queue, so a protocol whose server is not running does not block the others.
 	l := m.lanes[conn.ConnectionState().NegotiatedProtocol]
 	if l == nil || !l.offer(ctx, conn) {
 		_ = conn.Close()

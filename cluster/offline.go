@@ -169,7 +169,7 @@ func BootstrapFromState(dir string, id storage.NodeID, index, term uint64, state
 	return storage.Wrap(op, storage.KindInternal, errors.Join(log.beginWith(id, index, term, state), log.Close()))
 }
 
-// beginWith makes a state the first snapshot of a blank log.
+// beginWith writes the given FSM state into a blank Raft log as its first snapshot, with id as the only voter.
 func (l *Log) beginWith(id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	defer state.Release()
 	if l.hasState {

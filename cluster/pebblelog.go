@@ -57,9 +57,8 @@ var (
 	_ raft.MonotonicLogStore = (*pebbleLog)(nil)
 )
 
-// openPebbleLog opens the log in dir. It creates a missing one unless readOnly
-// is set. When a write fails, fatal is called before the writing goroutine
-// panics.
+// openPebbleLog opens the log in dir. It creates a missing one unless readOnly is set. When a write
+// fails, the callback `fatal` is called before the writing goroutine panics.
 func openPebbleLog(fs vfs.FS, dir string, logger *slog.Logger, fatal func(error), readOnly bool) (*pebbleLog, error) {
 	cache := pebble.NewCache(pebbleLogCache)
 	defer cache.Unref()
@@ -69,8 +68,8 @@ func openPebbleLog(fs vfs.FS, dir string, logger *slog.Logger, fatal func(error)
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
 			DiskSlow:        log.DiskSlow,
-			// Only log it: the read of the damaged block fails, and Raft stops. A node never
-			// continues with a log that it can't read (invariant I16).
+			// Logging the corruption is enough: the read of the damaged block fails, which stops
+			// Raft. A node never continues with a log that it can't read (invariant I16).
 			DataCorruption: func(i pebble.DataCorruptionInfo) { log.BackgroundError(i.Details) },
 		},
 	}
@@ -246,7 +245,7 @@ func appendEntry(b []byte, l *raft.Log) []byte {
 	b = binary.BigEndian.AppendUint64(b, l.Index)
 	b = binary.BigEndian.AppendUint64(b, l.Term)
 	b = append(b, byte(l.Type))
-	appended := int64(0) // 0: no time, because the zero time has no UnixNano
+	appended := int64(0) // 0 stands for the zero time.Time, whose UnixNano is undefined
 	if !l.AppendedAt.IsZero() {
 		appended = l.AppendedAt.UnixNano()
 	}

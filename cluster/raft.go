@@ -18,7 +18,7 @@ import (
 	"ringbin/storage/watch"
 )
 
-// Timeouts and limits of Raft. Options.Multiplier stretches the first three.
+// Timeouts and limits of Raft. The first three are multiplied by Options.Multiplier.
 const (
 	heartbeatTimeout = 500 * time.Millisecond
 	electionTimeout  = 500 * time.Millisecond
@@ -68,7 +68,7 @@ type Options struct {
 
 // Tuning lets tests take snapshots early. Zero values mean the defaults.
 type Tuning struct {
-	SnapshotThreshold uint64        // entries since the last snapshot, if that was small
+	SnapshotThreshold uint64        // new entries that trigger a snapshot, if the last snapshot was small
 	SnapshotInterval  time.Duration // between checks of the threshold
 	TrailingLogs      uint64        // entries from before a snapshot that are kept
 }
@@ -82,7 +82,7 @@ type Dialer interface {
 type Raft struct {
 	opts      Options
 	raft      *raft.Raft
-	opened    chan struct{} // closed once raft is set; Raft's goroutines start before that
+	opened    chan struct{} // closed once the field raft is set; the library's goroutines start earlier
 	log       *Log
 	logInUse  sync.RWMutex // protects logClosed, because status queries may run during Close
 	logClosed bool

@@ -12,7 +12,7 @@ import (
 // Limits of repeated warnings.
 const (
 	repeatEvery = time.Minute // pause between equal warnings about one peer
-	repeatsMax  = 1000        // warnings that are remembered; if there are more, all are forgotten
+	repeatsMax  = 1000        // distinct warnings that are tracked; one more clears the table
 )
 
 // repeats limits how often the same warning is logged, because Raft warns several times a second

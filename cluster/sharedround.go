@@ -10,9 +10,8 @@ import (
 // errAbandoned is the error that callers get when Abandon cancels their request.
 var errAbandoned = errors.New("the question was abandoned: the leader changed")
 
-// SharedRound lets many callers share one request to another node. A caller
-// joins only a request that has not started yet. So the answer is never older
-// than the call.
+// SharedRound lets many callers share one request to another node. A caller never joins a request that is
+// already in flight, but waits for the next one. So no caller gets an answer from before its own call.
 type SharedRound[T any] struct {
 	ask     func(ctx context.Context) (T, error)
 	timeout time.Duration
@@ -30,8 +29,8 @@ type round[T any] struct {
 	err   error
 }
 
-// NewSharedRound returns a SharedRound that calls ask, each time with a timeout. The goroutine that
-// calls ask is added to wg.
+// NewSharedRound returns a SharedRound that sends each request by calling the function `ask`, with
+// the given timeout. The goroutine that calls `ask` is added to wg.
 func NewSharedRound[T any](wg *sync.WaitGroup, timeout time.Duration, ask func(ctx context.Context) (T, error)) *SharedRound[T] {
 	return &SharedRound[T]{ask: ask, timeout: timeout, wg: wg}
 }

@@ -38,7 +38,7 @@ const (
 type snapshotFiles struct {
 	fs     vfs.FS
 	dir    string
-	number atomic.Uint64 // of the newest file that this process made
+	number atomic.Uint64 // sequence number in the name of the newest file that this process made
 }
 
 var _ raft.SnapshotStore = (*snapshotFiles)(nil)
@@ -78,8 +78,8 @@ func (s *snapshotFiles) Create(version raft.SnapshotVersion, index, term uint64,
 	return sink, nil
 }
 
-// freeID returns an id that no file has. A number makes it unique, because there may be several
-// snapshots of one index.
+// freeID returns an id that no file has. The id ends in a sequence number, because several
+// snapshots may have the same term and index.
 func (s *snapshotFiles) freeID(term, index uint64) (string, error) {
 	for {
 		id := fmt.Sprintf("%d-%d-%d", term, index, s.number.Add(1))

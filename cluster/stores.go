@@ -84,8 +84,8 @@ type LogOptions struct {
 // Log is an open Raft log, with Raft's stable state and snapshots.
 type Log struct {
 	disk      *measuredDisk
-	stable    raft.StableStore // disk, with checksums
-	entries   raft.LogStore    // disk, with a cache
+	stable    raft.StableStore // wraps the field disk and adds checksums
+	entries   raft.LogStore    // wraps the field disk and adds a cache
 	snapshots raft.SnapshotStore
 	hasState  bool // whether the log had content when it was opened
 }
@@ -122,7 +122,7 @@ func OpenLog(o LogOptions) (*Log, error) {
 	return l, nil
 }
 
-// Close closes the log. Only a log that was not passed to [OpenRaft] may be closed.
+// Close closes the log. Do not call it after passing the log to [OpenRaft], which takes ownership of it.
 func (l *Log) Close() error {
 	return storage.Wrap("cluster.Log.Close", storage.KindInternal, l.disk.Close())
 }
@@ -165,7 +165,7 @@ func openDisk(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 
 // restoreIfBehind restores an FSM from the newest snapshot if the FSM is older than the snapshot.
 // The FSM can be older if the machine crashed after Raft had installed the snapshot and before the
-// FSM had restored it. The log entries between the FSM and the snapshot are gone.
+// FSM had restored it. Replaying the log can't close that gap, because those entries are gone.
 func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 	list, err := l.snapshots.List()
 	if err != nil || len(list) == 0 || list[0].Index <= fsmIndex {

@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stuckInstalls is how often a node may install the same snapshot, without progress in between,
-// until it counts as stuck.
+// stuckInstalls is how many times a node must install the same snapshot, without applying an entry
+// in between, to count as stuck.
 const stuckInstalls = 5
 
 // installWatch detects that this node, as a follower, installs snapshots in an endless loop. That

@@ -96,10 +96,9 @@ var errNotConnected = errors.New("no connection")
 
 // Dial opens a connection to a node, whose certificate must contain its id.
 //
-// The TCP connect has a short timeout. TCP would retry an unreachable machine only after 1, 3 and 7
-// s, whereas Raft dials again sooner. The TLS handshake may take the whole rpcTimeout. This helps a
-// frozen process: its kernel accepts the connection, and it finishes the handshake when it wakes
-// up.
+// The TCP connect has a short timeout. Giving up early lets Raft dial again sooner than TCP would retry
+// (after 1, 3 and 7 s). The TLS handshake may take the whole rpcTimeout. This helps if the peer's process
+// is frozen: its kernel accepts the connection, and the process finishes the handshake when it wakes up.
 func (s *streamLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	return s.dial(s.ctx, address)
 }

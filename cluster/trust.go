@@ -37,8 +37,8 @@ const (
 	BackupTokenPrefix = "rb_backup_"
 )
 
-// The labels from which keys are derived. Each key serves one purpose, and the meaning of a label
-// never changes.
+// The HKDF labels with which keys are derived from the cluster secret. Each key serves one purpose,
+// and the meaning of a label never changes.
 const (
 	labelGossip = "ringbin gossip key v1"
 	labelCA     = "ringbin ca seed v1"
@@ -72,7 +72,7 @@ type epoch struct {
 	gossip, ca, admin, backup, unlock, mark []byte
 }
 
-// NewSecret returns a new line for a secret file: the number 1 and 32 random bytes.
+// NewSecret returns a new line for a secret file: the epoch number 1, a colon, and 32 random bytes in base64url.
 func NewSecret() string {
 	b := make([]byte, secretBytes)
 	_, _ = rand.Read(b) // never fails: crypto/rand ends the process instead
@@ -182,8 +182,8 @@ func (t *Trust) Marks() []string {
 	return marks
 }
 
-// UnlockKeys returns the keys that sign the proof that a reader has entered a note's password.
-// Other nodes then accept that reader, too. The first key signs, all verify.
+// UnlockKeys returns the signing keys for password-protected PasteWizard notes. A reader who enters the
+// password gets a signed proof, which the other nodes accept, too. The first key signs, all verify.
 func (t *Trust) UnlockKeys() [][]byte {
 	keys := make([][]byte, len(t.epochs))
 	for i, e := range t.epochs {
@@ -212,8 +212,8 @@ func (t *Trust) SealKeys(clusterID string, info SealInfo) ([]SealKey, error) {
 	return keys, nil
 }
 
-// Certificates are valid from 1999 to 2099. They are trusted because of the secret, not because of
-// a date, and simulations begin in the year 2000.
+// Certificates are valid from 1999 to 2099. Trust rests on the cluster secret, so they need not
+// expire. They start in 1999 because the clock in simulated tests starts in 2000.
 var (
 	validFrom  = time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
 	validUntil = time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -294,8 +294,8 @@ func (i *Identity) ServerTLS(alpn ...string) *tls.Config {
 	}
 }
 
-// ClientTLS returns the TLS configuration for dialing. The server must be the node with the id
-// peer, or any member if peer is "".
+// ClientTLS returns the TLS configuration for dialing. The server must be the node whose id is
+// `peer`. If `peer` is "", any member is accepted.
 func (i *Identity) ClientTLS(peer storage.NodeID, alpn string) *tls.Config {
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{i.cert}, NextProtos: []string{alpn},
@@ -324,8 +324,8 @@ func HasOtherSecret(err error) bool {
 	return ok
 }
 
-// NodeAt returns the id of the node that answers at an RPC address, as its certificate names it. It needs
-// no cluster secret, so it can't prove the id.
+// NodeAt dials an RPC address and returns the node id in the server's certificate. It works without
+// the cluster secret, so the id is not verified.
 func NodeAt(ctx context.Context, addr string) (storage.NodeID, error) {
 	const op = "cluster.NodeAt"
 	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)

@@ -15,8 +15,8 @@ import (
 
 // Limits of ReadBody.
 const (
-	BodyStep      = 64 << 10 // bytes that are read without a reservation of memory
-	bodyDrainMax  = 16 << 20 // bytes read of a body that is refused as too large
+	BodyStep      = 64 << 10 // bytes of a body that are read before any memory must be reserved
+	bodyDrainMax  = 16 << 20 // most bytes to read and discard from a body that is refused as too large
 	packedOverMax = 64 << 10 // bytes by which a compressed body may exceed its content, plus 1/1024 of the content
 )
 
@@ -24,9 +24,9 @@ const (
 type Reserve func(size int64) (release func(), err error)
 
 // ReadBody reads the whole body of a request, of at most limit bytes. It decompresses a body with
-// Content-Encoding gzip. The limit then applies to the decompressed bytes. ReadBody calls reserve
-// as bytes arrive, because a Content-Length alone must not take memory from other requests.
-// release is never nil and frees all of that memory.
+// Content-Encoding gzip. The limit then applies to the decompressed bytes. ReadBody calls `reserve`
+// only as bytes arrive, so that a client can't tie up memory by declaring a large Content-Length.
+// The result `release` is never nil and frees all reserved memory.
 //
 // ReadBody returns KindTooLarge (payload_too_large) if the body exceeds the limit, and KindInvalid
 // (incomplete_body) if the body ended early. It returns KindInvalid (invalid_encoding), with a
@@ -98,7 +98,7 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 	}
 }
 
-// packedMax returns the maximum size of a compressed body that decompresses to limit bytes.
+// packedMax returns the largest accepted size of a compressed body whose content has at most `limit` bytes.
 func packedMax(limit int64) int64 { return limit + limit/1024 + packedOverMax }
 
 // Unpacked returns the body of a request, decompressed if its Content-Encoding is gzip. The result
@@ -181,9 +181,9 @@ func badEncoding(text string) error {
 	return &storage.Error{Op: "web.Unpacked", Kind: storage.KindInvalid, Code: CodeInvalidEncoding, Field: "Content-Encoding", Text: text}
 }
 
-// drain reads the rest of a body that is refused. A client whose connection closes
-// while it sends may never see the answer. drain reads nothing if the body is larger
-// than bodyDrainMax, or if the client waits for 100 Continue.
+// drain discards the rest of a refused body. Otherwise the connection would close while the client
+// is still sending, and the client might never see the response. drain reads nothing if the body is
+// larger than bodyDrainMax, or if the client waits for 100 Continue.
 func drain(r *http.Request) {
 	if r.ContentLength <= bodyDrainMax && r.Header.Get("Expect") == "" {
 		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, bodyDrainMax)) // the body is refused in any case

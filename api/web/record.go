@@ -13,12 +13,12 @@ import (
 type Record struct {
 	Dialect string
 	Route   string    // the pattern that matched; "" for none
-	Path    string    // the path if it may be logged: a route matched, and it holds no secret
+	Path    string    // the path for logs; "" if no route matched or the path holds a secret
 	Err     error     // the error of the handler
 	Render  ErrorFunc // how the API writes errors; nil until a router has the request
 
 	Known   bool // the request has a known key, of any API, or the operator's token
-	Crowded bool // the client has many open connections: close this one after the response, unless Known
+	Crowded bool // the client has many connections; unless Known is set, this one closes after the response
 	Counted bool // the request was counted against the rate limit of its key or of its IP address
 }
 

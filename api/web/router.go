@@ -24,15 +24,15 @@ type OptionsFunc func(w http.ResponseWriter, r *http.Request, allow []string)
 
 // Router holds the routes of one HTTP API.
 //
-// httprouter does not allow a literal segment beside a parameter. So the routes are in several
-// httprouter trees. The tree with the fewest parameters is searched first, and the tree of routes
-// that begin with a parameter last. Case and trailing slashes matter, nothing is redirected, and
-// HEAD falls back to GET.
+// One httprouter tree can't have both a literal segment and a parameter at the same position, as in
+// /list and /:id. So the routes are spread over several trees. The tree with the fewest parameters
+// is searched first, and the tree of routes that begin with a parameter last. Case and trailing
+// slashes matter, nothing is redirected, and HEAD falls back to GET.
 type Router struct {
 	// TrailingSlash makes a route also match its path with one extra slash at the end.
 	TrailingSlash bool
-	// LiteralsOnly makes a literal path segment hide the parameters beside it for all methods. If
-	// /list has only GET, then DELETE /list is not allowed, and does not match /:id.
+	// LiteralsOnly gives a literal path segment precedence over a parameter, whatever the method. For
+	// example, if /list has only GET, then DELETE /list gets "method not allowed" instead of matching /:id.
 	LiteralsOnly bool
 
 	dialect string
@@ -50,8 +50,8 @@ type Route struct{ Method, Pattern string }
 // OpenAPI description.
 func (rt *Router) Routes() []Route { return slices.Clone(rt.routes) }
 
-// tiers is the number of trees: four for routes with 0 to 3 parameters, and one
-// for routes that begin with a parameter.
+// tiers is the number of httprouter trees in a Router: four for routes with 0 to 3 parameters, and
+// one for routes that begin with a parameter.
 const tiers = 5
 
 // NewRouter returns a Router without routes.
@@ -136,7 +136,7 @@ func (rt *Router) Has(method, path string) bool {
 	return h != nil
 }
 
-// trim removes the slash that TrailingSlash accepts at the end of a path.
+// trim removes a single slash from the end of a path, if Router.TrailingSlash is set.
 func (rt *Router) trim(path string) string {
 	if rt.TrailingSlash && len(path) > 1 && !strings.HasSuffix(path, "//") {
 		return strings.TrimSuffix(path, "/")

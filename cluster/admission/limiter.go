@@ -22,11 +22,11 @@ const (
 	// whose handshake takes 100 ms still succeeds while strangers open 1000 connections a second.
 	StrangersMax = 128
 	// PerStrangerMax is the maximum number of open connections from one unknown address, or from
-	// one IPv6 network with a 64-bit prefix. A few new nodes may share an address. Once one of them
-	// is a member, the address is known.
+	// one IPv6 network with a 64-bit prefix. It leaves room for a few new nodes that share an
+	// address. Once one of them is a member, the address is known and this limit no longer applies.
 	PerStrangerMax = 32
-	// MembersMax is the maximum number of open connections from members' addresses. It is high,
-	// because in a burst of uploads each one may open a connection.
+	// MembersMax is the maximum number of not yet authenticated connections from members'
+	// addresses. It is high, because in a burst of uploads each upload may open its own connection.
 	MembersMax = 1024
 )
 
@@ -54,9 +54,8 @@ func NewLimiter(hosts *Hosts) *Limiter {
 	}
 }
 
-// Conn is an accepted connection that holds one of the Limiter's places until Release or Close. It
-// is closed when another connection takes its place, after a timeout, and when the context passed
-// to Admit ends.
+// Conn is an accepted connection that holds a slot in the Limiter until Release or Close. It is closed
+// when it is evicted for another connection, after a timeout, and when the context passed to Admit ends.
 type Conn struct {
 	net.Conn
 	limiter *Limiter
@@ -64,15 +63,15 @@ type Conn struct {
 	origin  netip.Prefix
 	since   time.Time
 
-	ctx          context.Context //nolint:containedctx // ends when the place is lost
+	ctx          context.Context //nolint:containedctx // ends when the connection loses its slot
 	end          context.CancelCauseFunc
 	keepOpen     func() bool // after this call, the end of ctx does not close the connection any more
 	silent, slow *time.Timer
 	received     bool
 }
 
-// Admit gives an accepted connection one of the limited places. If none is free, Admit closes
-// another connection to free one. It never waits.
+// Admit gives an accepted connection a slot in the Limiter. If none is free, Admit closes another
+// connection to free one. It never waits.
 func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 	ip := parse(raw.RemoteAddr().String())
 	c := &Conn{Conn: raw, limiter: l, places: &l.strangers, since: time.Now()}
@@ -99,8 +98,8 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 	return c
 }
 
-// Context returns a context that ends when the connection no longer holds its place. If a limit was
-// the reason, the context's cause names it.
+// Context returns a context that ends when the connection gives up or loses its slot in the
+// Limiter. After a timeout or an eviction, the context's cause says which it was.
 func (c *Conn) Context() context.Context { return c.ctx }
 
 // Origin returns the network prefix of the connection. All addresses in it share one limit.
@@ -119,7 +118,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, err //nolint:wrapcheck // a connection returns errors unchanged
 }
 
-// Release frees the connection's place in the Limiter. Call it when the other side has proven that
+// Release frees the connection's slot in the Limiter. Call it when the other side has proven that
 // it is a member. The limits then no longer apply to the connection.
 func (c *Conn) Release() {
 	c.keepOpen()
@@ -149,7 +148,7 @@ type places struct {
 	conns          map[netip.Prefix][]*Conn
 }
 
-// add gives c a place. It returns the connection that was evicted to make room, or nil.
+// add gives c a slot. It returns the connection that was evicted to make room, or nil.
 func (p *places) add(c *Conn) *Conn {
 	var displaced *Conn
 	if own := p.conns[c.origin]; len(own) >= p.perOrigin {
@@ -165,8 +164,8 @@ func (p *places) add(c *Conn) *Conn {
 	return displaced
 }
 
-// oldestOfMost returns the oldest connection of the origin that has the most connections. So a
-// flood from a few addresses does not displace connections from others.
+// oldestOfMost finds the source network with the most connections, and returns its oldest
+// connection. So a flood from a few addresses does not displace connections from others.
 func (p *places) oldestOfMost() *Conn {
 	var most []*Conn
 	for _, conns := range p.conns {
@@ -177,7 +176,7 @@ func (p *places) oldestOfMost() *Conn {
 	return most[0]
 }
 
-// remove frees the place of c, if c still has one.
+// remove frees c's slot, if c still has one.
 func (p *places) remove(c *Conn) {
 	conns := p.conns[c.origin]
 	at := slices.Index(conns, c)

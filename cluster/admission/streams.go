@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// streamBytesMax is how much memberlist may read from one stream. memberlist reads into memory
-// before it checks the sender's key. The state of a node takes some 300 bytes.
+// streamBytesMax is how many bytes memberlist may read from one stream. The limit is needed because memberlist
+// buffers a stream before it checks the sender's key. Real streams need only about 300 bytes per node.
 const streamBytesMax = 1 << 20
 
 // Streams is a transport for memberlist that limits incoming streams with a Limiter. memberlist itself reads
@@ -63,7 +63,7 @@ func (s *Streams) pass() {
 
 var errStreamTooLong = errors.New("a gossip stream is too long")
 
-// stream is a connection from which at most left more bytes can be read.
+// stream is a connection with a read limit. The field `left` counts the bytes that may still be read.
 type stream struct {
 	*Conn
 	left int

@@ -122,8 +122,8 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 		z.of[i] = at
 		z.in[at] = append(z.in[at], i)
 	}
-	// Find the lowest cap at which all copies fit. A zone can't hold more copies than it has nodes,
-	// so it may stay below the cap.
+	// Find the lowest per-zone limit (z.cap) at which all copies of a partition fit. A zone can't
+	// hold more copies than it has nodes, so it may stay below the cap.
 	for z.cap = 1; ; z.cap++ {
 		room := 0
 		for _, in := range z.in {
@@ -162,9 +162,8 @@ func (z zones) quotas(nodes []storage.RingNode, copies int, load []int) []int {
 	return quota
 }
 
-// shares divides total in proportion to weights. No share exceeds its limit. Each share is rounded
-// down or up. Shares whose owners already hold more are rounded up first, so that fewer copies
-// move.
+// shares divides `total` copies in proportion to weights. No share exceeds its limit. Each share is rounded down or up.
+// A share is rounded up first if its node or zone already holds more copies (see `held`), so that fewer copies move.
 func shares(total int, weights []uint64, limits, held []int) []int {
 	out := make([]int, len(weights))
 	open := make([]int, 0, len(weights))
@@ -229,8 +228,8 @@ func exactRest(total int, weight, sum uint64) bool {
 	return sum != 0 && uint64(total)*weight%sum != 0
 }
 
-// weightMax bounds the weights for shares, so that products in mulDiv do not overflow. The sum of
-// the weights of all nodes that a ring may have, times the number of copies, stays below 2^63.
+// weightMax is the largest weight (scaled capacity) of a node, so that products in mulDiv do not
+// overflow. Even in the largest ring, the sum of all weights times the number of copies stays below 2^63.
 const weightMax = 1 << 32
 
 // scaled returns the nodes with their capacities divided by a common factor, so that none exceeds
@@ -262,8 +261,8 @@ func loadsOf(cur *storage.Ring, nodes []storage.RingNode) []int {
 	return load
 }
 
-// keepable returns, for each partition, the owners in cur that are still among nodes and have not
-// lost their blobs. Their copies can stay.
+// keepable returns, for each partition, the current owners whose copies can stay, as indexes into
+// `nodes`. An owner in the ring `cur` qualifies if it is still in `nodes` and has not lost its blobs.
 func keepable(cur *storage.Ring, nodes []storage.RingNode) [][]int {
 	keep := make([][]int, storage.Partitions)
 	if cur == nil {

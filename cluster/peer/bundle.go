@@ -25,8 +25,8 @@ import (
 // base64-encoded. If it is missing, as in bundles from older versions, the owner hashes the blobs.
 const crcsHeader = "Ringbin-Crcs"
 
-// bundleVerdict is the result for one blob in the response. It is a wireError, or a receipt that
-// confirms that the blob is stored.
+// bundleVerdict is the result for one blob of a bundle (a request with several small blobs). It is
+// a wireError, or a receipt that confirms that the blob is stored.
 type bundleVerdict struct {
 	Receipt storage.Receipt `cbor:"1,keyasint"`
 	Error   cbor.RawMessage `cbor:"2,keyasint,omitempty"`
@@ -35,8 +35,9 @@ type bundleVerdict struct {
 // bundleWireBytes is the maximum size in bytes of a bundle's body.
 const bundleWireBytes = storage.BundleBytesMax + storage.BundleNamesMax
 
-// PutBlobs sends a bundle to an owner, and returns the owner's reply for each blob, in the order of blobs. A
-// non-nil error means that the call as a whole failed. After KindUnknown, the bundle may have arrived.
+// PutBlobs sends several small blobs to a node in one request, called a bundle. It returns a reply
+// for each blob, in the same order. A non-nil error means that the call as a whole failed. After
+// KindUnknown, the bundle may have arrived.
 func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error) {
 	const op = "peer.PutBlobs"
 	body, size := bundleBody(blobs)
@@ -89,7 +90,8 @@ func crcsOf(blobs []storage.VerifiedBlob) string {
 
 const crcBytes = 4
 
-// putBundle handles a bundle. It checks each blob against its CID before it calls the backend.
+// putBundle handles a request that uploads several small blobs (a bundle). It checks each blob
+// against its CID before it calls the backend.
 func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 	const op = "peer.putBundle"
 	if r.ContentLength < 0 || r.ContentLength > bundleWireBytes {

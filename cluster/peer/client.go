@@ -188,8 +188,8 @@ func (c *Client) WasRemoved(ctx context.Context, to storage.NodeID) (bool, error
 	return exchange[bool](ctx, c.byID, string(to), pathGone, controlTimeout, nil)
 }
 
-// CountRequests reserves requests against the rate limit of a key. It asks the node that counts the
-// requests of that key.
+// CountRequests asks for permission to admit more requests under a key's rate limit. The argument
+// `to` is the node that keeps this key's counter for the whole cluster.
 func (c *Client) CountRequests(ctx context.Context, to storage.NodeID, q WindowRequest) (WindowReply, error) {
 	return exchange[WindowReply](ctx, c.byID, string(to), pathWindow, windowTimeout, q)
 }
@@ -270,8 +270,8 @@ func (c *Client) StatBlobs(ctx context.Context, to storage.NodeID, cids []storag
 	return out, nil
 }
 
-// OpenBlob returns length bytes of a blob, from offset, as a framed stream. A negative length means
-// to the end. The caller checks the stream with a [storage.Unframer].
+// OpenBlob returns a byte range of a blob as a framed stream, which contains checksums. A negative
+// length means up to the end of the blob. The caller checks the stream with a [storage.Unframer].
 func (c *Client) OpenBlob(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
 	const op = "peer.OpenBlob"
 	q := url.Values{"offset": {strconv.FormatInt(offset, 10)}, "length": {strconv.FormatInt(length, 10)}}

@@ -14,9 +14,8 @@ type Answer[T any] struct {
 	Err   error
 }
 
-// FanOut calls f for each id, at most limit calls at a time, and returns all answers in the order
-// of ids. It waits for all of them, so ctx should have a deadline. It does not check for a
-// majority.
+// FanOut calls f for each id, with at most `limit` calls at a time, and returns all answers in the order
+// of ids. It waits for all of them, so ctx should have a deadline. It does not check for a majority.
 func FanOut[T any](ctx context.Context, ids []storage.NodeID, limit int, f func(context.Context, storage.NodeID) (T, error)) []Answer[T] {
 	answers := make([]Answer[T], len(ids))
 	slots := make(chan struct{}, max(1, limit))

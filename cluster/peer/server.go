@@ -127,8 +127,7 @@ func withCaller(ctx context.Context, c net.Conn) context.Context {
 
 type handler func(w http.ResponseWriter, r *http.Request) error
 
-// call wraps a handler. It limits the number of concurrent calls, recovers panics, and sends errors
-// to the caller.
+// call wraps an RPC handler. It limits the number of concurrent calls, recovers panics, and sends errors to the caller.
 func (s *Server) call(slots chan struct{}, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -173,7 +172,7 @@ func reply(w http.ResponseWriter, v any) error {
 	return nil
 }
 
-// control handles a call that has one CBOR value as input and one as output.
+// control returns the handler for an RPC whose request and response are each one CBOR value.
 func control[Q, A any](bytesMax int64, timeout time.Duration, f func(context.Context, Q) (A, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bytesMax))
@@ -188,7 +187,7 @@ func control[Q, A any](bytesMax int64, timeout time.Duration, f func(context.Con
 	}
 }
 
-// ask handles a call without input.
+// ask returns the handler for an RPC that takes no arguments.
 func ask[A any](timeout time.Duration, f func(context.Context) (A, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), timeout)

@@ -30,7 +30,7 @@ const (
 	windowTimeout   = 200 * time.Millisecond // short, because a client's request waits for the reply
 	headerTimeout   = 5 * time.Second
 	idleTimeout     = 90 * time.Second
-	progressTimeout = 30 * time.Second // then a blob transfer without progress is aborted
+	progressTimeout = 30 * time.Second // a blob transfer that stalls for this long is aborted
 	deadlineEvery   = time.Second
 	continueTimeout = 2 * time.Second
 
@@ -57,9 +57,10 @@ const (
 
 const errorType = "application/vnd.ringbin.error+cbor"
 
-// Backend does the work of the calls from other nodes.
+// Backend implements the RPCs that the Server receives from other nodes.
 type Backend interface {
-	// PutBlob stores an upload from its framed stream. The calling node has hashed the content.
+	// PutBlob stores a blob that arrives as a framed stream, which contains checksums. The calling
+	// node has hashed the content.
 	PutBlob(ctx context.Context, cid storage.CID, body io.Reader) (storage.Receipt, error)
 	// PutBlobs stores small blobs. The replies are in the order of blobs. It must not use the
 	// blobs' bytes after it has returned.
@@ -81,12 +82,12 @@ type Backend interface {
 	// RequestLogs queries the node's log of API requests. Package peer does not know the formats of
 	// query and result.
 	RequestLogs(ctx context.Context, query []byte) ([]byte, error)
-	// CountRequests counts requests against a limit per minute, until the limit is used up.
+	// CountRequests grants requests under a key's per-minute rate limit, until this minute's limit is used up.
 	CountRequests(ctx context.Context, q WindowRequest) (WindowReply, error)
 }
 
-// WindowRequest asks how many more requests of a key are admitted in this minute. It goes to the
-// node that counts the requests of that key.
+// WindowRequest asks for permission to admit more requests in the current minute (window) of a
+// key's rate limit. It goes to the node that keeps this key's counter for the whole cluster.
 type WindowRequest struct {
 	Key   string `cbor:"1,keyasint"`
 	Limit int64  `cbor:"2,keyasint"` // requests per minute
@@ -104,7 +105,7 @@ type WindowReply struct {
 type Pack struct {
 	Origin   storage.NodeID `cbor:"1,keyasint"`
 	Seq      uint64         `cbor:"2,keyasint"`
-	Term     uint64         `cbor:"3,keyasint"` // of the leader for which the pack is meant
+	Term     uint64         `cbor:"3,keyasint"` // Raft term of the leader to which the pack is sent
 	Commands [][]byte       `cbor:"4,keyasint"`
 	Forward  bool           `cbor:"5,keyasint,omitempty"` // see ReadIndexRequest.Forward
 }
@@ -146,8 +147,9 @@ type JoinRequest struct {
 	// Level is the highest cluster feature level that the node's program supports. Older programs
 	// send 0.
 	Level uint64 `cbor:"20,keyasint,omitempty"`
-	// WantedName is the node's real name. Leaders of older versions ignore it and the fields below, and
-	// remove an unresponsive member that has the same Name. So a joining node sends a unique value in Name.
+	// WantedName is the node's real name; the field Name holds a unique placeholder. The reason is
+	// that a leader of an older version removes an unresponsive member with the same Name. Such a
+	// leader ignores WantedName and the fields below.
 	WantedName string `cbor:"10,keyasint,omitempty"`
 	NameGiven  bool   `cbor:"11,keyasint,omitempty"` // the operator chose WantedName
 	Replace    string `cbor:"12,keyasint,omitempty"` // name or id of the member whose place the node takes
@@ -198,7 +200,7 @@ type Status struct {
 	PulledBlobs int64 `cbor:"42,keyasint,omitempty"`
 	PulledBytes int64 `cbor:"43,keyasint,omitempty"`
 
-	// This node's safety margins, for the health check of the whole cluster.
+	// Early signs of trouble on this node, which the health check of the whole cluster uses.
 	BallastOut bool   `cbor:"57,keyasint,omitempty"` // it has deleted its ballast file (reserved space) to make room
 	DiskSlow   int64  `cbor:"58,keyasint,omitempty"` // slow operations of its disk in the last minute
 	LogEntries uint64 `cbor:"59,keyasint,omitempty"` // entries in its Raft log
@@ -218,7 +220,7 @@ type Status struct {
 
 	Removed bool `cbor:"56,keyasint,omitempty"` // the node that asks for the status was removed from the cluster
 
-	Lost       int64 `cbor:"50,keyasint,omitempty"` // lost blobs of which it is the first owner
+	Lost       int64 `cbor:"50,keyasint,omitempty"` // lost blobs for which this node is the first owner in the ring
 	Rebuilding bool  `cbor:"51,keyasint,omitempty"` // it rebuilds its damaged database of blobs
 	ScrubLate  bool  `cbor:"52,keyasint,omitempty"` // some of its copies were not verified in time
 }

@@ -28,8 +28,8 @@ func backupCommand() *cobra.Command {
 	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupVerify(), backupRestore(), backupKey(), token)
 }
 
-// accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA.
-// Nodes and commands have the same ones, so the configuration file of a node serves both.
+// accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
+// server and the backup commands share these options, so a node's configuration file works for both.
 func accessFlags(f *pflag.FlagSet, a *offline.Access) {
 	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")

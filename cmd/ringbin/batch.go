@@ -19,14 +19,14 @@ import (
 const (
 	parallelDefault = 8
 	parallelMax     = 64
-	// largeFile is the size from which a file is transferred alone. If several such files shared a
-	// slow link, they would wait in buffers until their requests time out.
+	// largeFile is a size in bytes. Files of at least this size are never transferred in parallel with others.
+	// If several such files shared a slow link, they would wait in buffers until their requests time out.
 	largeFile = 1 << 20
 	// resultsAhead is how many results may be queued behind an unfinished file, since results are reported in order.
 	resultsAhead = 1024
 )
 
-// batchFile is a file on which a batch works.
+// batchFile is one of the files that a batch uploads or downloads.
 type batchFile interface {
 	// label names the file in messages.
 	label() string
@@ -97,8 +97,8 @@ type outcome[F, R any] struct {
 	ready  chan struct{}
 }
 
-// start processes the files in the background, and begins no more of them once stop is set. The
-// returned channel yields their outcomes in order, and is closed when all goroutines have ended.
+// start processes the files in the background, and starts no further file once the flag `stop` is true.
+// The returned channel yields their outcomes in order, and is closed when all goroutines have ended.
 func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
 	ctx := b.cmd.Context()
 	outcomes := make(chan *outcome[F, R], resultsAhead)

@@ -47,7 +47,7 @@ type clientOptions struct {
 	secret, secretFile         string // the cluster secret
 }
 
-// bindNodes adds the options that all commands with requests have in common.
+// bindNodes adds the options that every command needs to reach a cluster: --url, --ca-file and --timeout.
 func bindNodes(cmd *cobra.Command) *clientOptions {
 	o := &clientOptions{cmd: cmd}
 	f := cmd.Flags()
@@ -240,8 +240,8 @@ func (o *clientOptions) trust() (*cluster.Trust, error) {
 	return t, nil
 }
 
-// withOtherSecret replaces a 401 for a token derived from a cluster secret with an error that says
-// that the secret is wrong. It returns other errors unchanged.
+// withOtherSecret explains an HTTP 401. If the rejected token was derived from a cluster secret, it
+// returns an error that says that the secret is wrong. It returns other errors unchanged.
 func withOtherSecret(cmd *cobra.Command, err error) error {
 	value := func(option string) string {
 		s, _ := cmd.Flags().GetString(option) // "" for a command without the option

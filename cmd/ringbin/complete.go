@@ -36,7 +36,7 @@ var flagValues = map[string][]string{
 	"workloads":  benchmark.Workloads(),
 }
 
-// Options whose values are files and directories.
+// Options for which the shell completes file names or directory names.
 var (
 	fileFlags = []string{"file", "config", "tls-cert", "tls-key"} // and all that end in -file
 	dirFlags  = []string{"data-dir", "dir", "profile"}
@@ -139,7 +139,7 @@ func contentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, er
 	return all, err
 }
 
-// settingNames completes an argument with the names of all settings, each with a suffix behind it.
+// settingNames returns a shell completion function that offers the names of all settings, with `suffix` appended.
 func settingNames(suffix string, then cobra.ShellCompDirective) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		var all []cobra.Completion

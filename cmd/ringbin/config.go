@@ -27,8 +27,8 @@ const envPrefix = "RINGBIN_"
 // notInFile are options that the configuration file can't set.
 var notInFile = []string{"config", "help", "output", "version"}
 
-// alternatives are sets of options that stand for the same thing. If one of them is set, sources of
-// lower precedence can set none of them. For example, --key-file wins over RINGBIN_KEY.
+// alternatives are sets of options that stand for the same thing. Once one option of a set has a value,
+// sources of lower precedence are ignored for the whole set. For example, --key-file wins over RINGBIN_KEY.
 var alternatives = [][]string{
 	{"key", "key-file"},
 	{"paste-key", "paste-key-file"},

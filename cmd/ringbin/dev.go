@@ -51,12 +51,12 @@ const (
 	devPortsEnd  = 30_000
 )
 
-// hello is the text that the printed curl commands upload. Shorter text would be
-// contained in its CID, and no node would store it.
+// hello is the text that the printed curl commands upload. It has more than 64 bytes, because
+// shorter content is embedded in its content identifier (CID), and no node would store it.
 const hello = "Hello, ring of nodes! This text is long enough to lie on three disks."
 
-// devState is what the next run needs to continue the cluster. It is stored in a file
-// beside the nodes' data.
+// devState is the state that the next run of "ringbin dev" needs to resume the same cluster. It is
+// stored in a file beside the nodes' data.
 type devState struct {
 	Nodes int `json:"nodes"`
 	// HTTPPort is the public port of the first node in the previous run. It is 0 if the first
@@ -74,13 +74,12 @@ type devState struct {
 	// S3ID and S3Secret are the two parts of the account's S3 key.
 	S3ID     string `json:"s3_id,omitempty"`
 	S3Secret string `json:"s3_secret,omitempty"`
-	// OpenKeys records that a run has allowed anybody to request a Paste69 key. Later runs then
-	// leave that setting alone, since the user may have changed it.
+	// OpenKeys records that "ringbin dev" has already turned on the setting that lets anybody request
+	// a Paste69 key. Later runs then leave that setting alone, since the user may have changed it.
 	OpenKeys bool `json:"open_keys,omitempty"`
 }
 
-// keys returns pointers to the account's keys, by API, so that the method ready can create the
-// missing ones.
+// keys maps each API's name to the field that holds the account's key for it. [devCluster.ready] fills the empty ones.
 func (s *devState) keys() map[string]*string {
 	return map[string]*string{
 		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
@@ -91,7 +90,7 @@ func (s *devState) keys() map[string]*string {
 type devOptions struct {
 	nodes    int
 	dir      string
-	httpPort int // 0: 8080 or, if that is taken, the one of the last run or another free one
+	httpPort int // 0: use 8080 if it is free, else the previous run's port or another free port
 	level    string
 }
 
@@ -186,9 +185,8 @@ func (d *devCluster) isMember(i int) (bool, error) {
 	return dir.Identity().Cluster != "", dir.Close()
 }
 
-// members returns the numbers of the nodes to start first: the members of the cluster or, if there
-// is no cluster yet, all nodes. If no node has data of the cluster any more, it forgets the account
-// as well.
+// members returns the numbers of the nodes to start first: the members of the cluster or, if there is no
+// cluster yet, all nodes. If all nodes have lost their data, it also drops the saved account and its keys.
 func (d *devCluster) members() ([]int, error) {
 	var all, members []int
 	for i := range d.state.Nodes {
@@ -211,8 +209,8 @@ func (d *devCluster) members() ([]int, error) {
 	return members, nil
 }
 
-// open starts node i. The argument `found` is the number of nodes that found a new cluster
-// together. If it is 0, the node joins the existing cluster.
+// open starts node i. The argument `found` is the number of founders, the nodes that form a new
+// cluster together. If it is 0, the node joins the existing cluster.
 func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
 	c := devNode{
 		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
@@ -255,8 +253,9 @@ func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error 
 	}
 }
 
-// reap forgets the exited process of node i, and returns the reason for the exit as err. If the node was removed from
-// the cluster, gone is true and reap resets its directory for a new node. Then err is the error of that reset.
+// reap cleans up after the process of node i has exited. Normally err is the reason for the exit.
+// If the node was removed from the cluster, reap resets its directory for a new node instead. Then
+// `gone` is true, and err is the result of the reset.
 func (d *devCluster) reap(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
@@ -267,8 +266,8 @@ func (d *devCluster) reap(i int) (gone bool, err error) {
 	return true, err
 }
 
-// renew starts node i, which is not a member, and lets it join as a new node. If a member whose
-// directory was deleted still has the node's name, renew removes that member first.
+// renew starts node i, which is not a member, and lets it join as a new node. If the node's directory
+// was deleted, the cluster still lists a member with its name. That member is removed first.
 func (d *devCluster) renew(ctx context.Context, i int) error {
 	if len(d.running()) == 0 {
 		return fmt.Errorf("%s has no data, and no member runs that it could join: start the others first, or \"ringbin dev\" again", nodeName(i))
@@ -369,8 +368,9 @@ func (d *devCluster) saveJSON(name string, v any) error {
 	return os.Rename(path+".tmp", path)
 }
 
-// portChoices returns the base ports to try, in order. The argument `last` is the base port of the previous run. The
-// default port, which the manual uses, comes first, then `last`. If the user chose `last`, it comes first.
+// portChoices returns the base ports to try, in order. The argument `last` is the base port of the
+// previous run. The default port, which the manual uses, is normally tried before `last`. But if
+// the user chose `last`, it is tried first.
 func portChoices(last int) []int {
 	choices := []int{devHTTPPort, last}
 	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // the user chose it
@@ -491,8 +491,8 @@ func devAccount(ctx context.Context, c *client.Client) (string, error) {
 	return a.ID, err
 }
 
-// createKey creates the account's key for an API. A cluster of an older version has no S3 keys until
-// its nodes have agreed on the new cluster level. It answers 503 until then, so the client tries again.
+// createKey creates the account's key for an API. A cluster that was just upgraded can't create S3 keys
+// until its nodes have agreed on the new feature level. It answers 503 until then, and the client retries.
 func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect string, secret *string) error {
 	in := map[string]any{"api": dialect, "name": "dev"}
 	if dialect != accounts.APIS3 {
@@ -586,7 +586,8 @@ Ctrl-C stops it; the next start goes on with the same data.
 	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
 }
 
-// supervise executes stop and start orders until ctx ends. If a node exits for any reason, the others keep running.
+// supervise handles the requests of "ringbin dev stop" and "ringbin dev start" until ctx ends. If a
+// node exits for any reason, the others keep running.
 func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
 	for {
 		d.reportEnded()

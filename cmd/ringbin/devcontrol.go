@@ -36,7 +36,7 @@ type devControl struct {
 	Token   string `json:"token"`
 }
 
-// devOrder asks to stop or start nodes.
+// devOrder is a request to the running "ringbin dev" to stop or start nodes.
 type devOrder struct {
 	Token string   `json:"token"`
 	Start bool     `json:"start"`
@@ -45,7 +45,7 @@ type devOrder struct {
 	done chan devResult
 }
 
-// devResult is the answer to an order.
+// devResult is the response to a request to stop or start nodes (a devOrder).
 type devResult struct {
 	Nodes   int      `json:"nodes"`
 	Running []string `json:"running"`
@@ -114,7 +114,7 @@ func sendOrder(ctx context.Context, dir string, o devOrder) (r devResult, err er
 		return r, notRunning
 	}
 	defer func() { _ = conn.Close() }() // the result has arrived, or the error is known
-	// An order may wait for the start of the cluster, and then for that of its nodes.
+	// The request may have to wait twice: for the cluster to start, and then for the requested nodes to start.
 	ctx, cancel := context.WithTimeout(ctx, 2*devReady+orderWithin)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() }) // ends the read below
@@ -155,7 +155,8 @@ func (d *devCluster) listenForOrders(ctx context.Context, orders chan<- devOrder
 	}, nil
 }
 
-// takeOrder reads one order and writes its result. Errors of the connection concern only the sender.
+// takeOrder reads one stop or start request from conn, and writes back its result. It ignores
+// connection errors, which affect only the sender.
 func takeOrder(ctx context.Context, conn net.Conn, token string, orders chan<- devOrder) {
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetReadDeadline(time.Now().Add(orderWithin))

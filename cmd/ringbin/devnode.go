@@ -27,14 +27,14 @@ import (
 //   - The input ends when the parent does, also by SIGKILL. The child then ends at once.
 //   - The child writes one byte for each stage that it reaches.
 
-// Stages of a node.
+// The startup stages that a node's process reports to "ringbin dev".
 const (
 	stageOpen  = 1 // it has its ports and its directory
 	stageReady = 2 // it serves reads and writes
 )
 
-// devNode is the configuration of a child. It contains the cluster secret, so it is sent through
-// standard input, not on the command line.
+// devNode is the configuration that "ringbin dev" passes to the child process of a node. It
+// contains the cluster secret, so it is sent through standard input, not on the command line.
 type devNode struct {
 	Dir, Name                string
 	HTTP, RPC, Gossip, Admin string
@@ -120,7 +120,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 		return nil, err
 	}
 	p := &devProcess{changed: changed, ended: make(chan struct{})}
-	// Only close and kill may end the process, so its context never ends.
+	// Detach the child from ctx: only p.close and p.kill may end it.
 	p.cmd = exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "serve", c.Name) //nolint:gosec // this program itself
 	p.cmd.Stdout, p.cmd.SysProcAttr = p, childAttributes()
 	if p.input, err = p.cmd.StdinPipe(); err != nil {
@@ -149,8 +149,8 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	return p, nil
 }
 
-// wait copies the log line by line, so that the lines of several nodes do not mix. It returns once the
-// process has ended.
+// wait copies the child's log to errOut line by line, so that the lines of several nodes do not
+// mix. It returns once the process has ended.
 func (p *devProcess) wait(log io.Reader, errOut io.Writer) error {
 	var message string
 	for lines := bufio.NewReader(log); ; {

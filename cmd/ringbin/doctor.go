@@ -156,14 +156,14 @@ func wrongLink(asked, link string) string {
 		return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 	}
 	from, to := site(asked), site(link)
-	// A node with --behind-tls returns https links even if the request bypassed the proxy, as an operator's may.
+	// Accept https for http: a node with --behind-tls returns https links even to an operator who bypasses the proxy.
 	if to == "" || to == from || to == strings.Replace(from, "http://", "https://", 1) {
 		return ""
 	}
 	return fmt.Sprintf("visitors of %s get links to %s", from, to)
 }
 
-// healthAnswer is a node's health, with what the headers of the answer show.
+// healthAnswer is a node's health report, plus two values that are derived from the HTTP response headers.
 type healthAnswer struct {
 	node.Health
 

@@ -148,8 +148,8 @@ func getFile(ctx context.Context, t target, name string, counted *task) error {
 	return saveFile(ctx, t.client, t.download, anywhere{}, name, counted)
 }
 
-// getDevice writes to an existing pipe or device, such as /dev/null, which a
-// regular file must not replace.
+// getDevice downloads directly into an existing pipe or device, such as /dev/null. Renaming a
+// temporary file, as for regular files, would replace the device.
 func getDevice(ctx context.Context, c *client.Client, d download, name string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
@@ -167,7 +167,7 @@ type fileTree interface {
 	Remove(name string) error
 }
 
-// anywhere is the fileTree for paths that the user gave.
+// anywhere is a fileTree that is not confined to a folder. It is used for paths that the user gave.
 type anywhere struct{}
 
 func (anywhere) Lstat(name string) (fs.FileInfo, error) { return os.Lstat(name) }

@@ -85,7 +85,7 @@ type folderDownload struct {
 	counted *task
 }
 
-// get writes one file, unless an equal one is there.
+// get downloads one file. If the folder already has that file with the same content, it skips it and returns true.
 func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error) {
 	if m.Filename == d.prefix { // the entry for the folder itself, uploaded when it was empty
 		return false, nil

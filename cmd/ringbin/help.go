@@ -32,7 +32,7 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 
 // finish adds help topics, examples and shell completion to the command tree, from this package's
 // tables. The finished tree and [exitcode.Table] hold all texts that are needed to generate the
-// manual. A flag's heading is in its annotation annotationGroup.
+// manual. The help heading of a flag is in the flag's Annotations, under the key annotationGroup.
 func finish(root *cobra.Command) {
 	root.AddCommand(exitCodesTopic(), configurationTopic())
 	width := widthOf(root.OutOrStdout())

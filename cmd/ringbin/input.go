@@ -118,8 +118,8 @@ func (in *input) base() string {
 	return filepath.Base(in.name)
 }
 
-// openInput opens a file, or standard input for "-". It reports whether it is a regular file with a
-// name, which can be opened again.
+// openInput opens a file, or standard input for "-". The result `regular` is true for a named
+// regular file, which can be opened again.
 func openInput(cmd *cobra.Command, name string) (r io.ReadCloser, regular bool, err error) {
 	if name == stdinName {
 		if isTerminal(cmd.InOrStdin()) {

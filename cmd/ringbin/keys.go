@@ -28,8 +28,8 @@ type credential struct {
 	CreatedWith *string    `json:"created_with"` // id of a key; nil: none, or not known
 }
 
-// bindEither adds the options of commands that take an API key or, if they are given
-// an account, the operator's token.
+// bindEither adds the options for both an API key and the operator's token. A command uses the
+// token when the user names an account.
 func bindEither(cmd *cobra.Command) *clientOptions {
 	o := bindOperator(cmd)
 	o.bindKey()
@@ -92,7 +92,7 @@ func listHashBinKeys(cmd *cobra.Command, c *client.Client) error {
 	})
 }
 
-// cell returns a text for a cell of a table, in which tabs separate columns.
+// cell prepares text for a table cell. It replaces tabs with spaces, because tabs separate the columns.
 func cell(text string) string { return strings.ReplaceAll(text, "\t", " ") }
 
 func dateOrNever(t *time.Time) string {

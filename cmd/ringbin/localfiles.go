@@ -21,7 +21,7 @@ var errBadName = exitcode.Usagef(`a name must be a relative path without "..", i
 // localFile is a file that "ringbin put" uploads.
 type localFile struct {
 	path     string // on this machine
-	name     string // in the cluster; "": none. With a slash at the end it is an empty folder
+	name     string // file name in the cluster, or ""; a trailing slash marks an empty folder
 	size     int64
 	stream   bool // a pipe or a device, whose size is not known
 	inFolder bool
@@ -48,8 +48,8 @@ type localFiles struct {
 	paths   map[string]string // local paths, by name in the cluster
 }
 
-// findFiles collects the files that args refer to, in order. If `name` is not empty, it replaces an
-// argument's own name in the cluster.
+// findFiles collects the files that args refer to, in order. If `name` is not empty, a file or
+// folder is stored under that name instead of its local one.
 func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 	l := &localFiles{cmd: cmd, paths: map[string]string{}}
 	name = strings.TrimSuffix(name, "/")
@@ -76,8 +76,8 @@ func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 	return l
 }
 
-// nameOf returns the name in the cluster for an argument. A path below the working directory
-// stays whole, so that "put */*.jpg" gives no two files the same name.
+// nameOf returns the name in the cluster for an argument. A relative path below the working
+// directory keeps its folders, so that "put */*.jpg" gives each file a different name.
 func nameOf(arg string) string {
 	if !filepath.IsLocal(arg) {
 		if whole, err := filepath.Abs(arg); err == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-// storedLogin has the options for one cluster, by their names.
+// storedLogin holds the options that "ringbin login" saved for one cluster, keyed by option name.
 type storedLogin map[string]any
 
 // logins is the content of the file that "ringbin login" writes, the latest login first. The latest login is stored as
@@ -57,7 +57,7 @@ func (all logins) write(path string) error {
 	return writeSecret(path, strings.TrimRight(b.String(), "\n"), true)
 }
 
-// split returns the latest login that has one of the URLs, or nil, and all others.
+// split separates the latest login for any of the given URLs from all other logins. `same` is nil if none matches.
 func (all logins) split(urls []string) (same storedLogin, others logins) {
 	for _, l := range all {
 		if same == nil && slices.ContainsFunc(urls, l.has) {

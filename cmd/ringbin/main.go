@@ -16,7 +16,7 @@ import (
 	"ringbin/storage"
 )
 
-// version overrides `release` as the program's version if the build sets it.
+// version can be set at build time. It then replaces `release`, the program's default version.
 var version string
 
 func main() {
@@ -28,7 +28,7 @@ func run(s streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	root := newRoot(s)
-	if len(args) == 1 && args[0] == "-v" { // with a command it means verbose
+	if len(args) == 1 && args[0] == "-v" { // -v alone means --version; with a command it means --verbose
 		args = []string{"--version"}
 	}
 	root.SetArgs(args)
@@ -39,7 +39,7 @@ func run(s streams, args []string) int {
 	if cmd == root { // there is no such command
 		err = exitcode.With(exitcode.Usage, err)
 	}
-	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // a signal is their normal end, so keep their error
+	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // these two normally end by a signal
 		err = exitcode.With(exitcode.Interrupted, errors.New("interrupted"))
 	}
 	err = withNextStep(withOtherSecret(cmd, err))

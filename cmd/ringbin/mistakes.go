@@ -19,7 +19,7 @@ var synonyms = map[string]string{
 	"start": "serve", "run": "serve", "validate": "config check",
 }
 
-// explainMistakes makes the errors for wrong commands and arguments name the next step.
+// explainMistakes adds hints to usage errors: the likely command for an unknown one, an example for wrong arguments.
 func explainMistakes(root *cobra.Command) {
 	explainArguments(root)
 	for word, meant := range synonyms {

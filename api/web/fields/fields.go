@@ -105,11 +105,11 @@ func skip(value io.Reader) error {
 	return err
 }
 
-// Test holds the rules that tell a form from a raw file upload, for bodies whose Content-Type is ambiguous.
+// Test holds the rules that decide whether a body is a form or a raw file, when its Content-Type is ambiguous.
 type Test struct {
 	Names  []string                    // all names that a form may have
-	Once   bool                        // a repeated name makes the body a file
-	Enough func(seen, filled Set) bool // reports whether the names in the body make it a form
+	Once   bool                        // if true, a body that repeats a field name counts as a file
+	Enough func(seen, filled Set) bool // reports whether the fields found are enough for a form
 }
 
 // Set is a set of field names.

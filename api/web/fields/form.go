@@ -11,7 +11,7 @@ import (
 type formFields struct {
 	scanner
 
-	value *textReader // of the previous field
+	value *textReader // the value of the field that Next returned last
 }
 
 // Form reads the fields of an urlencoded body.

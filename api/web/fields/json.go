@@ -18,7 +18,7 @@ import (
 type jsonFields struct {
 	scanner
 
-	value io.Reader // of the previous member; nil unless it is a string
+	value io.Reader // the value of the member that Next returned last; nil unless it is a string
 }
 
 // JSON reads the members of a JSON object. [JSONText] finds out the encoding of the text.

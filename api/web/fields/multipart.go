@@ -45,7 +45,7 @@ func (f *Parts) Next() (*Field, error) {
 	f.body.metered, f.body.left = true, partHeaderMax
 	part, err := f.parts.NextRawPart()
 	f.body.metered = false
-	if err == io.EOF { // at the final boundary; if the body broke off, io.EOF is wrapped
+	if err == io.EOF { // a bare io.EOF is the final boundary; a truncated body gives a wrapped one
 		return nil, io.EOF
 	}
 	if err != nil {
@@ -74,8 +74,7 @@ func hideEOF(err error) error {
 	return err
 }
 
-// meteredReader limits the bytes that are read while metered is set, which is while the headers of
-// a part are read.
+// meteredReader limits the size of a part's headers. While the field metered is true, it fails after `left` bytes.
 type meteredReader struct {
 	r       io.Reader
 	metered bool

@@ -7,8 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// scanner reads a body of text: byte by byte where syntax matters, and in runs
-// elsewhere.
+// scanner reads a text body. It reads syntax byte by byte, and copies the plain text between delimiters in bulk.
 type scanner struct{ r *bufio.Reader }
 
 const scanBuffer = 32 << 10
@@ -30,8 +29,8 @@ func (s *scanner) run(p []byte, special string) (int, error) {
 	return s.r.Discard(len(b)) // never fails: the bytes are buffered
 }
 
-// textReader decodes the value of a field while it is read. step decodes the next
-// bytes into p, which has room for at least utf8.UTFMax of them.
+// textReader decodes the value of a field while it is read. Its callback `step` decodes the next
+// bytes into p, which has room for at least utf8.UTFMax bytes.
 type textReader struct {
 	step func(p []byte) (int, error)
 	kept []byte // decoded bytes that the last Read had no room for

@@ -193,10 +193,9 @@ const (
 	tokenMax = 1 << 20  // bytes of a token that can't be cut: a tag, a comment
 )
 
-// xmlSource hands a document to the decoder, byte by byte. The decoder keeps
-// each token in memory, and the content of a paste is one token. So the source
-// cuts long text: it inserts an empty comment, or it ends a CDATA section and
-// opens the next one. The decoder then returns the text in several tokens.
+// xmlSource feeds a document to the XML decoder, byte by byte. The decoder keeps each token in memory,
+// and the content of a paste is one token. So the source cuts long text: it inserts an empty comment, or
+// it ends a CDATA section and opens the next one. The decoder then returns the text in several tokens.
 type xmlSource struct {
 	*bufio.Reader
 
@@ -277,8 +276,8 @@ func (s *xmlSource) follows(text string) bool {
 	return string(next) == text
 }
 
-// cut splits a long text at the current position, unless that would split a character, a reference,
-// a line end or a ]]>.
+// cut splits a long text token at the current position. It never splits a UTF-8 character, a
+// reference such as &amp;, a CRLF or a ]]>.
 func (s *xmlSource) cut() {
 	if s.taken < s.cutAfter || s.inserted != "" || s.reference ||
 		s.last == '\r' && s.follows("\n") || s.last == ']' && (s.follows(">") || s.follows("]>")) {

@@ -6,15 +6,16 @@ import (
 	"math/big"
 )
 
-// Decimal is the exact value of a JSON number: 0.digits times ten to the power
-// of exp. Its memory grows with the text of the number, not with its value.
+// Decimal is the exact value of a JSON number: 0.<digits> * 10^exp. Its memory grows with the text
+// of the number, not with its value.
 type Decimal struct {
 	negative bool
 	digits   []byte // without zeros at either end; the value zero has none
 	exp      int64
 }
 
-// exponentMax caps exponents. No text has enough digits to compensate for a larger exponent.
+// exponentMax caps exponents. It is far above the number of digits that any JSON text can have, so
+// digits can never make up for a capped exponent.
 const exponentMax = 1 << 56
 
 // ParseDecimal parses the text of a JSON number.
@@ -78,7 +79,7 @@ func (d Decimal) lowest() int64 { return d.exp - int64(len(d.digits)) }
 // IsInteger reports whether d has no fraction.
 func (d Decimal) IsInteger() bool { return len(d.digits) == 0 || d.lowest() >= 0 }
 
-// IsMultipleOf reports whether d is an integer times unit. Unit must not be zero.
+// IsMultipleOf reports whether d is a whole multiple of the argument `unit`, which must not be zero.
 func (d Decimal) IsMultipleOf(unit Decimal) bool {
 	if len(d.digits) == 0 {
 		return true

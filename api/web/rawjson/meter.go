@@ -16,7 +16,7 @@ type Meter struct {
 // NewMeter returns a Meter that checks ctx once every 64 KiB.
 func NewMeter(ctx context.Context) Meter { return Meter{ended: ctx.Err} }
 
-// Spend adds n bytes. It returns false once it has found that the context ended.
+// Spend counts n more bytes as read. It returns false once a periodic check has found that the context ended.
 func (m *Meter) Spend(n int) bool {
 	if m.unchecked += n; m.unchecked >= checkEvery {
 		m.unchecked = 0

@@ -16,7 +16,7 @@ type Span struct{ Start, End int }
 // Child is one member of an object or item of an array.
 type Child struct {
 	Span
-	Name  []byte // of a member, in quotes as it is spelled; nil for an item
+	Name  []byte // a member's raw name, with quotes and escapes; nil for an array item
 	Index int
 }
 

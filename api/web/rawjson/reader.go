@@ -98,7 +98,7 @@ func (c *Reader) Read(p []byte) (int, error) {
 	return 0, c.err
 }
 
-// end returns the error for a text that ends here: eof if the text is complete.
+// end returns the error to report at the end of the input. That is the argument `eof` if the JSON text is complete.
 func (c *Reader) end(eof error) error {
 	switch c.next {
 	case afterText:
