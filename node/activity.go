@@ -19,14 +19,14 @@ import (
 
 // Timing of the entries in the activity log.
 const (
-	observeEvery  = 10 * time.Second // minimum time between two reports of the leader
+	observeEvery  = 10 * time.Second // minimum time between two entries with the leader's observations
 	awayAfter     = 5 * time.Second  // a shorter outage of a member is not recorded
 	problemAfter  = time.Minute      // a problem that is solved sooner is not recorded
-	loginRecorded = 2 * time.Second  // how long the operator's login waits to be recorded
+	loginRecorded = 2 * time.Second  // timeout for recording an operator's login
 )
 
-// recordedProblems are the health codes that go into the activity log. The other codes only
-// follow from members being down, or are not events.
+// recordedProblems are the health codes that go into the activity log. The other codes are either
+// side effects of members being down, or are not events.
 var recordedProblems = []string{health.CodeCopies, health.CodeCorrupt, health.CodeLost, health.CodeDisk, health.CodeNoRoom}
 
 // Event is an entry in the record of what happened in the cluster.
@@ -68,8 +68,8 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 	return page, nil
 }
 
-// FinishBackup records that a backup of the whole cluster is complete. It returns KindUnavailable (upgrade_unfinished)
-// while members of an older version can't record it.
+// FinishBackup records that a backup of the whole cluster is complete. It returns KindUnavailable
+// (upgrade_unfinished) while some member runs an older version that can't record backups.
 func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
 	if err := accounts.RequireBackup("node.FinishBackup", c); err != nil {
 		return err
@@ -86,7 +86,8 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 	s.logger.Info("the operator has logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }
 
-// observe records the current leader, the members that are down and lasting problems, if any of them has changed.
+// observe records in the metadata who leads, which members are down, and which health problems
+// persist. It writes only if one of these has changed.
 func (d *leaderDuties) observe(ctx context.Context) error {
 	n := d.n
 	if n.fsm.Level() < meta.LevelDates || time.Since(d.observed) < observeEvery {

@@ -230,9 +230,8 @@ func (n *Node) knownPeer(ctx context.Context) error {
 	return &storage.Error{Op: "node.knownPeer", Kind: storage.KindForbidden, Code: "not_a_member"}
 }
 
-// wasRemoved reports whether a node was removed. Raft uses it to ignore removed nodes.
-// If the metadata can't be read, wasRemoved uses only the list in node.json. This node
-// then halts anyway.
+// wasRemoved reports whether a node was removed. Raft uses it to ignore removed nodes. If the metadata can't
+// be read, wasRemoved uses only the list in node.json; the read error halts this node anyway.
 func (n *Node) wasRemoved(id storage.NodeID) bool {
 	gone, err := n.fsm.Removed(id)
 	return err == nil && gone || slices.Contains(n.dir.Identity().Removed, id)

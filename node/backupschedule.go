@@ -32,16 +32,16 @@ type BackupSchedule struct {
 const (
 	defaultBackupEvery = 24 * time.Hour
 	backupEveryLeast   = time.Second
-	backupLooks        = 10 // minimum number of checks per period whether a backup is due
+	backupLooks        = 10 // a node checks at least this many times per period whether a backup is due
 	backupLookMost     = time.Minute
 	backupRetries      = 4 // minimum number of attempts per period while backups fail
-	backupFailuresSeen = 3 // health reports so many failures in a row, even before a backup is late
+	backupFailuresSeen = 3 // this many failures in a row show in the health report, even before a backup is late
 	blobTries          = 5 // attempts to find a copy of a blob
 	blobRetryPause     = time.Second
 )
 
-// fault returns the first option that can't work and what it must be, or "". Files are not checked here: a
-// node serves its users even if it can't make backups.
+// fault returns the name of the first invalid option and the requirement that it violates, or two empty
+// strings. It does not check files, because a node should serve its users even if it can't make backups.
 func (b BackupSchedule) fault() (field, want string) {
 	every := cmp.Or(b.Every, defaultBackupEvery)
 	switch wrong := offline.AddressFault(b.To); {
@@ -133,7 +133,7 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 	return s.note(m)
 }
 
-// note records the time of a backup. It returns an error instead if the backup lacks blobs.
+// note stores m's creation time as the time of the last backup. It returns an error instead if the backup lacks blobs.
 func (s *scheduledBackups) note(m offline.Manifest) error {
 	if len(m.Missing) > 0 {
 		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))

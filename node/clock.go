@@ -25,9 +25,8 @@ const askAgain = 5 * time.Second
 // clock returns this node's wall clock, in Unix milliseconds.
 func (n *Node) clock() int64 { return n.cfg.Clock().UnixMilli() }
 
-// clockReading is the wall clock at one moment, together with the monotonic clock.
-// Comparisons use the values as they were read, since the wall clock may be set in
-// between.
+// clockReading is a reading of the wall clock, paired with the monotonic clock at the same moment. Comparisons use this
+// saved reading instead of a new one, because somebody may set the wall clock in between.
 type clockReading struct {
 	at  time.Time // has the monotonic clock
 	now int64     // Unix milliseconds
@@ -80,7 +79,7 @@ func (n *Node) stamp(ctx context.Context) clock.Stamp {
 func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 	r := n.readClock()
 	if n.fsm.Level() < meta.LevelDates && r.now < now.Clocks {
-		return 0 // below that level the time never goes back
+		return 0 // below LevelDates the cluster's time never goes back
 	}
 	asked := false
 	date := clock.Read(now, r.now, func() []int64 {
@@ -130,8 +129,8 @@ func (n *Node) votersAhead(ctx context.Context, r clockReading) []int64 {
 	return ahead
 }
 
-// askStatus asks nodes for their status. Clock in the answers is the number of
-// milliseconds by which the other clock was ahead of this node's when it was read.
+// askStatus asks nodes for their status. In each answer it replaces Status.Clock by an offset: the
+// number of milliseconds by which that node's clock is ahead of this node's.
 func (n *Node) askStatus(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.Answer[peer.Status] {
 	return peer.FanOut(ctx, ids, len(ids), func(ctx context.Context, id storage.NodeID) (peer.Status, error) {
 		before := time.Now()

@@ -55,7 +55,7 @@ func (d *leaderDuties) condemn(ctx context.Context) error {
 			return err
 		}
 		if r.Condemned+r.Dropped == 0 {
-			break // the running time of the entry was a little earlier
+			break // nothing was due yet at the log entry's running time, which was a little earlier
 		}
 	}
 	return d.forget(ctx)
@@ -75,9 +75,9 @@ func (d *leaderDuties) forget(ctx context.Context) error {
 	}
 }
 
-// runCollect erases copies that this node need not keep, until ctx ends. It first waits
-// until the node has applied all committed log entries. After a crash the metadata may
-// be older than what this node has reported to others about its copies.
+// runCollect erases copies that this node need not keep, until ctx ends. It first waits until the
+// node has applied all committed log entries. The wait is needed after a crash, when the metadata
+// may be older than what this node has already reported to others about its copies.
 func (n *Node) runCollect(ctx context.Context) {
 	for n.catchUp(ctx) != nil {
 		select {

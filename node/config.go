@@ -48,7 +48,7 @@ type Config struct {
 	Admin         string // metrics, pprof and details of health; "": off
 	AdvertiseHost string // the host that others dial when a port listens on all interfaces; "": the node determines it
 
-	Secret     []byte // content of the secret file; empty: SecretFile, then a secret of this node's own
+	Secret     []byte // the cluster secret; if empty, SecretFile is read; without both, the node makes its own
 	SecretFile string
 	Join       []string // RPC addresses of other nodes
 	// Replace is the name or the id of a dead member that a new node replaces when it
@@ -209,8 +209,8 @@ func (c Config) domainFault() string {
 	return ""
 }
 
-// siteSharingDomain returns the host of the site if S3Domain belongs to the same registered domain, or
-// "". Pages in public buckets can then set cookies for the site.
+// siteSharingDomain returns the host of ringbin's own site if it shares a registered domain (eTLD+1) with
+// S3Domain, and otherwise "". If they share one, pages in public buckets can set cookies for the site.
 func (c Config) siteSharingDomain() string {
 	buckets, err := publicsuffix.EffectiveTLDPlusOne(c.S3Domain)
 	if err != nil {
@@ -224,7 +224,7 @@ func (c Config) siteSharingDomain() string {
 	return ""
 }
 
-// hostOfURL returns the host of a URL in small letters and without port, or "".
+// hostOfURL returns the host of a URL in lower case and without the port, or "".
 func hostOfURL(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {
@@ -264,7 +264,7 @@ func isURL(text string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil && !strings.ContainsAny(text, "?# ")
 }
 
-// isMail reports whether text is a mail address alone, without a name.
+// isMail reports whether text is a bare email address, without a display name.
 func isMail(text string) bool {
 	a, err := mail.ParseAddress(text)
 	return err == nil && a.Address == text
@@ -273,7 +273,7 @@ func isMail(text string) bool {
 // domainMax is the length of the longest domain.
 const domainMax = 253
 
-// isDomain reports whether text is a domain in small letters, and no IP address.
+// isDomain reports whether text is a lower-case domain name, and not an IP address.
 func isDomain(text string) bool {
 	for label := range strings.SplitSeq(text, ".") {
 		if label == "" || len(label) > 63 || label != strings.Trim(label, "-") || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {

@@ -23,15 +23,15 @@ import (
 
 // Times and limits of a detour.
 const (
-	leaderPatience = 500 * time.Millisecond // after this time without an answer the leader is asked for its term
+	leaderPatience = 500 * time.Millisecond // after this long without a reply, a Term request probes the leader
 	termWithin     = 300 * time.Millisecond // timeout of that request
 	leaderHeard    = 250 * time.Millisecond // a leader whose last message is no older than this is alive
 	refusalsWithin = 5 * time.Second        // failed dials within this time form one series
-	checkEvery     = time.Second            // between two checks whether the leader can be reached directly
+	checkEvery     = time.Second            // interval of checks whether the leader can be reached directly
 	detourTries    = 2                      // members that are asked to forward one request
 
-	// cutOffAfter is how long a node goes without contact with a leader before it asks whether other
-	// members have one. If the leader is dead, the others have noticed that by then, too.
+	// cutOffAfter is how long a node goes without contact with a leader before it asks whether
+	// other members have one. It is long enough for the others to notice a dead leader, too.
 	cutOffAfter = 2 * time.Second
 )
 

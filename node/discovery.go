@@ -33,8 +33,8 @@ const (
 	joinLogEvery      = time.Minute      // between two log lines about a wrong --join line
 )
 
-// discovery records which clusters answered at the --join addresses. It also distinguishes this
-// process from others that run with the same node id.
+// discovery records which clusters answered at the --join addresses. It also detects other
+// processes that run with this node's id.
 type discovery struct {
 	nonce uint64       // identifies this process
 	since atomic.Int64 // when this process began to take part in consensus, in Unix milliseconds; 0: not yet
@@ -61,7 +61,7 @@ func (d *discovery) run() cluster.ProcessRun {
 	return cluster.ProcessRun{Nonce: d.nonce, Since: d.since.Load()}
 }
 
-// hello asks which node answers at an address, and records what the reply shows.
+// hello asks which node answers at an address, and records that node's identity and cluster.
 func (n *Node) hello(ctx context.Context, addr string, q cluster.HelloRequest) (cluster.HelloReply, error) {
 	const op = "node.hello"
 	var reply cluster.HelloReply
@@ -121,8 +121,8 @@ func (n *Node) learn(addr string, r cluster.HelloReply) {
 	}
 }
 
-// completeHello records what a HelloRequest shows about the node that sent it, and
-// completes the reply.
+// completeHello records the address of a HelloRequest's sender. It adds the identity of this
+// process and the known live members to the reply.
 func (n *Node) completeHello(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
 	reply.Run = n.discovery.run()
 	reply.Alive = n.aliveMembers()
@@ -175,8 +175,8 @@ func (n *Node) lookAround(ctx context.Context) {
 	n.askDuplicates(ctx)
 }
 
-// takePart declares that this process takes part in consensus from now on. Two processes with
-// one id would have two votes, so it returns an error if [Node.lookAround] found another one.
+// takePart records that this process takes part in consensus from now on. It returns an error if
+// [Node.lookAround] found an earlier process with the same node id, because that id would then vote twice.
 func (n *Node) takePart(ctx context.Context) error {
 	d := n.discovery
 	d.mu.Lock()
@@ -237,7 +237,7 @@ func (n *Node) discoveryEvery() time.Duration {
 	return discoverySettled
 }
 
-// joinLine returns --join sorted and without duplicates, for comparisons.
+// joinLine returns the --join addresses as one string, sorted and without duplicates, for comparisons.
 func (n *Node) joinLine() string {
 	addrs := slices.Clone(n.cfg.Join)
 	slices.Sort(addrs)
@@ -315,7 +315,7 @@ func (n *Node) wrongCluster() (reason health.Reason, unready bool) {
 	return health.Reason{}, false
 }
 
-// duplicatesMax limits the stored addresses at which another process may run with this node's id.
+// duplicatesMax is the maximum number of stored addresses at which another process may be using this node's id.
 const duplicatesMax = 64
 
 // recordCluster stores the cluster id of the node that answered at an address. clusterID is "" if

@@ -16,8 +16,8 @@ import (
 // Times and limits of the events that the leader posts to targets.
 const (
 	eventsEvery     = time.Second        // polling interval for events while the metadata does not change
-	eventsBatch     = 100                // events removed from the metadata at once; a new leader may repeat as many
-	eventsKept      = 7 * 24 * time.Hour // how long an event waits for a target that is away
+	eventsBatch     = 100                // events posted before they are removed; a new leader may post this many again
+	eventsKept      = 7 * 24 * time.Hour // how long an event is kept while its target is down
 	eventPauseFirst = time.Second        // after the first failure; each further one doubles the pause
 	eventPauseMax   = 5 * time.Minute
 )
@@ -51,13 +51,13 @@ func (n *Node) runEvents(ctx context.Context, raft *cluster.Raft) {
 	p.client.CloseIdleConnections()
 }
 
-// look starts the deliveries to all targets for which events wait.
+// look starts a delivery goroutine for each target that has pending events.
 func (p *eventPoster) look(ctx context.Context) {
 	if !p.raft.IsLeader() {
 		return
 	}
-	// Wait for this term's first command. Before it, the metadata may still list events that an
-	// earlier leader has delivered.
+	// Wait until the first command of this Raft term is applied. Until then, the metadata may still
+	// list events that an earlier leader has delivered.
 	ticking, cancel := context.WithTimeout(ctx, eventsEvery)
 	defer cancel()
 	if p.n.leaderDuties.waitTick(ticking, p.raft.Term()) != nil {

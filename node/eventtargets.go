@@ -46,7 +46,7 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	return s.state.RunFor(ctx, c, set)
 }
 
-// EventTargets returns all targets by name. Only the operator may call it.
+// EventTargets returns all targets, sorted by name. Only the operator may call it.
 func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]EventTarget, error) {
 	if err := accounts.RequireOperator("node.EventTargets", c); err != nil {
 		return nil, err

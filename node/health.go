@@ -123,9 +123,8 @@ func (h *healthWatch) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	h.noRoom.Store(able < cur.W)
 }
 
-// roomAgainParts sets when a full disk counts as having room again: free space must
-// exceed the floor by one tenth. The margin is needed because compactions make the free
-// space go up and down.
+// roomAgainParts sets the hysteresis for a full disk: it has room again once free space exceeds the required
+// minimum by 1/roomAgainParts. The margin is needed because compactions make the free space go up and down.
 const roomAgainParts = 10
 
 func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
@@ -175,8 +174,8 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 	return reasons
 }
 
-// reportedReasons returns the reasons that follow from what the members report
-// about themselves, and whether there are too few voters.
+// reportedReasons returns the health problems that members report about themselves. It adds one if
+// the cluster has too few voters.
 func (h *healthWatch) reportedReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
 	var reasons []health.Reason
 	names := make(map[storage.NodeID]string, len(statuses))
@@ -228,8 +227,8 @@ func (h *healthWatch) noTolerance(statuses map[storage.NodeID]peer.Status) int64
 	return int64(count(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
 }
 
-// now returns the node's health. The reasons that make it unready are current. Lost safety
-// margins, for example a voter that is down, are from the last check.
+// now returns the node's health. The problems that make the node unready are evaluated during the
+// call. Other problems, such as a voter that is down, come from the last periodic check.
 func (h *healthWatch) now() health.Health {
 	reasons := h.n.unready()
 	out := health.Health{Status: "ok", Ready: len(reasons) == 0}
@@ -263,9 +262,8 @@ func (h *healthWatch) last() (map[storage.NodeID]peer.Status, []health.Reason) {
 	return h.statuses, reasons
 }
 
-// Health returns the reasons that make the node unready now. It also returns the lost
-// safety margins, for example a voter that is down, as of the last check a few seconds
-// ago.
+// Health returns the node's health report. The problems that make the node unready are evaluated during the
+// call. Other problems, such as a voter that is down, come from the last periodic check, a few seconds ago.
 func (s *Service) Health() Health {
 	out := s.n.health.now()
 	out.Lost = s.n.lost()
@@ -275,7 +273,8 @@ func (s *Service) Health() Health {
 // Health is the state of a node and its cluster.
 type Health = health.Health
 
-// joinNamedMax limits the --join addresses in the command that health reports suggest for replacing a dead member.
+// joinNamedMax is the maximum number of --join addresses in the command that a health report
+// suggests for replacing a dead member.
 const joinNamedMax = 3
 
 // down returns the members that did not answer the last health check, sorted by
@@ -366,7 +365,7 @@ func (n *Node) Full() string {
 	return fmt.Sprintf("%s free, %s are kept free: takes no content (--%s)", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(kept)), option)
 }
 
-// count returns 1 if something holds, and 0 otherwise.
+// count converts true to 1 and false to 0.
 func count(holds bool) int {
 	if holds {
 		return 1

@@ -70,8 +70,8 @@ func (n *Node) Settled() bool { return n.replicas.Status().Settled() }
 // Replication returns how many copies this node still has to fetch or repair.
 func (n *Node) Replication() replica.Status { return n.replicas.Status() }
 
-// Placed reports whether the current ring has exactly the members in the address
-// book, this node included, and no ring change is under way.
+// Placed reports whether the current ring consists of exactly the cluster's members, this node
+// included, and no ring change is under way.
 func (n *Node) Placed() bool {
 	cur, next := n.fsm.Ring()
 	book := n.fsm.Nodes()
@@ -115,7 +115,7 @@ func (n *Node) StoreStats() storage.StoreStats { return n.store.Stats() }
 // erased. The CIDs must be sorted.
 func (n *Node) Standings(cids []storage.CID) ([]storage.Standing, error) { return n.standings(cids) }
 
-// Erased returns how many copies and bytes this node has erased for the reason f since it started.
+// Erased returns how many copies and bytes this node has erased since it started, for the reason in the argument `f`.
 func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {
 	e := n.replicas.Erased(f)
 	return e.Blobs, e.Bytes
@@ -129,7 +129,7 @@ func (n *Node) Collect(ctx context.Context) error {
 	return n.replicas.Collect(ctx)
 }
 
-// Holdings counts all copies on a node by the reason why the node has them.
+// Holdings counts the blob copies on a node, grouped by the reason why the node stores them.
 type Holdings = garbage.Holdings
 
 // Holdings checks all copies on this node for garbage. After a long enough time without

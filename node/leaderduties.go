@@ -52,8 +52,8 @@ func newLeaderDuties(n *Node, logger *slog.Logger) *leaderDuties {
 	return &leaderDuties{n: n, logger: logger, ticked: make(chan struct{}), orders: map[storage.NodeID]storage.NodeID{}}
 }
 
-// waitTick returns once this node has applied the Tick of a term, the first command of
-// its leader. From then on its FSM has everything that earlier leaders committed.
+// waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
+// given term. From then on this node's FSM has everything that earlier leaders committed.
 func (d *leaderDuties) waitTick(ctx context.Context, term uint64) error {
 	for {
 		d.mu.Lock()
@@ -88,7 +88,7 @@ func (d *leaderDuties) run(ctx context.Context, raft *cluster.Raft) {
 	defer timer.Stop()
 	lastSweep := time.Time{}
 	for {
-		d.n.times() // called for its side effect: after a log entry, the running time counts only from the next call
+		d.n.times() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
 			d.runOnce(ctx, raft)
 			if time.Since(lastSweep) >= d.sweepPause() {
@@ -222,9 +222,9 @@ func (d *leaderDuties) ringMembers(book []meta.Node) []storage.RingNode {
 	return nodes
 }
 
-// addVoters promotes members that have caught up to voters, until there are enough voters. It
-// does not count members that are leaving, nor the member in the argument `going`, which is about
-// to be removed. So their votes are replaced before they are gone. It never demotes a voter.
+// addVoters promotes members that have caught up to voters, until there are enough voters. It does
+// not count members that are leaving, nor the member in the argument `going`, which is about to be
+// removed. So new voters take their place before they are gone. It never demotes a voter.
 func (d *leaderDuties) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
 	d.votes.Lock()
 	defer d.votes.Unlock()
@@ -272,7 +272,7 @@ func (d *leaderDuties) expireObjects(ctx context.Context) error {
 			continue
 		}
 		if err := d.n.state.Run(ctx, c); err != nil {
-			d.expiry = meta.ExpirySearch{} // the search has passed these objects already
+			d.expiry = meta.ExpirySearch{} // restart the search, whose cursor is already past these objects
 			return err
 		}
 	}
@@ -293,9 +293,9 @@ func (d *leaderDuties) dropReports(ctx context.Context) error {
 	return d.n.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
 }
 
-// fitsRing reports whether the next ring still fits the members. A ring that names a
-// removed node could never be completed. A ring that gives partitions to a leaving node
-// would copy content there in vain.
+// fitsRing reports whether the pending ring `next` is still valid for the current members `now`. A
+// ring that names a removed node could never be completed. A ring that gives partitions to a
+// leaving node would copy content there in vain.
 func fitsRing(next *storage.Ring, now []storage.RingNode) bool {
 	for _, rn := range next.Nodes {
 		i := slices.IndexFunc(now, func(m storage.RingNode) bool { return m.ID == rn.ID })

@@ -102,9 +102,9 @@ func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.
 	return s.n.state.Run(ctx, meta.DrainNode{ID: id})
 }
 
-// HoldMoves stops moving content between nodes if `hold` is true: it aborts the current ring
-// change. No new ring change begins until the operator calls HoldMoves with false, or the members
-// change. Partitions that were handed over stay with their new owners.
+// HoldMoves pauses or resumes the moving of content between nodes. If `hold` is true, it aborts the
+// current ring change. No new ring change begins until the operator calls HoldMoves with false, or
+// the members change. Partitions that were handed over stay with their new owners.
 func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) error {
 	if err := accounts.RequireOperator("node.HoldMoves", c); err != nil {
 		return err
@@ -194,8 +194,8 @@ func (d *leaderDuties) copiesNotNeeded(ctx context.Context, cur *storage.Ring, i
 	return true
 }
 
-// voteReplacementPending reports whether another member that answers is about to
-// get the vote of a leaving one. Votes are added before they are taken away.
+// voteReplacementPending reports whether a reachable non-voter is about to be promoted in place of
+// the leaving voter `id`. The new voter is added before the old one is removed.
 func (d *leaderDuties) voteReplacementPending(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
 	servers := raft.Servers()
 	stay, voters, goes := 0, 0, false
@@ -280,9 +280,9 @@ func (n *Node) knownMembers(raft *cluster.Raft) []storage.NodeID {
 	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == n.self() })
 }
 
-// recordLeaving remembers whether this node is draining. The metadata deletes the
-// draining mark together with the node's record. The node may apply that deletion
-// before it learns that it was removed.
+// recordLeaving copies this node's draining flag from the metadata into n.leaving. The metadata
+// deletes that flag together with the node's record, possibly before the node learns of its
+// removal. The copy lets the node still distinguish a requested leave from a forced removal.
 func (n *Node) recordLeaving() {
 	if _, member := n.fsm.Node(n.self()); member {
 		_, draining := n.fsm.Draining()[n.self()]
@@ -290,8 +290,8 @@ func (n *Node) recordLeaving() {
 	}
 }
 
-// endRemoved ends a node that is no longer a member: with [ErrLeft] if it was
-// leaving, else with a fault.
+// endRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
+// if the node was asked to leave, and wraps [ErrRemoved] otherwise.
 func (n *Node) endRemoved() {
 	if _, draining := n.fsm.Draining()[n.self()]; draining || n.leaving.Load() {
 		n.logger.Info("this node has left the cluster")

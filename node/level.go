@@ -64,8 +64,8 @@ func (d *leaderDuties) raiseLevel(ctx context.Context, raft *cluster.Raft) error
 	return n.commitLevel(ctx, raft, term, asked, level)
 }
 
-// commitLevel commits a higher feature level in the given term. It does nothing if the members
-// are no longer those in `asked`, which confirmed the level in that term.
+// commitLevel commits a higher feature level in the given Raft term. `asked` lists the members that confirmed
+// in that term that they support the level. commitLevel does nothing if the membership has changed since.
 func (n *Node) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64, asked []storage.NodeID, level meta.Level) error {
 	select {
 	case n.joinLock <- struct{}{}:
@@ -143,8 +143,8 @@ func (n *Node) checkVersion(ctx context.Context, q peer.JoinRequest) error {
 	}
 }
 
-// levelInBook returns the feature level to store in a member's address book entry. That is `knows`, the
-// highest level that the member supports. It is 0 until all members run a version that has this field.
+// levelInBook returns the feature level to store in a member's address book entry. Normally that is the argument
+// `knows`, the highest level that the member supports. It is 0 until all members run a version that has this field.
 func (n *Node) levelInBook(knows meta.Level) meta.Level {
 	if n.fsm.Level() >= meta.LevelMembers {
 		return knows
@@ -152,8 +152,8 @@ func (n *Node) levelInBook(knows meta.Level) meta.Level {
 	return 0
 }
 
-// behind returns the names of the members that did not support a feature level when
-// they were last asked.
+// behind returns the names of the members that did not report support for the given feature level
+// in the last health check.
 func (n *Node) behind(level meta.Level) []string {
 	if !n.member.Load() {
 		return nil // this node has not asked yet
@@ -192,10 +192,9 @@ func (n *Node) keepFormat() {
 
 // storeSettings stores the cluster's settings when the metadata has none.
 //
-// A new cluster gets the defaults of this version. A cluster that has a ring keeps the
-// settings that it was running with: an empty change makes every node store its current
-// settings, nodes of older versions included. An empty change can't undo a change that
-// an operator makes at the same moment.
+// A new cluster gets the defaults of this version. An existing cluster, one that has a ring, keeps the settings that it
+// was running with. For that the leader commits an empty patch, which makes every node store its current settings, even
+// a node of an older version. An empty patch can't undo an operator's concurrent change.
 func (d *leaderDuties) storeSettings(ctx context.Context, raft *cluster.Raft) error {
 	fsm := d.n.fsm
 	if fsm.SettingsStored() {

@@ -41,8 +41,8 @@ type Addresses = ports.Addresses
 // off.
 func (n *Node) Addresses() Addresses { return n.listeners.Addresses() }
 
-// dialTLS opens a peer RPC connection. The other side's certificate must contain the
-// node id in id. If id is "", the certificate of any member is accepted.
+// dialTLS opens a peer RPC connection. The peer's certificate must name the node `id`. If `id` is
+// "", the certificate of any member is accepted.
 func (n *Node) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
 	raw, err := n.cfg.Network.DialContext(ctx, "tcp", addr)
 	if err != nil {

@@ -83,8 +83,8 @@ func (n *Node) setCluster(id string) error {
 	return n.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
-// promise stores the set of founding nodes with which this node agrees to form a cluster. Other
-// nodes may rely on that agreement only after promise has returned.
+// promise writes to disk the set of founding nodes with which this node agrees to form a cluster.
+// Other nodes may rely on that agreement only after the write has finished.
 func (n *Node) promise(ids []storage.NodeID) error {
 	return n.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
 }

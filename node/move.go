@@ -8,9 +8,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// moves gives the replicator the partitions that this node must fetch for a ring change.
-// When this node has all copies of some partitions, moves commits that fact in the Raft
-// log.
+// moves connects the replicator to ring changes. It lists the partitions that this node must fetch,
+// and reports through the Raft log which of them this node has fetched completely.
 type moves struct{ n *Node }
 
 func (m moves) PartitionsToFetch() (version uint64, partitions []int, err error) {
@@ -27,9 +26,8 @@ func (m moves) ReportComplete(ctx context.Context, version uint64, partitions []
 	})
 }
 
-// ringDuties notifies the replicator when there is a new current ring or a new next
-// ring. It does not notify the replicator of each partition that is handed over, which
-// saves passes over all copies.
+// ringDuties notifies the replicator when the current ring or the next ring has a new version. It sends no
+// notification when a single partition is handed over, to avoid repeated scans of all copies.
 func (n *Node) ringDuties() {
 	cur, next := n.fsm.Ring()
 	if cur != nil && n.reconciledRing.Swap(cur.Version) != cur.Version {

@@ -71,8 +71,8 @@ func (n *Node) settleName() {
 	}
 }
 
-// MemberID returns the id of the member whose id or name is ref. It takes into account
-// everything committed before the call.
+// MemberID returns the id of the member whose id or name is `ref`. The lookup sees every write that
+// was committed before the call.
 func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (storage.NodeID, error) {
 	const op = "node.MemberID"
 	if err := accounts.RequireOperator(op, c); err != nil {
@@ -109,10 +109,9 @@ func isNumbered(name, base string) bool {
 	return err == nil && i >= 2 && number == "-"+strconv.Itoa(i)
 }
 
-// isUnnamed reports whether a member's name looks generated: HOST-PORT with the
-// port of its RPC address, with or without a number. The address book does not
-// record who chose a name. If an operator chose one of that form, the member is
-// replaced only when an operator asks for it.
+// isUnnamed reports whether a member's name looks generated: HOST-PORT with the port of its RPC address, with
+// or without a numeric suffix. The address book does not record who chose a name, so an operator's name of
+// that form also counts as generated. Such a member is replaced only when an operator asks for it.
 func isUnnamed(m meta.Node) bool {
 	_, port, err := net.SplitHostPort(m.RPC)
 	if err != nil {
@@ -174,8 +173,8 @@ func memberIDs(members []meta.Node) string {
 	return strings.Join(ids, " or ")
 }
 
-// replaceCommand returns the command that starts a node in the place of a dead
-// member. The new node keeps a name that an operator gave.
+// replaceCommand returns the shell command that starts a replacement for a dead member. If an
+// operator chose the dead member's name, the command gives the new node that name.
 func replaceCommand(dead meta.Node, book []meta.Node, join []string) string {
 	name := ""
 	if !isUnnamed(dead) && len(membersNamed(book, dead.Name)) == 1 {

@@ -64,7 +64,7 @@ type Node struct {
 	joinLock      chan struct{}          // held on the leader while a node joins, or while the cluster's feature level is raised
 	joinProblem   atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
 	namesake      bool                   // another member has the name in Config.Name; used only by memberDuties
-	orderTerm     uint64                 // the term whose leader was sent Config.Replace; used only by memberDuties
+	orderTerm     uint64                 // last Raft term in which Config.Replace was sent; used only by memberDuties
 
 	ballast   *disk.Ballast
 	diskFS    vfs.FS // like fs, but deletes the ballast file when the volume is full
@@ -74,15 +74,15 @@ type Node struct {
 	fsm       *meta.FSM
 	owner     *replica.Owner
 	replicas  *replica.Replicator
-	// replicasNow is the same as replicas. It is for callbacks of the databases, which are
-	// opened before replicas is set.
+	// replicasNow holds the same pointer as the field `replicas`, for atomic access. Database
+	// callbacks use it, because they may run before that field is set.
 	replicasNow atomic.Pointer[replica.Replicator]
 	peers       *peer.Client
 	mux         *cluster.Mux
 	server      *peer.Server
 	former      *cluster.Formation
 
-	raftLog      *cluster.Log                   // nil once Raft has it
+	raftLog      *cluster.Log                   // nil after openRaft has passed it to Raft
 	raftNow      atomic.Pointer[cluster.Raft]   // nil until it is open
 	gossipNow    atomic.Pointer[cluster.Gossip] // nil until the cluster's id is known
 	member       atomic.Bool                    // set once this node is a member
@@ -97,7 +97,7 @@ type Node struct {
 	reconciledRing atomic.Uint64 // version of the newest ring for which a check of this node's copies was scheduled
 	movedRing      atomic.Uint64 // version of the newest next ring that replication was notified of
 	removed        bool          // this node was removed from the cluster; used only by memberDuties
-	leaving        atomic.Bool   // this node was draining when the address book last named it
+	leaving        atomic.Bool   // whether this node was draining when it was last listed as a member
 
 	registry       *prometheus.Registry
 	service        *Service
@@ -497,8 +497,7 @@ func (n *Node) Close(ctx context.Context) error {
 	return n.closeErr
 }
 
-// close stops the parts from the top down. The comment of each step gives the reason
-// for its place.
+// close stops the node's components from the top down. The comment on each step explains its position in the order.
 func (n *Node) close(ctx context.Context) error {
 	var errs []error
 	// 1. Not ready: load balancers choose other nodes while requests drain.
@@ -508,7 +507,7 @@ func (n *Node) close(ctx context.Context) error {
 	}
 	// 2. HTTP first: clients notice early, and no new commands are proposed.
 	errs = append(errs, shutdownHTTP(ctx, n.public))
-	// 3. Counts in memory are written while there is still a log to write to.
+	// 3. Flush the in-memory usage counters while the Raft log still accepts writes.
 	if n.member.Load() && ctx.Err() == nil {
 		flushing, cancel := context.WithTimeout(ctx, flushTimeout)
 		n.service.Counts.FlushLast(flushing)
@@ -544,7 +543,7 @@ func (n *Node) close(ctx context.Context) error {
 	}
 	errs = append(errs, shutdownHTTP(ctx, n.admin)) // metrics stay available until here
 	n.wg.Wait()
-	// 8. Mails that clients wait for. They need nothing else of this node.
+	// 8. Wait for pending emails. Sending them needs no other part of this node.
 	if n.service != nil {
 		n.service.Accounts.Close(ctx)
 	}
@@ -641,8 +640,8 @@ func (n *Node) otherMembers() []storage.NodeID {
 	return placement{n}.Order(others)
 }
 
-// holderState returns the node's state that goes into a receipt besides the CID. A receipt is
-// this node's confirmation that it stores a copy.
+// holderState returns the facts about this node that it puts into a receipt, in addition to the
+// CID. A receipt is this node's confirmation that it stores a copy.
 func (n *Node) holderState() replica.HolderState {
 	v := replica.HolderState{
 		Incarnation: n.dir.Identity().Incarnation, Generation: n.fsm.AppliedIndex(), Time: n.fsm.Times().Running,

@@ -21,8 +21,8 @@ type advertisedAddresses struct {
 	GossipIP          string // memberlist sends others an IP address, not a name
 }
 
-// ownOptions contain what the operator configured and what earlier runs found out about
-// this node's host.
+// ownOptions are the inputs for determining this node's own addresses: the operator's options, and
+// the address from the last run.
 type ownOptions struct {
 	Join   []string                                                         // the --join entries
 	Host   string                                                           // the option --advertise-host; "" if it is not set
@@ -30,8 +30,8 @@ type ownOptions struct {
 	Lookup func(ctx context.Context, host string) (ips []string, err error) // resolves a name
 }
 
-// ownAddresses determines the addresses at which others reach this node. It records which nodes
-// answer at which addresses, and uses that only for ports that listen on all interfaces.
+// ownAddresses determines the addresses at which others reach this node. For a port that listens on all interfaces, the
+// address is not obvious. For that case only, it uses a record of which nodes answer at which addresses.
 type ownAddresses struct {
 	o ownOptions
 
@@ -39,8 +39,7 @@ type ownAddresses struct {
 	// resolved has the addresses to which each --join entry resolved last.
 	resolved map[string][]string
 	answers  map[string]answered // by address
-	// local is this machine's address on a connection with another node, so others
-	// can reach it.
+	// local is this machine's IP address on a connection with another node. Other nodes can therefore reach it.
 	local netip.Addr
 }
 
@@ -83,8 +82,8 @@ func (o *ownAddresses) advertise(ctx context.Context, b ports.Addresses) adverti
 	return a
 }
 
-// ownEntry returns the first --join entry that leads to this node from every
-// machine, or "".
+// ownEntry returns the first --join entry that points to this node and is not a loopback or
+// unspecified address. It returns "" if there is none.
 func (o *ownAddresses) ownEntry() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -117,9 +116,8 @@ func isLocal(addr string) bool {
 	return err == nil && slices.Contains(localAddrs(), ip)
 }
 
-// gossipIP returns the IP address for a host. It ignores loopback addresses, to
-// which Debian resolves the machine's own name: on other machines they lead
-// elsewhere.
+// gossipIP returns the IP address to advertise in gossip for `host`. It ignores loopback results of the
+// lookup, which other machines can't use. Debian resolves the machine's own name to such an address.
 func (o *ownAddresses) gossipIP(ctx context.Context, host string, b ports.Addresses) string {
 	if net.ParseIP(host) != nil {
 		return host

@@ -80,9 +80,10 @@ func (n *Node) recordCallerLocal(ctx context.Context) {
 	}
 }
 
-// resolve returns a node's address as host:port. It prefers an address at which the node has answered. Then
-// it tries the gossiped address, one that other nodes sent, the replicated address book, and the one saved by
-// the last run. The book may be outdated: a node that moved can't update it before it reaches another node.
+// resolve returns a node's address as host:port. In order of preference it uses: an address at
+// which the node has answered, the gossiped address, one that other nodes sent, the replicated
+// address book, and the one saved by the last run. The address book ranks low because it may be
+// outdated: a node that moved can't update it before it reaches another node.
 func (n *Node) resolve(id storage.NodeID) (string, bool) {
 	return n.hints.best(id, n.addressesOf(id))
 }
@@ -120,8 +121,8 @@ func (n *Node) dialAddr(ctx context.Context, addr string) (net.Conn, error) {
 	return n.dialTLS(ctx, addr, "")
 }
 
-// gossipPeers returns the other members with their gossip addresses. If a member
-// answers at another host than the address book has, that host is used.
+// gossipPeers returns the other members with their gossip addresses. If a member has answered at a
+// host that differs from its address book entry, the result uses that host.
 func (n *Node) gossipPeers() []cluster.GossipPeer {
 	book := n.fsm.Nodes()
 	peers := make([]cluster.GossipPeer, 0, len(book))
@@ -138,9 +139,9 @@ func (n *Node) gossipPeers() []cluster.GossipPeer {
 	return peers
 }
 
-// aliveMembers returns the other members whose addresses this node has received since
-// it started. The result has the addresses at which it dials them. It ignores addresses
-// that are only in the address book, which may be outdated.
+// aliveMembers returns the other members for which this node has learned an address since it
+// started, each with the address that this node would dial. It ignores addresses that are only in
+// the replicated address book, which may be outdated.
 func (n *Node) aliveMembers() []cluster.Candidate {
 	var alive []cluster.Candidate
 	for _, id := range n.otherMembers() {
@@ -211,8 +212,7 @@ func (h *addressHints) put(into map[storage.NodeID]string, id storage.NodeID, ad
 	}
 }
 
-// confirm records that a node answered at an address. It removes the address from the
-// entries of other nodes.
+// confirm records that a node answered at an address. The address then stops being confirmed for any other node.
 func (h *addressHints) confirm(id storage.NodeID, addr string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -171,8 +171,8 @@ const (
 // do.
 type follower struct {
 	n *Node
-	// proven is set once this node has committed and applied an entry of its own. It is
-	// reset when the node lacks committed entries for longer than behindMax.
+	// proven is set once a log entry that this node proposed has been committed and applied here.
+	// It is reset when the node lacks committed entries for longer than behindMax.
 	proven atomic.Bool
 }
 
@@ -180,7 +180,7 @@ type follower struct {
 func (f *follower) look(ctx context.Context, raft *cluster.Raft) {
 	n := f.n
 	if f.proven.Load() {
-		if n.behindFor() > followEvery/2 { // otherwise a read that needs up-to-date data has just caught up
+		if n.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, followWithin)
 			_ = n.catchUp(ctx) // behindFor below gives the result
 			cancel()
@@ -215,8 +215,8 @@ func (n *Node) behindFor() time.Duration {
 	return time.Since(*at)
 }
 
-// awaitsVote reports whether this node should become a voter and is not one yet. It is not ready
-// until then: in a rolling restart, the operator needs this vote before stopping the next voter.
+// awaitsVote reports whether this node should become a voter and is not one yet. The node is not ready until it is a
+// voter. Otherwise a rolling restart could stop the next voter while this node's vote is still missing.
 func (n *Node) awaitsVote(raft *cluster.Raft) bool {
 	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return n.leaves(s.ID) })
 	voters, waits := 0, false

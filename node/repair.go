@@ -13,7 +13,7 @@ import (
 
 // Limits of repair.
 const (
-	setAsideMax      = 2  // damaged databases that a start moves aside: a store has two at most
+	setAsideMax      = 2  // damaged databases moved aside at startup; a blob store has at most two
 	scrubLatePercent = 25 // how much longer than configured the scrub (a check of all copies) may take
 )
 
@@ -67,8 +67,8 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*storage.Store, error) {
 	})
 }
 
-// hasPeers reports whether this node's cluster has other members. At the first start after a
-// recovery, node.json still has the addresses of the members that the recovery removed.
+// hasPeers reports whether this node's cluster has other members. It skips removed members, because
+// node.json still has their addresses at the first start after a cluster recovery.
 func (n *Node) hasPeers() bool {
 	id := n.dir.Identity()
 	for other := range id.Peers {

@@ -25,8 +25,7 @@ import (
 // node with its name takes its place.
 const replaceAfter = 10 * time.Minute
 
-// Error codes for a joining node that the leader refuses. After codeNameWaits the node
-// tries again.
+// Error codes with which the leader refuses a joining node. The node retries only after codeNameWaits.
 const (
 	codeNameTaken   = "name_taken"
 	codeNotReplaced = "not_replaced"
@@ -175,7 +174,8 @@ func (n *Node) markReplaced(ctx context.Context, dead meta.Node, successor stora
 	return nil
 }
 
-// recordOrder records on the leader that an operator asked for a replacement.
+// recordOrder remembers, in the leader's memory, that an operator asked with --replace for the
+// joining node to replace a dead member.
 func (n *Node) recordOrder(q peer.JoinRequest) {
 	for old, successor := range n.fsm.Replaced() {
 		if m, _ := n.fsm.Node(old); successor == q.ID && isNamed(q.Replace, m) {
@@ -186,9 +186,8 @@ func (n *Node) recordOrder(q peer.JoinRequest) {
 	}
 }
 
-// gossips reports whether gossip considers a member alive. A member that gossips is not
-// replaced. A member that does not gossip is replaced only if it also does not answer
-// requests.
+// gossips reports whether the gossip protocol considers a member alive. A member is replaced only
+// if gossips is false and the member also does not answer requests.
 func (n *Node) gossips(id storage.NodeID) bool {
 	g := n.gossipNow.Load()
 	return g != nil && g.Alive(id)
@@ -207,9 +206,8 @@ func (n *Node) leads() (leads bool, term uint64) {
 	return true, term
 }
 
-// replace removes dead members that have a replacement. It waits until the new node has
-// caught up, and until there are enough voters without the dead one. If the member
-// answers, it is not dead, and replace cancels the replacement instead.
+// replace removes dead members that have a replacement. It waits until the new node has caught up, and until there are
+// enough voters without the dead one. If the old member answers after all, the replacement is canceled instead.
 func (d *leaderDuties) replace(ctx context.Context, raft *cluster.Raft) error {
 	replaced := d.n.fsm.Replaced()
 	d.mu.Lock()
@@ -236,9 +234,9 @@ func (d *leaderDuties) replace(ctx context.Context, raft *cluster.Raft) error {
 	return nil
 }
 
-// mayReplace reports whether a member that is marked as replaced may be removed. The mark alone
-// is not enough: leaders of older versions set it for any unreachable member whose name a new
-// node has. The mark does not record its reason, so each leader checks the conditions itself.
+// mayReplace reports whether a member that is marked as replaced may be removed. The mark alone is
+// not enough: leaders of older versions set it whenever a new node had the name of an unreachable
+// member. The mark does not record its reason, so each leader checks the conditions itself.
 func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
 	dead, _ := d.n.fsm.Node(old)
 	d.mu.Lock()
@@ -283,8 +281,7 @@ func refusal(err error) error {
 	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Field: e.Field, Text: e.Text} // without the errors of the nodes in between
 }
 
-// reportWaiting stores why this node has not joined yet, for its health. It logs
-// the reason when that has changed.
+// reportWaiting stores why this node has not joined yet, for the health report. It logs the reason when it has changed.
 func (n *Node) reportWaiting(via string, err error) {
 	text := err.Error()
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {

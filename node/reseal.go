@@ -15,7 +15,7 @@ import (
 )
 
 // Secrets are stored encrypted ("sealed") under keys that are derived from a cluster
-// secret and the cluster's id. When either changes, a Resealer encrypts the secrets
+// secret and the cluster's id. When either changes, the leader encrypts the secrets
 // again under the current key.
 const (
 	resealEvery = 10 * time.Minute // and after each change of leadership
@@ -109,8 +109,8 @@ func (n *Node) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
 	return n.staleKeys(sealer, accounts.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
 }
 
-// staleKeys finds the keys of one API whose secrets are encrypted with an old key. The function
-// `again` returns the command that stores a re-encrypted secret.
+// staleKeys finds the API keys of one API whose secrets are encrypted with an old encryption key.
+// The function `again` returns the command that stores a re-encrypted secret.
 func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
 	err = n.state.Applied.SealedKeys(func(k meta.Key) bool {
 		if k.API != api {

@@ -17,14 +17,14 @@ import (
 // lookEvery, so that the node stops at its own next check.
 const secretShown = lookEvery - time.Second
 
-// checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could
-// believe that the other members are dead, and make a second cluster out of this node. `members`
-// are the other members. `answered` is how many of them have the same secret as this node.
+// checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
+// the other members are dead, and make a second cluster out of this node. `members` are the other members.
+// `answered` is how many of them have the same secret as this node.
 //
-// The members that can be reached decide by majority. This node counts as one with the right secret
-// if it once reached a leader with it. So of two nodes, the one whose secret was changed ends. A
-// node that reaches nobody goes on: it may be alone, or the first one after the secret was
-// changed on all machines. A node that has reached a leader since its start never ends.
+// The reachable members decide by majority which secret is right. This node votes for its own secret if it
+// has ever reached a leader with it. So in a cluster of two, the node whose secret was changed stops. A node
+// that reaches nobody keeps running: it may be alone, or the first to start after the secret was changed on
+// all machines. A node that has reached a leader since its start is never stopped.
 func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, answered int) {
 	n := h.n
 	var strange []string
@@ -73,9 +73,9 @@ func (n *Node) keepSecretMarks() {
 	}
 }
 
-// sealer returns the object that encrypts and decrypts one kind of secrets. Its
-// keys are derived from all cluster secrets that the node has, first with this
-// cluster's id, then with the ids of the clusters that it was restored from.
+// sealer returns the object that encrypts and decrypts one kind of stored secrets. Each of its keys
+// is derived from one of the node's cluster secrets and a cluster id. The keys for this cluster's
+// id come first, followed by those for the clusters that it was restored from.
 func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	const op = "node.sealer"
 	id := n.clusterID()
@@ -107,7 +107,7 @@ func (n *Node) openSecrets() []health.OpenSecret {
 	return health.OpenSecrets(files...)
 }
 
-// warnOfModes logs files that other users of this machine can read and should not.
+// warnOfModes logs a warning for each private file that other users of this machine can read.
 func (n *Node) warnOfModes() {
 	if err := n.dir.Protect(); err != nil {
 		n.logger.Warn("other users may have access to the data directory", "err", err)

@@ -31,8 +31,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Service has the operations that the HTTP APIs use. Each subject has a service of its
-// own; the methods here are for operators and for the server.
+// Service has the operations that the HTTP APIs use. Its exported fields are the services for
+// accounts, pastes and so on. Its own methods are for operators and for the HTTP server.
 type Service struct {
 	n      *Node
 	state  *state.State
@@ -74,8 +74,8 @@ func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service
 	return s
 }
 
-// ownURL returns the URL of this node's public port. Links for the operator begin with
-// it if no other URL is configured: the host of a request may be forged.
+// ownURL returns the URL of this node's public port. It is the base of links for the operator if no
+// other URL is configured. A request's Host header is not used for that, because it may be forged.
 func (n *Node) ownURL() string {
 	if n.cfg.TLSCert != "" {
 		return "https://" + n.advertised().HTTP
@@ -133,8 +133,8 @@ func (s *Service) ReportForwarder(addr netip.Addr) {
 	}
 }
 
-// ReportWrongLinks records, for the health report, why the links in responses would not work for a
-// request's sender. Like [Service.ReportForwarder], it ignores senders that can't be the operator's proxy.
+// ReportWrongLinks records, for the health report, why the URLs that this node puts into responses would not
+// work for a request's sender. It ignores senders that can't be the operator's reverse proxy.
 func (s *Service) ReportWrongLinks(sender netip.Addr, why string) {
 	if s.mayBeProxy(sender) {
 		s.n.wrongLinks.Store(&health.WrongLinks{Why: why, At: time.Now()})

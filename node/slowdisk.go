@@ -13,8 +13,8 @@ import (
 
 // Times for a leader whose disk is slow.
 const (
-	// slowDiskLasts is how long another voter's disk must stay much quicker before leadership
-	// changes. If all disks become slow together, some nodes notice it one write earlier than others.
+	// slowDiskLasts is how long another voter's disk must stay much quicker before leadership changes. The delay avoids
+	// a handover when all disks become slow together, since some nodes notice that one write earlier than others.
 	slowDiskLasts = 4 * time.Second
 	// slowDiskPause is the minimum time between two handovers by one node because of its disk. It
 	// keeps leadership from going round in circles if each disk is slow only while its node leads.
@@ -52,8 +52,7 @@ func (s *slowDisk) handedOver() {
 	s.left, s.since = time.Now(), time.Time{}
 }
 
-// leaveSlowDisk hands leadership over if the disk of this leader is slow, and that of another voter
-// is much quicker.
+// leaveSlowDisk hands leadership over if this leader's disk is slow and another voter's disk is much quicker.
 func (h *healthWatch) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
 	own := h.n.logWrites.Usual()
 	var quick []storage.NodeID

@@ -85,7 +85,7 @@ type MoveStatus struct {
 	To    uint64 `json:"to_version"`      // 0: no change under way
 	Left  int    `json:"partitions_left"` // partitions that still have to be handed over
 	Since int64  `json:"since_ms"`        // date of the ring's last change, Unix milliseconds
-	Held  bool   `json:"held"`            // by the operator: nothing moves
+	Held  bool   `json:"held"`            // the operator has paused ring changes, so no content moves
 	Blobs int64  `json:"blobs_left"`      // blobs that new owners still have to fetch; owners that do not answer are left out
 	Bytes int64  `json:"bytes_left"`
 }
@@ -176,8 +176,8 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	return nil
 }
 
-// operatorAtMember returns an error unless c is the operator and id is a member. It
-// takes into account everything committed before the call.
+// operatorAtMember returns an error unless `c` is the operator and `id` names a member. The check
+// sees every write that was committed before the call.
 func (s *Service) operatorAtMember(ctx context.Context, op string, c accounts.Caller, id storage.NodeID) error {
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"ringbin/cmd/ringbin/exitcode"
 )
 
-// pastedMax is the size of the largest answer to a new paste, in bytes.
+// pastedMax is the maximum size, in bytes, of the response to a request that creates a paste.
 const pastedMax = 16 << 10
 
 // pasted has the links of a new paste.

@@ -19,8 +19,8 @@ const (
 	speedWindow  = 10 * time.Second       // the speed is averaged over this time
 )
 
-// progress shows one bar on a terminal, for the task that has last moved bytes. Several
-// goroutines may use it.
+// progress shows one progress bar on a terminal, for the task that transferred bytes most recently.
+// It is safe for concurrent use.
 type progress struct {
 	terminal io.Writer // nil: nothing is shown
 
@@ -86,7 +86,7 @@ func (p *progress) removeBar() {
 	}
 }
 
-// hide removes the bar until more bytes move.
+// hide removes the progress bar until a task reports more progress.
 func (p *progress) hide() { p.above(func() {}) }
 
 // above removes the bar and calls `write`, so that the bar does not garble the output.
@@ -98,7 +98,7 @@ func (p *progress) above(write func()) {
 	p.paused = time.Now().Add(barPause)
 }
 
-// attempt counts the bytes of one file for a task, as an io.Writer.
+// attempt is an io.Writer that adds the bytes of one file's transfer to the progress of a task.
 type attempt struct {
 	task *task
 

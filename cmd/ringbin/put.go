@@ -82,7 +82,7 @@ type uploader struct {
 	progress *progress
 	sending  *task
 
-	files, renamed, nameless int // all uploads; those that took another's name; those that lost theirs
+	files, renamed, nameless int // uploads: all; those that took a name in use; those stored without their name
 	bytes, cents             int64
 }
 
@@ -158,8 +158,8 @@ func (u *uploader) print(f localFile, s stored) (err error) {
 	return err
 }
 
-// summary prints what the uploads have done. A folder whose names were not kept is an error, because
-// nobody can download it as a folder.
+// summary prints the totals of the uploads. If a folder was uploaded and the cluster did not keep
+// the file names, it returns an error, because nobody can download the files as a folder.
 func (u *uploader) summary(folders bool) error {
 	if folders && u.files > 0 {
 		notice(u.cmd, "stored %s, %s, for %s", countFiles(u.files), humanize.IBytes(uint64(u.bytes)), dollars(u.cents))

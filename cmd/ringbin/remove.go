@@ -54,7 +54,7 @@ the command asks before it removes a member that answers.`,
 			}
 		}
 		why := noMajority(s)
-		if why != nil && len(o.urls) == 1 { // further nodes may be in touch with a majority
+		if why != nil && len(o.urls) == 1 { // with several URLs, another node may still reach a majority
 			return why
 		}
 		if err := remove(cmd, c, m.ID); why == nil || !errors.Is(err, client.ErrTimeout) {

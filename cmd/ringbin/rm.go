@@ -14,7 +14,7 @@ import (
 	"ringbin/cmd/ringbin/exitcode"
 )
 
-// removal is one thing that rm removes, and the API's answer.
+// removal identifies one item that "ringbin rm" removes. The API's response is also decoded into it.
 type removal struct {
 	CID      string `json:"cid,omitempty"`
 	Filename string `json:"filename,omitempty"`
@@ -137,7 +137,7 @@ func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) 
 	}
 	request := client.Request{Method: http.MethodDelete, Path: "/delete/" + j.Paste, Once: true}
 	if j.deleteKey != "" {
-		request.Header = map[string]string{"X-Delete-Key": j.deleteKey} // not in the path: error messages show that
+		request.Header = map[string]string{"X-Delete-Key": j.deleteKey} // errors would print it if it were in the URL
 	}
 	resp, err := j.host.Do(cmd.Context(), request)
 	if err != nil {

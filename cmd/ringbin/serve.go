@@ -39,7 +39,7 @@ import (
 // the process ends after these times even if something still hangs.
 const (
 	closeWithin = 30 * time.Second // total time to stop
-	closeRest   = 5 * time.Second  // part of closeWithin for closing files after requests did not finish
+	closeRest   = 5 * time.Second  // the last part of closeWithin, for closing files if requests did not finish
 	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
 )
 
@@ -218,8 +218,8 @@ func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
 }
 
-// isTrial reports whether a node is started with no option but its data directory. Somebody is then just trying
-// ringbin, so the node reserves no disk space. It is false if the reserve (ballast file) already exists.
+// isTrial reports whether a node is started with no option but its data directory. Such a node is only a trial, so it
+// creates no ballast file to reserve disk space. isTrial returns false if that file already exists.
 func isTrial(cmd *cobra.Command, dataDir string) bool {
 	trial := true
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -307,8 +307,8 @@ func ended(n *node.Node, log *slog.Logger, err error) error {
 // errStillOpen means that a node did not close in time.
 var errStillOpen = errors.New("the node did not close in time: the process ends without waiting for it")
 
-// closeNode closes a node and gives running requests the duration `drain` to finish. It waits at
-// most closeRest longer, because its callers end the process anyway.
+// closeNode closes a node and gives running requests the duration `drain` to finish. It gives up
+// after drain+closeRest, because its callers end the process anyway.
 func closeNode(n *node.Node, drain time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), drain)
 	defer cancel()

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// release is the version of this source. Packages, archives and metrics take it from the program.
-// TestOneVersion checks that the manual names the same version.
+// release is the version of this source code. Packages, archives and metrics get their version from
+// the built program. TestOneVersion checks that the manual names the same version.
 const release = "1.0.0"
 
 // programVersion returns the version that was set at build time, or else the constant `release`.
@@ -40,7 +40,7 @@ func manualBeside(program string) string {
 	return ""
 }
 
-// manCommand writes the manual pages. It is for packages, so the help does not list it.
+// manCommand returns the command that writes the man pages. It is for packagers, so the help does not list it.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "man DIR", Short: "Write manual pages to a directory", Args: cobra.ExactArgs(1), Hidden: true,

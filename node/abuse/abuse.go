@@ -47,11 +47,10 @@ type Service struct{ o Options }
 // New returns a Service.
 func New(o Options) *Service { return &Service{o: o} }
 
-// Block takes down the item that a link shows. If block is false, it allows the item
-// again. While the item is blocked, no node shows or accepts its bytes or, for a short
-// link, its target. Taking an item down requires a reason and closes its reports. Only
-// the operator may call Block. Block returns KindNotFound (not_found) if the link shows
-// nothing. A CID can be blocked even if no such content is stored.
+// Block takes down the item that a link points to, or allows it again if `block` is false. While the item is
+// blocked, no node serves or accepts its bytes or, for a short link, its target. Taking an item down requires
+// a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
+// (not_found) if the link points to nothing. A CID can be blocked even if no such content is stored.
 func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.Shown, error) {
 	const op = "node.Block"
 	if err := accounts.RequireOperator(op, c); err != nil {
@@ -200,9 +199,8 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 	return s.o.State.Run(ctx, meta.AddReport{Item: shown.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
 }
 
-// clean returns a text that a person entered, with plain line ends and without
-// surrounding space. It returns KindInvalid if the text has fewer than least or more
-// than most characters.
+// clean returns user input with CRLF converted to LF and surrounding space trimmed. It returns
+// KindInvalid if the number of characters is outside the range [least, most].
 func clean(op, field, text string, least, most int) (string, error) {
 	text = strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n"))
 	if n := utf8.RuneCountInString(text); n < least || n > most || !utf8.ValidString(text) {
@@ -211,8 +209,7 @@ func clean(op, field, text string, least, most int) (string, error) {
 	return text, nil
 }
 
-// customerBits is the length in bits of an IPv6 prefix that a single person can easily
-// get.
+// customerBits is the prefix length of an IPv6 network that a single person can easily obtain.
 const customerBits = 48
 
 // networkOf maps an IPv6 address to its /48 prefix, so that one person's addresses count as one

@@ -38,7 +38,7 @@ func rightsOf(scopes []string) (r binRights) {
 	return r
 }
 
-// CanBins reports whether the caller has a right to its account's bins.
+// CanBins reports whether the caller has the given right, such as RightRead, on its account's bins.
 func (c Caller) CanBins(right string) bool {
 	return c.Master || c.rights&rightsOf([]string{right}) != 0
 }
@@ -64,9 +64,8 @@ const (
 	codeKeyNeeded = "key_needed"
 )
 
-// KeyError returns err, unless err means that the caller's key became invalid before
-// the command was applied. It then returns the error of an unknown key: master_invalid
-// or access_invalid.
+// KeyError translates the error of a command whose JSONBin key became invalid before the command was applied. The
+// result is the error for an unknown key: master_invalid or access_invalid. Other errors are returned unchanged.
 func (c Caller) KeyError(err error) error {
 	if c.Operator || storage.KindOf(err) != storage.KindUnauthenticated || storage.CodeOf(err) == codeKeyNeeded {
 		return err

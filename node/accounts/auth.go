@@ -30,8 +30,8 @@ type Caller struct {
 	Backups  bool  // the caller has the backup token, which only reads backups
 	Rate     int64 // the key's own limit in requests per minute; 0: the default of the cluster settings, or no limit for tokens of PasteWizard
 
-	// Both are set for JSONBin keys; Master is also set for logins. A master key may do everything
-	// with its account's bins. An access key has only its own rights.
+	// Master and `rights` apply to JSONBin keys; Master is also set for logins. A master key may do
+	// everything with its account's bins. An access key has only its own rights.
 	Master bool
 	rights binRights
 
@@ -81,7 +81,7 @@ func (f secretForm) fits(secret string) bool {
 	return ok && len(random) == f.symbols && ids.IsAlphanumeric(random)
 }
 
-// maskedFrom is how many symbols after a known prefix make a text look like a secret.
+// maskedFrom is the minimum number of key characters after a known prefix for Mask to treat a text as a secret.
 const maskedFrom = 16
 
 // Mask replaces everything in a text that looks like a key of one of the HTTP APIs, or

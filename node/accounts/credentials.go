@@ -24,9 +24,8 @@ type Credential struct {
 	// LastUsed is 0 if the credential was never used. Its day (UTC) is exact. The time
 	// of day may be too early if the credential was used several times on that day.
 	LastUsed int64
-	// CreatedWith is the id of the key that created this one, directly or in a login.
-	// For a login it is the key that opened it. It is empty if the operator created
-	// the key, or if that is not known.
+	// CreatedWith is the id of the key that created this key, directly or through a login session. For a login, it is
+	// the key that the user logged in with. It is empty if the operator created the key, or if the creator is unknown.
 	CreatedWith string
 }
 
@@ -78,10 +77,9 @@ func (s *Service) Credentials(ctx context.Context, c Caller, account string, lim
 // Revocation is the result of [Service.RevokeCredential].
 type Revocation struct {
 	ID string
-	// Created lists the keys and tokens that the credential had created and that were
-	// still valid when it was revoked. It includes keys and tokens that were created in
-	// a login with the credential, or by another key of the list. It has at most
-	// createdMax items.
+	// Created lists the keys and tokens that the credential had created and that were still valid
+	// when it was revoked. That includes those created indirectly: in a login session opened with
+	// the credential, or by another key in this list. It has at most createdMax items.
 	Created []Credential
 	// CreatedRevoked reports whether the keys and tokens in Created were revoked, too.
 	CreatedRevoked bool
@@ -155,9 +153,8 @@ func (s *Service) endLogin(ctx context.Context, account string, hash [32]byte) (
 	if login.Account != account {
 		return "", 0, state.NotFound("node.endLogin")
 	}
-	// The leader's clock sets the creation time of keys, in whole seconds. Another
-	// node's clock may have set the creation time of the login. So the search begins
-	// earlier, by the largest allowed difference between clocks.
+	// A key's creation time comes from the leader's clock, in whole seconds. The login's creation time may come from
+	// another node's clock. So the search for keys begins earlier, by the maximum allowed clock skew.
 	since = state.Second(login.Created - clock.SkewMax.Milliseconds())
 	return login.Key, since, s.state.Run(ctx, meta.CloseSession{Hash: hash})
 }

@@ -25,7 +25,7 @@ const (
 	Refused     = 5
 	Unavailable = 6
 	Corrupt     = 7
-	Removed     = 8 // the systemd unit also has this number
+	Removed     = 8 // the systemd unit file hard-codes this number, too
 	Interrupted = 130
 )
 

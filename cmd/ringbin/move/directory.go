@@ -36,7 +36,7 @@ const (
 	partFolder  = ".unfinished" // files are written here, and renamed when they are complete
 )
 
-// format is the version of the directory's layout. It rises if older programs would misread it.
+// format is the version of the directory's layout. Increase it when older programs would misread the directory.
 const format = 1
 
 // Limits of a directory. A move holds all entries in memory.
@@ -68,8 +68,8 @@ type header struct {
 	Finished     time.Time `json:"finished,omitzero"` // zero while the pass is unfinished
 }
 
-// entry is a line of the index. The id of a file is its CID, and that of an object its key. The
-// versions of an object are numbered from 0, oldest first.
+// entry is one line of the index file, and describes one item. For a file, Item.ID is its CID; for an S3
+// object, it is the object's key. The versions of an object are numbered from 0, oldest first.
 type entry struct {
 	moving.Item
 
@@ -79,7 +79,7 @@ type entry struct {
 
 	ContentType string `json:"content_type,omitempty"` // of a file
 
-	Settings map[string]string `json:"settings,omitempty"` // of a bucket: S3's documents, by their subresource
+	Settings map[string]string `json:"settings,omitempty"` // a bucket's S3 configuration documents, by subresource name
 
 	Bucket     string            `json:"bucket,omitempty"`
 	OldVersion string            `json:"old_version_id,omitempty"` // S3's id of a version that is not the newest
@@ -107,7 +107,7 @@ func (e entry) identity() identity {
 	return identity{kind: e.Kind, id: e.ID, version: e.Version}
 }
 
-// directory is an open directory of a move. Paths in its index can't escape from the directory.
+// directory is the local directory that holds an exported account. Paths in its index can't escape from it.
 type directory struct {
 	root   *os.Root
 	header header
@@ -264,7 +264,8 @@ func (d *directory) begin() (err error) {
 	return err
 }
 
-// finish ends a pass. With prune, it drops the entries that the source no longer has. Their files stay.
+// finish ends a pass over the source. If `prune` is set, it drops the index entries of items that
+// the source no longer has. Their files stay.
 func (d *directory) finish(prune bool, left []LeftOut) error {
 	folders := map[string]bool{".": true}
 	for id, e := range d.entries {
@@ -379,7 +380,7 @@ func (d *directory) add(e entry) error {
 	if err := encoder(d.journal).Encode(e); err != nil || !e.Burn {
 		return err
 	}
-	d.syncFolder(path.Dir(e.Path)) // the source has deleted this burn-after-read note
+	d.syncFolder(path.Dir(e.Path)) // the source has deleted this burn-after-read note, so this is the only copy
 	return d.journal.Sync()
 }
 

@@ -41,7 +41,7 @@ func Export(ctx context.Context, o Options) (Report, error) {
 	})
 }
 
-// withoutUser removes the user name and password from a URL. A URL may have them for a proxy.
+// withoutUser removes the user name and password from a URL. They may be there to authenticate with a proxy.
 func withoutUser(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {
@@ -79,7 +79,7 @@ func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 			return nil, err
 		}
 		for _, u := range uploads {
-			if u.Filename == "" || route == "/api/files" { // the other list has only the first name of an upload
+			if u.Filename == "" || route == "/api/files" { // /api/content lists only the first name of an upload
 				item := moving.Item{Kind: kindFile, ID: u.CID.String(), Name: u.Filename, Created: u.Uploaded, Expires: u.Expires, CID: u.CID}
 				all = append(all, entry{Item: item, ContentType: u.ContentType})
 			}

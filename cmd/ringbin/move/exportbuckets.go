@@ -21,7 +21,7 @@ const (
 	lockUntil = "X-Amz-Object-Lock-Retain-Until-Date"
 )
 
-// keptHeaders are the headers that an object keeps, beside those that begin with X-Amz-Meta-.
+// keptHeaders are the object headers that an export saves, in addition to those that begin with X-Amz-Meta-.
 var keptHeaders = []string{
 	"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Type", "Expires",
 	lockMode, lockUntil, "X-Amz-Object-Lock-Legal-Hold",

@@ -75,8 +75,8 @@ func ParseIDs(text []byte) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// thisPass reports whether the entry `was` has been saved in the current pass, before an interruption.
-// Items that can change are read only once in each pass, so that a resumed pass can finish.
+// thisPass reports whether the entry `was` was already saved in the current pass over the source, by a run
+// that was interrupted. Mutable items are read only once per pass, so that a resumed pass can finish.
 func (r *run) thisPass(was entry) bool { return was.Pass == r.dir.header.Pass }
 
 // listed69 is a paste or link in a list of Paste69.
@@ -152,7 +152,7 @@ func (r *run) fetchPaste69(ctx context.Context) error {
 	})
 }
 
-// number is an integer or a flag in any of the forms that PHP gives them: 1, "1" or true.
+// number is an integer or a boolean in any of the JSON forms that PasteWizard's PHP server sends: 1, "1" or true.
 type number int64
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -353,8 +353,8 @@ func (r *run) missBin(e entry, versions int64, reason error) error {
 	return nil
 }
 
-// savedVersions returns the number of a bin's newest saved version. It ignores versions that were
-// saved in an earlier pass than the base (version 0).
+// savedVersions returns the number of a bin's newest version in the directory. It ignores versions
+// left over from a pass before the one that saved version 0.
 func (r *run) savedVersions(e entry) int64 {
 	base, _ := r.dir.earlier(e)
 	for {

@@ -38,10 +38,10 @@ type ImportOptions struct {
 // task is an item with all its versions, oldest first.
 type task struct {
 	entries []entry
-	had     []entry // what the account has under the item's id
+	had     []entry // the versions of this item that the destination account already has
 }
 
-// importer is a run that imports.
+// importer holds the state of one import.
 type importer struct {
 	*run
 
@@ -95,7 +95,7 @@ func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
 // leaveOut reports entries as not imported, with the reason.
 func (im *importer) leaveOut(entries []entry, reason string) {
 	for _, e := range entries {
-		_ = im.record(e, false, leaveOutf("%s", reason)) // such an error ends no run
+		_ = im.record(e, false, leaveOutf("%s", reason)) // record returns nil for an error from leaveOutf
 	}
 }
 
@@ -177,8 +177,8 @@ func ofKind(tasks []task, kind moving.Kind) []task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
 }
 
-// lasts reports whether the account already has a file's content and keeps it as long as the old
-// host would. A shortfall of less than a day is ignored, because an upload adds only whole days.
+// lasts reports whether the destination account already has a file's content, and keeps it as long as the old host
+// would. Expiring less than a day earlier is accepted, because an upload extends retention only by whole days.
 func (im *importer) lasts(e entry) bool {
 	held, found := im.held[e.CID]
 	return found && e.Expires.Sub(held.Expires) < 24*time.Hour
@@ -187,7 +187,7 @@ func (im *importer) lasts(e entry) bool {
 // months returns the retention, in months, that keeps a file at least as long as the old host would.
 func (im *importer) months(e entry) int {
 	const month = monthDays * 24 * time.Hour
-	if im.lasts(e) { // it only gets another name, and more months would be charged again
+	if im.lasts(e) { // the upload only adds a name; more months would be charged again
 		return 1
 	}
 	return int(min(max(1, (e.Expires.Sub(im.began)-1)/month+1), monthsMax))
@@ -246,7 +246,8 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 		dollars(cents), dollars(has), im.limits.Account, cents-has))
 }
 
-// quotaItems returns how many items an entry counts for in a quota. Long texts count as one item per KiB.
+// quotaItems returns the number of items that an entry uses up in a quota. An entry with long
+// metadata, such as a file name, a link target or object headers, counts as one item per KiB.
 func (e entry) quotaItems() int64 {
 	length := 0
 	switch e.Kind { //nolint:exhaustive // the other kinds count as one item
@@ -335,7 +336,7 @@ func (im *importer) putItem(ctx context.Context, operator *client.Client, e entr
 		Method: http.MethodPost, Path: "/api/admin/accounts/" + url.PathEscape(im.limits.Account) + "/items",
 		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.body(append(line, '\n'), e, 0, e.CID.Size()),
 	})
-	if statusOf(err) == http.StatusNotFound { // it would be the same for all items
+	if statusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
 		return false, exitcode.With(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
 	}
 	return answer.Created, err
@@ -350,7 +351,7 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 		query.Set("filename", e.Name)
 	}
 	header := map[string]string{"X-Content-Hash": e.CID.String()}
-	// A content type with parameters was guessed by the old node. It is not sent: the new node guesses the same.
+	// If the content type has parameters, the old node guessed it. Omit it: the new node makes the same guess.
 	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
 		header["Content-Type"] = e.ContentType
 	}

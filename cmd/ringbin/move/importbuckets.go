@@ -170,14 +170,14 @@ func (im *importer) compareObject(e, had entry) error {
 
 // putObject adds a version of an object. wasPublic and isPublic report whether its old and its new bucket are public.
 func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, wasPublic, isPublic bool) error {
-	// With this header, a node answers the retry of a write as it did the first attempt.
+	// This header makes the write idempotent: a retry gets the same response as the first attempt.
 	once := map[string]string{"Amz-Sdk-Invocation-Id": rand.Text()}
 	if e.Deleted {
 		_, _, err := call(ctx, s3, client.Request{Method: http.MethodDelete, Path: objectPath(e, nil), Header: once})
 		return err
 	}
 	if e.Version == 0 {
-		once["If-None-Match"] = "*" // somebody may have written it since the list was read
+		once["If-None-Match"] = "*" // somebody may have created the object since the bucket was listed
 	}
 	sums := newPartSums(e.Size)
 	if err := im.dir.verify(e, sums); err != nil {

@@ -12,7 +12,8 @@ import (
 	"ringbin/api/paste69/naming"
 )
 
-// nameMax is the maximum length of a file name in bytes. It leaves room to add a number within the usual 255.
+// nameMax is the maximum length of a file name in bytes. It leaves room for a suffix such as " (2)"
+// within the usual limit of 255.
 const nameMax = 240
 
 // extensionMax is the longest extension, in bytes, that is preserved when a name is shortened or numbered.
@@ -21,8 +22,8 @@ const extensionMax = 20
 // deviceName matches the names that Windows keeps for devices.
 var deviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)`)
 
-// names gives files their paths in a directory. People carry exports to other systems. So the paths
-// are valid on Linux, macOS and Windows, and no two of them mean the same file on any of these.
+// names assigns paths to the files in an export directory. Exports get copied to other systems, so
+// the paths are valid on Linux, macOS and Windows, and do not collide on any of them.
 type names struct {
 	taken map[string]string // paths by their lower-case NFC form (fold); folders end in a slash
 	last  map[string]int    // the last number that was added to a file's path, by its folded form
@@ -48,7 +49,8 @@ func (n *names) reserveFolder(folder string) {
 // release frees the path of a file that was not written.
 func (n *names) release(file string) { delete(n.taken, fold(file)) }
 
-// folder reserves and returns a folder's path, with a trailing slash. The same `wish` always gets the same path.
+// folder reserves and returns a folder path, with a trailing slash, that is close to the preferred
+// path `wish`. The same `wish` always gets the same path.
 func (n *names) folder(wish string) (folder string) {
 	for part := range strings.SplitSeq(wish, "/") {
 		plain := folder + portable(part)

@@ -12,7 +12,7 @@ import (
 	"ringbin/cmd/ringbin/exitcode"
 )
 
-// itemBytes converts a quota of bytes to a number of items: one item is allowed per itemBytes.
+// itemBytes is the number of quota bytes per item: a quota of n bytes allows n/itemBytes items.
 const itemBytes = 1 << 10
 
 // Limits are the quotas of an account, as the API returns them.
@@ -55,8 +55,8 @@ func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
 	return limits, err
 }
 
-// Check returns an error if adding the unpaid content `free` and the content `paid` would exceed
-// a quota. The error names each such quota, and a command that raises the account's quota.
+// Check returns an error if adding both loads would exceed a quota. `free` is content that costs nothing, and `paid` is
+// content that is charged for. The error names each exceeded quota, and a command that raises the account's quota.
 func (l Limits) Check(free, paid Load) error {
 	var full []string
 	var used Load

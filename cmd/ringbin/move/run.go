@@ -20,7 +20,7 @@ import (
 // Limits of a run.
 const (
 	workersMax    = 8   // items under way at a time
-	perWorker     = 600 // allowed requests a minute per extra worker; more workers would only wait
+	perWorker     = 600 // one extra worker per this many allowed requests a minute; more would only wait
 	attemptsMax   = 3   // for an item whose download breaks off or is wrong
 	progressEvery = 10 * time.Second
 )
@@ -41,7 +41,7 @@ type Report struct {
 	Remarks   []string  `json:"remarks"`
 }
 
-// Count has the numbers of one kind of item. Each version counts.
+// Count has the totals of a run for one kind of item. Each version counts as one item.
 type Count struct {
 	Kind      moving.Kind `json:"kind"`
 	Copied    int         `json:"copied"`
@@ -70,7 +70,7 @@ func leaveOutf(format string, args ...any) error {
 	return itemError{error: fmt.Errorf(format, args...)}
 }
 
-// errWrongBytes is the fault of a download whose length or checksum is not the expected one.
+// errWrongBytes means that a download's length or checksum is not the expected one.
 var errWrongBytes = itemError{error: errors.New("the bytes that came are not those that the source has listed"), again: true}
 
 // statusOf returns the status of the answer that an error reports, or 0.
@@ -212,7 +212,7 @@ func (r *run) outcome() Report {
 func (r *run) take(e entry, current func(was entry) bool, download func() error) error {
 	was, found := r.dir.earlier(e)
 	if found && current(was) && r.dir.verify(was) == nil {
-		if e.Created.IsZero() { // the source describes such an item only together with its content
+		if e.Created.IsZero() { // the item's metadata comes only with a download, so keep the saved metadata
 			e = was
 		}
 		e.Path, e.CID, e.Size = was.Path, was.CID, was.Size

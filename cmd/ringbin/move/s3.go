@@ -23,7 +23,7 @@ const (
 	revokeWithin = 10 * time.Second
 )
 
-// settings are the subresources of a bucket that a move keeps, in the order in which an import sets them.
+// settings lists the bucket settings (S3 subresources) that a move copies, in the order in which an import sets them.
 var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "tagging", "notification", "policy", "acl", "publicAccessBlock"}
 
 // publicRead is stored as the "acl" setting of a public bucket. S3's ACL document is not stored,

@@ -24,7 +24,7 @@ const (
 	errorMax  = 64 << 10
 )
 
-// pacer spaces the requests of a move, retries included.
+// pacer keeps a minimum gap between the requests of a move, retries included.
 type pacer struct {
 	gap time.Duration
 
@@ -54,7 +54,7 @@ func (p *pacer) wait(ctx context.Context) error {
 
 // hold delays all requests for as long as a Retry-After header asks.
 func (p *pacer) hold(retryAfter string) {
-	until, _ := http.ParseTime(retryAfter) // else it is seconds, or missing
+	until, _ := http.ParseTime(retryAfter) // if this fails, the header is a number of seconds or is missing
 	if seconds, err := strconv.ParseInt(retryAfter, 10, 32); err == nil {
 		until = time.Now().Add(time.Duration(seconds) * time.Second)
 	}
@@ -104,8 +104,8 @@ func translate(resp *http.Response) {
 		other.Message = fmt.Sprintf("it redirects to %s://%s, and a move follows no redirect: give that URL", to.Scheme, to.Host)
 		resp.Header.Del("Location")
 	}
-	// Both APIs answer 403 when a quota is used up. Change that status, since a 403 would skip one
-	// item instead of ending the run.
+	// S3 and JSONBin answer 403 when a quota is used up. Change that status, since a 403 would skip
+	// one item instead of ending the run.
 	switch {
 	case resp.StatusCode != http.StatusForbidden:
 	case strings.HasPrefix(other.Message, "Requests exhausted"):
@@ -119,7 +119,7 @@ func translate(resp *http.Response) {
 	resp.Body = io.NopCloser(bytes.NewReader(text))
 }
 
-// bodyOf returns the body of a request, and nil for no bytes.
+// bodyOf returns a function that opens `content` as a request body. It returns nil if `content` is empty.
 func bodyOf(content []byte) func() (io.ReadCloser, int64, error) {
 	if len(content) == 0 {
 		return nil

@@ -17,7 +17,7 @@ import (
 
 const day = 24 * time.Hour
 
-// monthDays is the length of a month in days, as the price of content counts it.
+// monthDays is the length of a month in days, as used for storage prices.
 const monthDays = 30
 
 // Size reads a number of bytes: 64MiB is 64 * 2^20, and 64MB is 64 * 10^6. A plain number, which
