@@ -19,14 +19,14 @@ import (
 	"ringbin/storage/meta"
 )
 
-// A login through the OpenID Connect provider has the same result as a login with a secret: a session, or the
-// operator's cookie. Between the login's two requests the browser keeps an encrypted ticket. So any node can finish
-// the login, and a stranger who only begins logins stores nothing in the cluster.
+// A login through the OpenID Connect provider has the same result as a login with a secret: a session, or
+// the operator's cookie. While the person is at the provider, the browser keeps the login's state in an
+// encrypted ticket. So any node can finish the login, and unfinished logins store nothing in the cluster.
 
 // TicketLife is how long a person may take to log in at the OpenID Connect provider.
 const TicketLife = 15 * time.Minute
 
-// loginTickets is the purpose for which [cluster.Trust] derives the keys that encrypt tickets.
+// loginTickets is the key derivation label from which [cluster.Trust] makes the keys that encrypt login tickets.
 const loginTickets cluster.SealInfo = "ringbin/accounts/login-tickets/v1"
 
 // Purpose is the aim of a login through the provider.
@@ -55,7 +55,7 @@ type Ticket struct {
 	To      string  `json:"to"` // the page that follows the login
 
 	Attempt openid.Attempt `json:"attempt"`
-	Key     string         `json:"key,omitempty"` // for ToConnect: id of the key of the login that asked for it
+	Key     string         `json:"key,omitempty"` // for ToConnect: id of the key that the user logged in with
 	Ends    int64          `json:"ends"`          // Unix milliseconds
 }
 
@@ -67,8 +67,8 @@ func (s *Service) ProviderName(p Purpose) string {
 	return s.provider.Name
 }
 
-// requireProvider returns an error unless the caller may use the provider for the purpose p. A connected
-// identity has full access to its account. So only a caller who manages the account's keys may connect one.
+// requireProvider returns an error unless the caller may use the provider for the purpose p. Connecting a provider's
+// identity to an account gives that person full access. So ToConnect requires the right to manage the account's keys.
 func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
 	if s.ProviderName(p) == "" {
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: CodeNoProvider}
@@ -160,7 +160,8 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 	return cookie, labelOf(person), err
 }
 
-// admitIdentity returns the key of a person's identity, and stores the roles that the provider reports now.
+// admitIdentity returns the key record that represents a person who logged in at the OpenID Connect
+// provider. It also stores the person's current roles.
 func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
 	p := s.provider
 	if p.UserRole != "" && !person.Has(p.UserRole) && !person.Has(p.AdminRole) {
@@ -197,9 +198,9 @@ func (s *Service) roleMissing(person openid.Person, role string) error {
 	return &storage.Error{Op: "node.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
 }
 
-// addressOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are looked up by
-// the lower-cased address. So an address counts as unverified if lower-casing turns one of its non-ASCII letters
-// into ASCII, as with the Kelvin sign.
+// addressOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are
+// looked up by the lower-cased address. Lower-casing turns some non-ASCII letters, such as the Kelvin
+// sign, into ASCII. An address with such a letter could imitate another, so it counts as unverified.
 func addressOf(person openid.Person) (address string, verified bool) {
 	if checkEmail("node.addressOf", person.Email) != nil {
 		return "", false
@@ -217,7 +218,8 @@ func labelOf(person openid.Person) string {
 	return asName(person.Subject)
 }
 
-// asName turns a text of the provider into one that [CleanText] accepts as the name of an account or a key, or into "".
+// asName sanitizes a text from the OpenID Connect provider, so that [CleanText] accepts it as an
+// account or key name. It returns "" if nothing is left.
 func asName(text string) string {
 	name := []rune(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " "))
 	return strings.TrimSpace(string(name[:min(len(name), accountNameMax, keyNameMax)]))

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Size and lifetime of the tokens of key requests.
+// Size and lifetime of the one-time token in the link that delivers a requested API key.
 const (
 	tokenBytes = 32
 	tokenLife  = 24 * time.Hour
@@ -69,8 +69,8 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	}
 	link := strings.TrimSuffix(s.pasteBaseURL, "/") + verifyPath + token
 	if !byMail {
-		// No other log line may contain a token. The operator chose this with keys_mode.
-		// It is a warning, so that it is shown at the usual log levels.
+		// This is the only log line that may contain a token: the operator asked for it with
+		// keys_mode. It is logged as a warning, so that it is shown at the usual log levels.
 		s.logger.Warn("a key was requested; open this link to get it", "email", email, "link", link)
 		return KeyRequested{Delivery: "log"}, nil
 	}
@@ -92,9 +92,8 @@ func (s *Service) newToken(ctx context.Context, name, email string) (string, err
 	return token, err
 }
 
-// openKey makes a key without sending a mail. Nobody has verified the address, so the
-// key gets an account of its own. It gives no access to accounts of others with the same
-// address.
+// openKey makes a key without sending a mail. The e-mail address is unverified, so the key gets a
+// new account. It gives no access to existing accounts with the same address.
 func (s *Service) openKey(ctx context.Context, name, email string) (KeyRequested, error) {
 	secret := secretForms[APIPaste69].draw()
 	_, err := state.Submit[meta.Key](ctx, s.state, Caller{}, meta.OpenKey{

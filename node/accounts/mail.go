@@ -36,8 +36,8 @@ const (
 	tlsNone     = "none"
 )
 
-// SMTPConfig is the mail server that sends links to new keys. If Host is empty, the
-// node sends no mail.
+// SMTPConfig is the mail server through which users get the links to requested API keys. If Host is
+// empty, the node sends no mail.
 type SMTPConfig struct {
 	Host           string
 	Port           int // 0: the default for the TLS mode: 587 (starttls), 465 (tls) or 25 (none)
@@ -64,7 +64,7 @@ func (c SMTPConfig) Fault() (field, want string) {
 	return "", ""
 }
 
-// mailer sends links to new keys, the only mail that a node sends.
+// mailer e-mails the links with which users fetch a requested API key. A node sends no other mail.
 type mailer struct {
 	cfg    SMTPConfig
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -89,9 +89,9 @@ func newMailer(cfg SMTPConfig, dial func(ctx context.Context, network, addr stri
 
 func (m *mailer) configured() bool { return m.cfg.Host != "" }
 
-// sendLink mails the link to a key. It returns nil if the mail server has accepted the mail, and also
-// if that takes longer than mailReported: the mail is then still being sent, and a failure is logged.
-// The error is KindUnavailable (mail_failed) and contains neither the link nor the password.
+// sendLink mails the link that delivers an API key. It returns nil once the mail server has accepted the
+// mail, or after mailReported at the latest. Sending then continues in the background, and a failure is
+// logged. The error is KindUnavailable (mail_failed) and contains neither the link nor the password.
 func (m *mailer) sendLink(ctx context.Context, to, link string) error {
 	const op = "node.sendLink"
 	failed := func(err error) error {
@@ -140,7 +140,7 @@ func (m *mailer) send(msg *mail.Msg) error {
 	if err != nil {
 		return err
 	}
-	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // else only QUIT failed
+	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // a failed QUIT is no error
 		return err //nolint:wrapcheck // sendLink says what failed
 	}
 	return nil

@@ -22,7 +22,7 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 	if err := Require("node.Balance", c, Spend); err != nil {
 		return Balance{}, err
 	}
-	counted := s.state.Applied.Level() >= meta.LevelBuckets // read first: an account read earlier may lack the totals
+	counted := s.state.Applied.Level() >= meta.LevelBuckets // read before the account, or it may lack the totals
 	a, err := s.Account(ctx, c)
 	if err != nil || !counted {
 		return Balance{Cents: a.BalanceCents}, err
@@ -53,10 +53,10 @@ func monthOf(millis int64) int64 {
 	return time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 }
 
-// Months sums the ledger entries of the caller's account by month, newest month first. It
-// covers the current month and the `before` months that precede it. It reads only the newest
-// `limit` entries. The result `more` reports that it left entries out, so that the sums of the
-// last month in the list are too low.
+// Months sums the ledger entries of the caller's account by month, newest month first. The argument
+// `before` is how many months it covers besides the current one. It reads at most `limit` entries.
+// If it leaves older ones out, the result `more` is true, and the sums of the oldest month returned
+// are too low.
 func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all []Month, more bool, err error) {
 	if err := Require("node.Months", c, Spend); err != nil {
 		return nil, false, err

@@ -139,16 +139,16 @@ func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents i
 // OperatorLife is how long a login of the operator lasts.
 const OperatorLife = time.Hour
 
-// operatorLogins is the purpose for which [cluster.Trust] derives the keys that sign the
-// logins of the operator.
+// operatorLogins is the key derivation label from which [cluster.Trust] makes the keys that sign
+// the operator's login cookies.
 const operatorLogins cluster.SealInfo = "ringbin/accounts/operator-logins/v1"
 
-// OpenOperatorLogin checks the operator's token and returns the value of the cookie of a
-// login. It returns the errors of [Service.AuthenticateOperator].
+// OpenOperatorLogin checks the operator's token and returns the value of a new login cookie. It
+// returns the errors of [Service.AuthenticateOperator].
 //
 // The cookie is the login's expiry time, signed with a key that every node derives from the
-// cluster's secret. So any node accepts it, no record is needed, and it becomes invalid with
-// the secret. A single cookie can't be revoked, which is why it lasts only for OperatorLife.
+// cluster's secret. So any node accepts it without a stored record. Replacing the secret
+// invalidates it. A single cookie can't be revoked, which is why it lasts only for OperatorLife.
 func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie string, err error) {
 	if _, err := s.AuthenticateOperator(ctx, token); err != nil {
 		return "", err
@@ -156,7 +156,7 @@ func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie s
 	return s.operatorCookie()
 }
 
-// operatorCookie returns the cookie of a new login of the operator.
+// operatorCookie returns a new login cookie for the operator.
 func (s *Service) operatorCookie() (string, error) {
 	keys, err := s.trust.SealKeys("", operatorLogins)
 	if err != nil {

@@ -40,16 +40,16 @@ func kindOf(k meta.Key) KeyKind {
 type grant struct {
 	scopes  TokenScopes // in PasteWizard
 	keys    bool        // list, create and revoke the keys of all APIs, and end logins
-	money   bool        // in a login: the act Spend
+	money   bool        // in a login: manage paid uploads and see the balance (see Spend)
 	bins    bool        // in a login: what the master key of JSONBin may do
 	buckets bool        // full access to the account's buckets, except lifting object locks
 }
 
-// Act is a class of actions that a login session may be allowed. It does not apply to a
-// request that carries a key: the API that accepts the key decides what it may do.
+// Act is a class of actions that a login session may be allowed. Requests that carry an API key are
+// not checked against acts: each API decides what its keys may do.
 type Act uint8
 
-// The acts of logins.
+// The classes of actions that a login session may be allowed.
 const (
 	See        Act = iota // see pastes, notes and short links of the account, also private ones
 	Change                // create, change and delete them
@@ -58,8 +58,8 @@ const (
 	UseBuckets            // everything that a key of S3 may do
 )
 
-// May reports whether the caller's login allows an act. It is true for callers without a
-// login.
+// May reports whether the caller's login session allows a class of actions. It is always true for
+// callers without a session, such as those that send an API key.
 func (c Caller) May(a Act) bool {
 	if !c.session {
 		return true
@@ -79,7 +79,7 @@ func (c Caller) May(a Act) bool {
 	return false
 }
 
-// Require returns KindForbidden (scope_missing) unless the caller may do an act.
+// Require returns KindForbidden (scope_missing) if the caller's login session does not allow the action a.
 func Require(op string, c Caller, a Act) error {
 	if !c.May(a) {
 		return ScopeMissing(op)
@@ -99,15 +99,15 @@ func RequireSee(op string, c Caller) error {
 // login that was opened with it. Every API and every page takes the rights of its
 // callers from here.
 //
-//   - Programs keep keys in configuration files. So a key of another API logs in as a
-//     user, even if its account is an administrator. Only a token with the scope admin
-//     administers others.
+//   - Programs keep keys in configuration files. So a login with a key has only a user's
+//     rights, even if its account is an administrator. The only key that administers
+//     others is a PasteWizard token with the scope admin.
 //   - Owners hand out access keys of JSONBin. These keys allow nothing outside JSONBin.
 //   - Keys of S3 lie in the configuration of backup programs. They allow nothing outside S3.
 //   - A key of HashBin spends the account's money. It is the only key that does so in
 //     a login, and that manages the keys of all APIs.
-//   - An identity is the owner in person, and has the rights of a key of HashBin. It
-//     administers others only if the provider gave that role.
+//   - An OpenID Connect identity is the account's owner in person, and has the rights of a
+//     HashBin key. It administers others only if the provider gave it the admin role.
 var grants = map[KeyKind]struct{ request, login grant }{
 	KindHashBinKey: {request: grant{keys: true, buckets: true}, login: grant{
 		scopes: scopeRead | scopeWrite, keys: true, money: true, bins: true, buckets: true,
@@ -116,7 +116,7 @@ var grants = map[KeyKind]struct{ request, login grant }{
 	KindMasterKey:  {login: grant{scopes: scopeRead | scopeWrite, bins: true}},
 	KindAccessKey:  {},
 	KindS3Key:      {},
-	// An identity and a token allow at most their own scopes.
+	// These two entries are upper limits: callerOf keeps only the scopes that the identity or token itself has.
 	KindIdentity: {login: grant{scopes: scopeRead | scopeWrite | scopeAdmin, keys: true, money: true, bins: true, buckets: true}},
 	KindToken:    {request: grant{scopes: scopeRead | scopeWrite | scopeAdmin}, login: grant{scopes: scopeRead | scopeWrite | scopeAdmin}},
 }

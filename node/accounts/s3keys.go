@@ -35,8 +35,8 @@ const (
 	s3SecretMax  = 128 // characters
 )
 
-// reservedPrefixes are the prefixes that an S3 access key id must not have. They belong to
-// keys of other APIs, the operator's tokens, and the ids of other keys and of logins.
+// reservedPrefixes are the prefixes that an S3 access key id must not have. They are already used
+// by other APIs' keys, the operator's tokens, key ids and login ids.
 var reservedPrefixes = []string{
 	secretForms[APIHashBin].prefix, secretForms[APIPaste69].prefix, secretForms[APIPasteWizard].prefix,
 	cluster.AdminTokenPrefix, cluster.BackupTokenPrefix, "key_", "login_",
@@ -117,7 +117,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	secret := cmp.Or(k.Secret, ids.Random(s3SecretSymbols))
 	hashed := secret
 	if cmd.Chosen {
-		hashed = cmd.ID + "\x00" + secret // two accounts may choose the same secret, and must not learn of it
+		hashed = cmd.ID + "\x00" + secret // equal secrets of two accounts must not collide: that would reveal them
 	}
 	cmd.Hash = sha256.Sum256([]byte(hashed))
 	cmd.Sealed = EncryptKey(sealer, account, cmd.Hash, secret)
@@ -151,11 +151,11 @@ func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) 
 	return made.ID, err
 }
 
-// Key looks up an S3 key by its access key id, and returns its Caller and its secret. The
-// request is not authenticated until its signature has been verified with that secret. Key
-// returns KindUnauthenticated (invalid_access_key) if there is no such key, or if it is no
-// longer valid. It returns KindUnavailable (no_leader) if this node does not have the key, and
-// can't find out whether its metadata is lagging.
+// Key looks up an S3 key by its access key id, and returns its Caller and its secret. The request
+// is not authenticated until its signature has been verified with that secret. Key returns
+// KindUnauthenticated (invalid_access_key) if there is no such key, or if it is no longer valid. It
+// returns KindUnavailable (no_leader) if the key is missing from this node's metadata, and the node
+// can't confirm that this metadata is up to date.
 func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
 	const op = "node.Key"
 	invalid := Unauthenticated(op, "invalid_access_key")
@@ -189,9 +189,9 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	return s.callerOf(key, account, false), secret, nil
 }
 
-// CountUse records that a caller has used its key. Other APIs record the use when they look up
-// the key. S3 must verify the signature first, because anybody who has seen a signed URL knows
-// the access key id.
+// CountUse records the use of an S3 key, after the request's signature has been verified. Other
+// APIs record a use when they look up the key. For S3 that is too early: anybody who has seen a
+// signed URL knows the access key id.
 func (s *Service) CountUse(c Caller) {
 	if key, found, err := s.state.Applied.Key(c.Key); err == nil && found {
 		s.counts.Use(key.ID, key.LastUsed, s.state.Now())

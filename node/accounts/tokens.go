@@ -75,9 +75,9 @@ type TokenQuery struct {
 	Cursor  string
 }
 
-// managesAll reports whether the caller manages the tokens of all accounts. Other
-// callers manage the tokens of their own account, if they are in a login session with
-// the given scope. Callers without either right get KindForbidden (scope_missing).
+// managesAll reports whether the caller manages the tokens of all accounts. It returns false for a
+// login session with the given scope, which manages only its own account's tokens. All other
+// callers get KindForbidden (scope_missing).
 func managesAll(op string, c Caller, scope string) (bool, error) {
 	switch {
 	case c.Operator || c.Can(TokenAdmin):
@@ -178,7 +178,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 		p.Name = &name
 	}
 	if p.Scopes != nil && *p.Scopes == nil {
-		p.Scopes = &[]string{} // in a command nil means no change
+		p.Scopes = &[]string{} // to UpdateToken, nil would mean no change
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.UpdateToken{Number: number, Name: p.Name, Scopes: p.Scopes, RatePerMinute: p.RatePerMinute})
 	if err != nil {
@@ -208,8 +208,8 @@ func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta
 	return k, nil
 }
 
-// Creator returns the key that created a token, directly or in a login. found is false
-// if the operator created it, or if that is not known.
+// Creator returns the key with which a token was created, either in an API request or in a login session.
+// The result `found` is false if the operator created the token, or if its creator is unknown.
 func (s *Service) Creator(token meta.Key) (creator meta.Key, found bool, err error) {
 	if token.CreatedWith == "" {
 		return meta.Key{}, false, nil
@@ -217,10 +217,9 @@ func (s *Service) Creator(token meta.Key) (creator meta.Key, found bool, err err
 	return s.state.Applied.Key(token.CreatedWith)
 }
 
-// CreatedTokens returns the tokens that a token has created, directly or in logins, and
-// that still work. The operator and administrators see such tokens of all accounts.
-// Other callers see only tokens of the same account as token. The result has at most
-// createdMax tokens.
+// CreatedTokens returns the valid tokens that were created with the given token, in API requests or
+// login sessions. The operator and administrators see such tokens of all accounts. Other callers
+// see only those in the given token's account. The result has at most createdMax tokens.
 func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 	within := token.Account
 	if c.Operator || c.Can(TokenAdmin) {

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The special versions of a bin. The base precedes all others, which are numbered from 1.
+// Special version numbers of a bin. The base is the record that precedes all versions, which are numbered from 1.
 const (
 	BinBase   int64 = 0
 	BinLatest       = meta.Latest // the newest version, or the base if there is none
@@ -29,9 +29,9 @@ type NewBin struct {
 	Schema     *SchemaUsed // nil: the collection has no schema doc
 }
 
-// SchemaUsed identifies the schema doc, and its revision, that a record was validated
-// with. If the collection has a different one when the bin is stored, the result is
-// KindConflict (schema_changed) and the record must be validated again.
+// SchemaUsed identifies the JSON schema (schema doc) and revision that a record was validated with.
+// If the collection's schema changes before the bin is stored, the write fails with KindConflict
+// (schema_changed). The record must then be validated again.
 type SchemaUsed struct {
 	Doc      string
 	Revision uint64
@@ -52,10 +52,9 @@ type IfMatch struct {
 	Revisions []uint64
 }
 
-// match returns the condition in the form that the update command contains, with at most
-// meta.MatchMax revisions. A longer list can be cut, because a bin's revision grows by
-// one with each change. Revisions below current can't match any more. Of the remaining
-// ones, the lowest are the next to match.
+// match converts m to the condition for an update command, which holds at most meta.MatchMax
+// revisions. It drops revisions below the argument `current`, and keeps the lowest of the rest.
+// Those are the next that can match, because a bin's revision grows by one with each change.
 func (m *IfMatch) match(current uint64) *meta.Match {
 	if m == nil {
 		return nil
@@ -195,10 +194,9 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 	})
 }
 
-// claimUpdate returns whose quota a new record of a bin uses, and which content the record
-// replaces. Whether it replaces the latest record or becomes a further version is decided only
-// when the command is applied. claimUpdate assumes a replacement, so that the quota check
-// never refuses an update that would fit.
+// claimUpdate returns the quota claim for an update of the bin b. The new record either replaces
+// the latest one or becomes a further version, which is decided only when the command is applied.
+// The claim assumes a replacement, so that the quota check never refuses an update that would fit.
 func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
 	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
 	latest, found, err := s.state.Applied.BinVersion(b.ID, BinLatest)
@@ -243,8 +241,8 @@ func (s *Service) RenameBin(ctx context.Context, c accounts.Caller, id, name str
 	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.RenameBin{ID: id, Name: name, IfMatch: m.match(b.Revision)})
 }
 
-// ClearVersions removes all versions of a bin of the caller's account in one step.
-// With preserveLatest the newest version becomes the base first. If the bin has no
+// ClearVersions removes all versions of a bin of the caller's account in one step. If preserveLatest is
+// set, the newest version's record first replaces the bin's base record (version 0). If the bin has no
 // versions, nothing changes. It returns the same error codes as SetBinPrivacy.
 func (s *Service) ClearVersions(ctx context.Context, c accounts.Caller, id string, preserveLatest bool, m *IfMatch) (meta.Cleared, error) {
 	b, err := s.ownBin(ctx, "node.ClearVersions", c, id)

@@ -42,9 +42,9 @@ func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, 
 	return &IncomingXL{s: s, caller: c, claim: claim}, nil
 }
 
-// Read writes a record of at most limit bytes to this node's disk, in place of an earlier one.
-// Errors from reading `record` are returned unchanged if they have a Kind. It returns KindFull
-// (insufficient_storage) if the disk has too little free space.
+// Read writes a record of at most limit bytes to this node's disk, in place of an earlier one. If
+// the reader `record` fails with an error that has a [storage.Kind], Read returns it unchanged.
+// Read returns KindFull (insufficient_storage) if the disk has too little free space.
 func (in *IncomingXL) Read(ctx context.Context, record io.Reader, limit int64) error {
 	in.Close()
 	received, err := in.s.content.Receive(ctx, record, limit, -1, 0)
@@ -90,8 +90,8 @@ func (in *IncomingXL) Close() {
 	}
 }
 
-// XLBin returns an up-to-date extra-large (XL) bin of any account, like BinVersion. It returns
-// KindInvalid (xl_bin_not_found) if there is no such XL bin: JSONBin has no 404 for it.
+// XLBin returns an up-to-date extra-large (XL) bin of any account, like BinVersion. It returns KindInvalid
+// (xl_bin_not_found) if there is no such XL bin, because JSONBin's API does not answer 404 in that case.
 func (s *Service) XLBin(ctx context.Context, id string) (BinVersion, error) {
 	return s.binVersion(ctx, id, BinBase, true, xlNotFound("node.XLBin"))
 }
@@ -130,8 +130,8 @@ func xlNotFound(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "xl_bin_not_found"}
 }
 
-// OwnerOf returns the account that owns a bin of any size, or "". Use it only for the request
-// log, because this node's metadata may be outdated.
+// OwnerOf returns the account that owns a bin of any size, or "". The result may be outdated,
+// because it comes from this node's metadata. Use it only for the request log.
 func (s *Service) OwnerOf(id string) string {
 	b, found, err := s.state.Applied.Bin(id)
 	if err != nil || !found {

@@ -20,9 +20,9 @@ const (
 	deadlineZone = 5 * time.Second // content that expired less than this ago by this node's clock may still be live by the replicated clock
 )
 
-// Content is live content, ready to be read. It is an io.ReadSeeker for http.ServeContent. The
-// bytes come from any reachable copy. Short content is inline: its CID contains the bytes. Close
-// it after use. Times are in Unix milliseconds.
+// Content reads stored content. It is an io.ReadSeeker for http.ServeContent, and must be closed
+// after use. The bytes come from any reachable copy, or from the CID itself for short (inline)
+// content. Times are in Unix milliseconds.
 type Content struct {
 	CID         storage.CID // not set for content of several parts
 	ContentType string
@@ -39,12 +39,12 @@ type Content struct {
 	end    int64               // offset at which that part ends
 }
 
-// Content finds live content by its CID. Inline content, whose bytes are in the CID, is found
-// even without a reference. Content that was taken down, or is hidden because of abuse
-// reports, is never found. Content that only pastes refer to is reported as not found. Content
-// returns KindNotFound (content_not_found) if there is no such live content. It returns
-// KindUnavailable (no_leader) if this node does not have the content's record, and can't find
-// out whether its metadata is lagging.
+// Content finds content by its CID, if it has an unexpired upload. Inline content, whose bytes are
+// in the CID, is found even without a reference. Content that was taken down, or is hidden because
+// of abuse reports, is never found. Content that only pastes refer to is reported as not found. The
+// error in these cases is KindNotFound (content_not_found). It is KindUnavailable (no_leader) if
+// the content is missing from this node's metadata, and the node can't confirm that this metadata
+// is up to date.
 func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error) {
 	const op = "node.Content"
 	c := s.Open(ctx, cid, "")
@@ -78,7 +78,7 @@ func (s *Service) Open(ctx context.Context, cid storage.CID, mediaType string) *
 	return c
 }
 
-// OpenParts is Open for content that consists of several parts.
+// OpenParts is like [Service.Open], but reads several parts one after the other as one content.
 func (s *Service) OpenParts(ctx context.Context, parts []storage.CID, mediaType string) *Content {
 	c := &Content{ContentType: mediaType, ctx: ctx, open: s.openPart, parts: parts}
 	for _, cid := range parts {
@@ -117,11 +117,10 @@ func (r *inlineReader) Next() ([]byte, error) {
 
 func (r *inlineReader) Close() error { return nil }
 
-// lookUp returns the metadata record of a CID and whether the content is live. If this
-// node's metadata has the record, it returns that record at once. Before it reports that
-// there is none, it waits until this node has applied everything that was committed when
-// lookUp was called. Inline content needs no wait: its bytes are in the CID, so it is
-// served without a record. Its record matters only for its type and for takedowns.
+// lookUp returns the metadata record of a CID and whether the content is live. If the record is
+// missing, expired or about to expire, lookUp first lets this node catch up with the Raft log and
+// looks again. It never waits for inline content, whose bytes are in the CID. Such content is
+// served without a record, which matters only for its type and for takedowns.
 func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, live bool, err error) {
 	b, live, err = s.blob(cid, s.state.Now())
 	if err != nil || cid.Inline() {
@@ -145,8 +144,8 @@ func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, liv
 	return b, live, err
 }
 
-// blob returns this node's metadata record of a CID and whether the content is live at
-// the time now: it has a live upload and was not taken down.
+// blob returns this node's metadata record of a CID, and whether the content is live. Live content
+// has an upload that is unexpired at the time `now`, and was not taken down.
 func (s *Service) blob(cid storage.CID, now int64) (meta.Blob, bool, error) {
 	if storage.BugEnabled(storage.BugExpiredServed) {
 		now = 0

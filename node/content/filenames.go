@@ -19,8 +19,8 @@ func CheckFilename(name string) error {
 	return nil
 }
 
-// keptFilename returns the filename to store with an upload. During an upgrade of the cluster
-// it returns "": storing the content without its name is better than refusing it.
+// keptFilename returns the filename to store with an upload. It returns "" while the cluster's feature
+// level is too low to store filenames. Storing the content without its name is better than refusing it.
 func (s *Service) keptFilename(name string) string {
 	if s.state.Applied.Level() < meta.LevelDates {
 		return ""

@@ -40,8 +40,8 @@ func (s *Service) ReserveMemory(ctx context.Context, op string, size, sizeMax in
 	return s.records.Take(ctx, op, size, recordsWait)
 }
 
-// CommitRecord is CommitContent for callers with a JSONBin key. If the key became invalid before the
-// command was applied, it returns the error for an unknown key (see [accounts.Caller.KeyError]).
+// CommitRecord is like [CommitContent], for callers with a JSONBin key. If the key became invalid before
+// the command was applied, it returns the error for an unknown key (see [accounts.Caller.KeyError]).
 func CommitRecord[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, content []byte, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {
@@ -103,10 +103,9 @@ func (s *Service) storeRecord(ctx context.Context, content []byte) (*Stored, err
 	return kept, err
 }
 
-// ReadAll returns all bytes of some content, checked against the CID. So a note is
-// burned only if its content is intact, and a parsed record is the one that was stored.
-// ReadAll returns KindUnavailable if no copy can be read. It returns KindCorrupt if the
-// bytes do not match the CID.
+// ReadAll returns all bytes of some content, checked against the CID. Callers rely on that check
+// before they parse a bin's record, or destroy a burn-after-read note. ReadAll returns
+// KindUnavailable if no copy can be read. It returns KindCorrupt if the bytes do not match the CID.
 func (s *Service) ReadAll(ctx context.Context, cid storage.CID) ([]byte, error) {
 	content := s.Open(ctx, cid, "")
 	b := make([]byte, cid.Size())

@@ -15,7 +15,7 @@ import (
 // Claim says which account's quota a piece of free (unpaid) content counts against.
 type Claim struct {
 	Account  string       // empty: the content is anonymous
-	Replaces *storage.CID // content that loses its reference in the same step; nil: none
+	Replaces *storage.CID // old content that the same command releases; nil: none
 	Freed    int64        // bytes of other content that the new content replaces
 	// Anonymous content comes from a client without a key. It uses the daily allowance of
 	// the client's address.
@@ -31,7 +31,8 @@ func (c Claim) customer(ctx context.Context) share.Customer {
 	return share.CustomerOf(ctx)
 }
 
-// of converts c to a meta.Claim for `size` bytes. `pending` is the bytes of the account's other uploads in progress.
+// of returns c as a meta.Claim for content of `size` bytes. The argument `pending` is the total
+// size of the account's other uploads in progress.
 func (c Claim) of(size, pending int64) meta.Claim {
 	return meta.Claim{
 		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, Stranger: c.Anonymous && c.Account != "",
@@ -51,10 +52,9 @@ func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
 	return s.checkQuota(ctx, c.of(size, s.pending.of(c.Account)))
 }
 
-// claim checks, like CheckRoom, whether there is room for content that is about to be
-// sent to its owners. It also reserves that room. Until release is called, other
-// uploads of the account through this node count the content as stored. So simultaneous
-// uploads can't exceed a quota together.
+// claim reserves quota for content that is about to be sent to its owner nodes. It returns the
+// errors of CheckRoom. Until release is called, other uploads of the account through this node
+// count the content as stored. So simultaneous uploads can't exceed a quota together.
 func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(), err error) {
 	if err := s.limits.TakeBytes(c.customer(ctx), size); err != nil {
 		return nil, err
@@ -76,8 +76,8 @@ func (s *Service) notSent(ctx context.Context, c Claim, size int64) {
 	}
 }
 
-// checkQuota returns the error with which Apply would refuse the content for lack of
-// quota.
+// checkQuota checks the quota in advance. It returns the error that the state machine would return
+// on Apply.
 func (s *Service) checkQuota(ctx context.Context, c meta.Claim) error {
 	err := s.state.Applied.CheckQuota(c)
 	if storage.KindOf(err) != storage.KindFull {
@@ -102,8 +102,8 @@ var quotaTexts = map[string]string{
 	"free_quota_answers":    "Too many answers to Idempotency-Keys are stored, each for 7 days: wait, or send the request without such a key",
 }
 
-// ExplainQuota adds a message for the client to an out-of-quota error. Errors from Apply have
-// no text, since they are part of the replicated state.
+// ExplainQuota adds a message for the client to an out-of-quota error. The state machine's errors
+// have no message, because they are part of the replicated state.
 func ExplainQuota(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || e.Kind != storage.KindFull || e.Text != "" {
@@ -162,8 +162,8 @@ type order struct {
 	held func(meta.Account) (bool, error)
 }
 
-// affords checks balance and quota before the bytes are sent to their owners. Most
-// uploads that Apply would refuse thus fail before they cost bandwidth and disk space.
+// affords checks the account's balance and quota before an upload is sent to its owner nodes. So
+// most uploads that the state machine would refuse fail before they cost bandwidth and disk space.
 func (s *Service) affords(ctx context.Context, o order) error {
 	refusal, err := s.refusal(o)
 	if err != nil || refusal == nil {
@@ -180,9 +180,8 @@ func (s *Service) affords(ctx context.Context, o order) error {
 	return ExplainQuota(refusal)
 }
 
-// refusal returns the error with which Apply would refuse the upload for lack of
-// balance or quota, judged by this node's metadata. It is nil if Apply would accept the
-// upload.
+// refusal predicts from this node's metadata whether the state machine would refuse an upload for
+// lack of balance or quota. Its first result is that error, or nil.
 func (s *Service) refusal(o order) (refusal, err error) {
 	account, err := s.accounts.ByID(o.caller.Account)
 	if err != nil {
@@ -206,8 +205,8 @@ func (s *Service) refusal(o order) (refusal, err error) {
 }
 
 // checkCost returns KindConflict (max_cost_exceeded) if the upload would cost more than its client
-// allows. It uses the present price, which the operator may change before the upload is committed. A
-// request that was carried out before costs nothing.
+// allows. It uses the present price, which the operator may change before the upload is committed.
+// A retry of a finished request (same Idempotency-Key) costs nothing.
 func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, idem *meta.Idempotency) error {
 	if in.u.CostMax == nil {
 		return nil

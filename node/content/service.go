@@ -18,8 +18,8 @@ import (
 	"ringbin/storage/replica"
 )
 
-// Confirm asks a node, which may be this one, whether it has a blob. If it has (`held`), r is
-// a new receipt: the node's confirmation that it stores the blob.
+// Confirm asks a node, which may be this one, whether it has a blob. If so, the result `held` is
+// true, and r is a new receipt: the node's confirmation that it stores the blob.
 type Confirm func(ctx context.Context, id storage.NodeID, cid storage.CID) (r storage.Receipt, held bool, err error)
 
 // Service stores, finds and serves content.

@@ -29,7 +29,7 @@ const (
 	commitTries      = 2 // a commit is proposed a second time if the owners' confirmations of their copies became invalid
 )
 
-// Upload is what a client sends about an upload before its body.
+// Upload holds the parameters of an upload that are known before its body is read.
 type Upload struct {
 	CID           *storage.CID // nil: computed from the body
 	ContentLength int64        // announced size in bytes; -1: none
@@ -114,7 +114,7 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
 	if days == 0 {
 		if answered, err := s.answered(idem); err != nil || answered {
-			return err // Commit compares the requests
+			return err // Commit checks that it is the same request
 		}
 	} else if r, found, err := state.Replay[meta.UploadResult](s.state, idem); err != nil {
 		return err
@@ -148,9 +148,9 @@ func (s *Service) answered(idem *meta.Idempotency) (bool, error) {
 }
 
 // checkDeclared checks balance and quota for a body of unknown CID, if the client declared its
-// size. The content may cost less if the account has it already, but that is impossible if the
-// account stores fewer bytes in total. With an Idempotency-Key nothing is checked: the request
-// may be a repetition, which costs nothing.
+// size. Content that the account already has may cost less. So an upload is refused only if it is
+// larger than everything the account stores. A request with an Idempotency-Key skips this check,
+// because it may be a retry, which costs nothing.
 func (in *Incoming) checkDeclared(ctx context.Context) error {
 	size := in.u.ContentLength
 	if err := CheckSize("node.Upload", in.s.state.Settings().MaxUploadBytes, size); err != nil {
@@ -192,9 +192,9 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 	return nil
 }
 
-// Commit stores the reference and charges for it, or does neither. If the client
-// declared no useful content type, Commit guesses one from the first bytes. replayed
-// reports that an earlier request with the same Idempotency-Key did the work.
+// Commit records the upload in the metadata and charges the account, in one atomic step. If the
+// client declared no useful content type, Commit guesses one from the first bytes. The result
+// `replayed` reports that an earlier request with the same Idempotency-Key did the work.
 func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r meta.UploadResult, replayed bool, err error) {
 	s := in.s
 	if in.kept != nil {
@@ -236,8 +236,8 @@ func (in *Incoming) Close() {
 	in.close = nil
 }
 
-// Put is Begin, Read and Commit for an upload whose CID, days and type are known
-// before its body.
+// Put calls Begin, Read and Commit in turn. It is for an upload whose CID, retention and content
+// type are known before its body is read.
 func (s *Service) Put(ctx context.Context, c accounts.Caller, u Upload, body io.Reader, contentType string) (r meta.UploadResult, replayed bool, err error) {
 	in, err := s.Begin(ctx, c, u)
 	if err != nil {
@@ -274,8 +274,8 @@ func CheckSize(op string, limit, size int64) error {
 	return nil
 }
 
-// CheckLeader returns KindUnavailable (no_leader) if there is no leader, so that an
-// upload could not be committed.
+// CheckLeader returns KindUnavailable (no_leader) if the cluster has no leader. An upload could
+// then not be committed.
 func (s *Service) CheckLeader() error {
 	if s.state.Leaderless() {
 		return state.NoLeader("node.Upload", nil)
@@ -322,8 +322,8 @@ func (s *Service) Receive(ctx context.Context, body io.Reader, limit, declared i
 	return &Received{File: kept, Head: h.head}, nil
 }
 
-// Stored is content that enough of its owners have stored, but to which no record
-// refers yet.
+// Stored is content that a write quorum of its owner nodes has stored. No metadata record refers to
+// it yet.
 type Stored struct {
 	CID      storage.CID
 	receipts []storage.Receipt
@@ -346,9 +346,9 @@ func (s *Service) Store(ctx context.Context, c Claim, received *Received) (*Stor
 	return stored, err
 }
 
-// StoreKnown is like Store for content that the cluster probably has, such as a copied object.
-// It asks the owner nodes first, and sends the bytes only if too few have them. The argument
-// `again` opens the bytes for that. The caller calls release once the content is committed.
+// StoreKnown is like Store for content that the cluster probably has, such as a copied object. It
+// asks the owner nodes first, and sends the bytes only if too few have them. It then calls the
+// argument `again` to open them. The caller calls release once the content is committed.
 func (s *Service) StoreKnown(
 	ctx context.Context, c Claim, cid storage.CID, again func(context.Context) (io.ReadCloser, error),
 ) (stored *Stored, release func(), err error) {
@@ -477,9 +477,9 @@ func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receip
 	return receipts
 }
 
-// keepCopies keeps the owner nodes from erasing uploaded content, by renewing their receipts
-// periodically until stop is called. Owners erase bytes that have had neither a reference nor an
-// upload for a while. A client may take longer than that to send the form fields after its content.
+// keepCopies asks the owner nodes periodically to confirm uploaded content, until stop is called.
+// Otherwise they would erase it after a while, because no record refers to it yet. This is needed
+// for a client that is slow to send the form fields after its content.
 func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func()) {
 	if cid.Inline() {
 		return func() {}

@@ -22,8 +22,8 @@ import (
 const (
 	usesEvery     = 30 * time.Second // between writes if only keys were used
 	flushShortest = 10 * time.Millisecond
-	saltDays      = 1                // in days; an older day's salt was erased, and the day gets no new one
-	outcomeKept   = 10 * time.Minute // time, by the replicated clock, for which the metadata certainly remembers a request id
+	saltDays      = 1                // days after which a day's salt is erased for good
+	outcomeKept   = 10 * time.Minute // how long the metadata surely keeps a request id, by the replicated clock
 )
 
 // Counts collects views, clicks and last uses of keys in memory. About once a second it
@@ -61,8 +61,8 @@ type Counts struct {
 	NotesMade, NotesBurned     atomic.Int64
 }
 
-// sending is the state of a command that is being proposed. It gets its request id
-// when it is first proposed.
+// sending tracks a command across the attempts to propose it. The command gets its request id at
+// the first attempt.
 type sending struct {
 	header  meta.Header
 	since   int64 // the cluster's running time when it was first proposed
@@ -133,8 +133,8 @@ func signal(ch chan struct{}) {
 	}
 }
 
-// Use records that a key or login is used now. The argument `written` is the last use that is
-// already stored in the metadata. Both times are in Unix milliseconds.
+// Use records that a key or login was used at the time `now`. The argument `written` is the last
+// use that is already stored in the metadata. Both times are in Unix milliseconds.
 func (c *Counts) Use(id string, written, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,9 +225,8 @@ func (c *Counts) FlushLast(ctx context.Context) {
 	c.flush(ctx)
 }
 
-// flush writes everything that was counted before the call, but views of notes only if
-// they are due. It reports whether all counts were written. The next flush writes the
-// others.
+// flush writes everything that was counted before the call, but views of notes only if they are
+// due. It reports whether all counts were written. If not, the next flush writes the rest.
 func (c *Counts) flush(ctx context.Context) bool {
 	select {
 	case c.turn <- struct{}{}:
@@ -342,8 +341,8 @@ func (c *Counts) send(ctx context.Context) bool {
 		c.flushed.Add(events)
 		return true
 	case storage.CodeOf(res.Err) == "too_late" && (!f.unknown || c.state.Applied.Times().Running < f.since+outcomeKept.Milliseconds()):
-		// The command was not carried out, or the metadata would still remember its request id. So it
-		// is safe to propose it again under a new id.
+		// No earlier attempt was applied: otherwise the metadata would still have its request id.
+		// So it is safe to propose the command again under a new id.
 		*f = sending{}
 		return false
 	}

@@ -101,8 +101,8 @@ func (v *noteViews) take() []meta.ViewCount {
 	return taken
 }
 
-// settle subtracts a command's views from the pending views (F), once this node has applied or
-// dropped the command.
+// settle subtracts a command's views from each note's pending count. It is called once this node
+// has applied or dropped the command.
 func (v *noteViews) settle(done []meta.ViewCount) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -113,9 +113,9 @@ func (v *noteViews) settle(done []meta.ViewCount) {
 	}
 }
 
-// forget removes a note's entry when all its views are settled. The note must have
-// ended, or the metadata must have reached the highest number shown. If the note's
-// metadata can't be read, the entry stays.
+// forget removes a note's entry once none of its views is waiting to be written. The note must also
+// have ended, or its stored view count must have reached the highest count that a reader saw. If
+// the note's metadata can't be read, the entry stays.
 func (v *noteViews) forget(hash string, e *viewed) {
 	if e.fresh+e.pending > 0 {
 		return

@@ -139,8 +139,8 @@ func (t *tally) addName(names *map[string]int64, name string) {
 	(*names)[name]++
 }
 
-// command returns the command that writes the tally. It leaves out visitors of days
-// without a salt.
+// command returns the Raft command that writes the tally. Visitors' addresses are hashed with the
+// salt of their day. They are left out if that day has no salt.
 func (t *tally) command(salts map[int32][32]byte) meta.AddCounts {
 	var cmd meta.AddCounts
 	for id, n := range t.views {

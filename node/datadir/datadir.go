@@ -35,8 +35,8 @@ const (
 	Logs         = "logs"
 	Spool        = "spool"
 
-	// Formats of node.json. The first released version accepts only FormatReleased, so it refuses
-	// to start once the cluster has a feature level that it does not support.
+	// Formats of node.json. The first release of ringbin accepts only FormatReleased. Writing FormatLeveled
+	// keeps that release from starting in a cluster whose feature level it does not support.
 	FormatReleased = 1
 	FormatLeveled  = 2 // the cluster's feature level was raised
 )
@@ -56,8 +56,8 @@ type Identity struct {
 	Format      int            `json:"format"`
 	Node        storage.NodeID `json:"node_id"`
 	Incarnation uint64         `json:"incarnation"`
-	// Cluster is set once this node's Raft log contains its membership. A node with a Cluster but
-	// without a Raft log has lost the record of its Raft vote, and becomes a new node (invariant I15).
+	// Cluster is the cluster's id. It is set once this node's Raft log contains its membership. If it is set but the
+	// Raft log is gone, the node has forgotten its Raft vote. It then becomes a new node (invariant I15).
 	Cluster string `json:"cluster_id,omitempty"`
 	// Promise is the only set of nodes with which this node will ever bootstrap a
 	// cluster.
@@ -70,9 +70,9 @@ type Identity struct {
 	Join *string `json:"join,omitempty"`
 	// WrongJoin is a --join option whose addresses belong to another cluster.
 	WrongJoin string `json:"wrong_join,omitempty"`
-	// Removed are the members that a recovery removed. The metadata lists them too, but only after
-	// it has applied the Raft log. Until then the node uses this list. It also has the node's own
-	// id, once the node has learned of its own removal.
+	// Removed lists the members that a cluster recovery removed. The node uses this list at
+	// startup, until the Raft log is applied and the metadata lists them too. A node that learns of
+	// its own removal adds its own id.
 	Removed []storage.NodeID `json:"removed,omitempty"`
 	// SecretMarks are fingerprints of the cluster secrets with which this node last reached a
 	// leader, see [cluster.Trust.Marks]. The list is empty if an older version ran here last.
@@ -150,17 +150,17 @@ func (d *Dir) read() error {
 	return err
 }
 
-// checkLosses checks whether a member has lost directories. Without its Raft log it
-// becomes a new node. Without its blobs it gets a new incarnation, a number that makes
-// its earlier confirmations of copies invalid.
+// checkLosses checks whether a member has lost directories. Without its Raft log it becomes a new
+// node. Without its blobs it increments its incarnation number, which invalidates its earlier
+// confirmations that it stores copies.
 func (d *Dir) checkLosses() error {
 	if d.id.Cluster == "" {
 		return nil
 	}
 	if !d.Exists(Raft) {
-		// Remove the metadata too. The new node may join a cluster that does not have the
-		// epoch of this metadata. A new epoch begins when an operator recovers a cluster
-		// without a majority, or restores a backup.
+		// Remove the metadata too, because its history (epoch) may differ from that of the cluster
+		// which the new node joins. A new epoch begins when an operator recovers a cluster without
+		// a majority, or restores a backup.
 		if err := d.fs.RemoveAll(d.Path(Meta)); err != nil && !isNotExist(err) {
 			return storage.E("node.checkLosses", storage.KindInternal, err)
 		}
@@ -206,8 +206,8 @@ func RemovedFrom(path string) (cluster string, removed bool) {
 	return d.id.Cluster, slices.Contains(d.id.Removed, d.id.Node)
 }
 
-// RejoinSteps returns instructions for the operator of a node that can't continue as its old
-// member. They make it join as a new member.
+// RejoinSteps returns instructions for the operator on how to make a node join its cluster again as
+// a new member. They are for a node that can't continue under its old id.
 func RejoinSteps(path string) string {
 	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/recovery.md)", path)
 }
@@ -229,8 +229,8 @@ func (d *Dir) Identity() Identity {
 	return d.id
 }
 
-// Update changes the identity and returns once the change is durable. After an error the identity
-// is the old one, so that callers notice that the change is still missing.
+// Update changes the identity and returns once the change is durable. After an error it restores
+// the old identity in memory, so that callers see that the change is still missing.
 func (d *Dir) Update(change func(*Identity)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -277,8 +277,8 @@ func (d *Dir) Close() error {
 	return storage.Wrap("node.closeDataDir", storage.KindInternal, d.lock.Close())
 }
 
-// NewNodeID returns a new id with 80 random bits. Certificates contain it as a DNS
-// name, hence the lower-case base32.
+// NewNodeID returns a new id with 80 random bits. It is in lower-case base32, because certificates
+// contain it as a DNS name.
 func NewNodeID() storage.NodeID {
 	b := make([]byte, 10)
 	_, _ = rand.Read(b) // never fails: crypto/rand ends the process instead
@@ -321,10 +321,9 @@ const (
 	othersBits = 0o077
 )
 
-// Protect removes the rights of other users from the data directory and from the
-// cluster secret that the node made in it. An administrator, a restore or a copy may
-// have given them. Callers only log the error, since a node also runs in a directory
-// whose mode it can't change.
+// Protect removes other users' permissions from the data directory, and from the cluster secret
+// that the node made in it. An administrator, a restore or a copy may have loosened the modes.
+// Callers only log the error, since a node also runs in a directory whose mode it can't change.
 func (d *Dir) Protect() error {
 	if vfs.Root(d.fs) != vfs.Default {
 		return nil // a file system in memory has no modes

@@ -22,11 +22,11 @@ import (
 // Sizes and times of the ballast.
 const (
 	BallastFile     = "ballast"
-	ballastMax      = 1 << 30 // default size, unless 1 % of the volume is less
+	ballastMax      = 1 << 30 // the default size is the lesser of this and 1 % of the volume
 	ballastPercent  = 1
 	ballastEvery    = time.Second
 	ballastPiece    = 1 << 20 // bytes written at a time where space can't be reserved
-	ballastRoomFold = 2       // the ballast is created again when this many times its size is free above the floor, below which uploads are refused
+	ballastRoomFold = 2       // ballast sizes that must be free above the upload floor to recreate it
 )
 
 // Ballast is a file that only reserves disk space. Uploads are refused when free space
@@ -37,7 +37,7 @@ const (
 // Without its ballast the node refuses content. It creates the file again by itself
 // when there is enough free space.
 type Ballast struct {
-	fs     vfs.FS // must not be the file system that calls Release when the disk is full
+	fs     vfs.FS // must not be the wrapper that calls Release when the disk is full
 	path   string
 	bytes  int64 // size of the file; 0: no ballast
 	logger *slog.Logger
@@ -47,9 +47,9 @@ type Ballast struct {
 	in atomic.Bool // the file exists; changes only while mu is held
 }
 
-// OpenBallast creates the file. If the disk is full it deletes the file instead, since
-// a database may need the space before it can even be opened. wanted is the size in
-// bytes. If it is negative, the size depends on the volume's; 0 means no ballast.
+// OpenBallast creates the ballast, a file that reserves disk space. If the disk is full it deletes
+// the file instead, since a database may need that space to open. The argument `wanted` is the size
+// in bytes. A negative value derives the size from the volume's size, and 0 means no ballast.
 func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ballast, error) {
 	const op = "node.OpenBallast"
 	b := &Ballast{fs: fs, path: path, logger: logger}
@@ -165,8 +165,8 @@ func (b *Ballast) Attach(full func(bool)) {
 	}
 }
 
-// IsOut reports whether the ballast is missing although the node should have one. It never waits
-// for the disk, because each status that a node reports to its peers contains the result.
+// IsOut reports whether the ballast is missing although the node should have one. It must not wait
+// for the disk, because it is called for each status that the node reports to its peers.
 func (b *Ballast) IsOut() bool { return b.bytes > 0 && !b.in.Load() }
 
 // Values of the last byte of the file. It records whether the file system reserved the
@@ -176,9 +176,9 @@ const (
 	ballastFilled   byte = 2
 )
 
-// write creates the file. It writes the last byte last, so a file of the full size
-// is complete. Some file systems report success for a reservation and reserve
-// nothing; there it fills the file with data.
+// write creates the ballast file. It writes the last byte last, so a file of the full size is
+// complete. Some file systems report a successful preallocation but reserve nothing. There it fills
+// the file with data.
 func (b *Ballast) write() error {
 	f, err := b.fs.OpenReadWrite(b.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -214,8 +214,8 @@ func (b *Ballast) reserved(st vfs.FileInfo) bool {
 	return known && bytes >= b.bytes
 }
 
-// isFilled reports whether the existing ballast was filled with data. Some file
-// systems count the blocks of such a file late or never.
+// isFilled reports whether the existing ballast was filled with data, according to its last byte.
+// The file's block count can't show that, because some file systems update it late or never.
 func (b *Ballast) isFilled() bool {
 	f, err := b.fs.Open(b.path)
 	if err != nil {

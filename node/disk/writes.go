@@ -59,8 +59,8 @@ func (w *Writes) Usual() time.Duration {
 	return took[len(took)/2]
 }
 
-// Slow returns how many of the newest writes were slow in the last minute. It returns 0 unless the
-// median write is slow, too.
+// Slow returns how many of the newest writes took at least writeSlow and ended in the last minute.
+// It returns 0 unless the median write is that slow, too.
 func (w *Writes) Slow() (n int64) {
 	if w.Usual() < writeSlow {
 		return 0

@@ -16,7 +16,7 @@ type Holdings struct {
 	ToErase Holding // the next pass erases them; moved copies only after their new owners have confirmed good copies
 }
 
-// Holding is the number, the size and the CIDs of some copies.
+// Holding sums up the copies of blobs that a node keeps for one reason.
 type Holding struct {
 	Blobs, Bytes int64
 	CIDs         []storage.CID // at most holdingMax
@@ -35,9 +35,9 @@ func (h *Holding) add(cid storage.CID) {
 	}
 }
 
-// Count checks all copies in the store of a node, and counts them by the reason why the
-// node has them. After a long enough time without changes, all copies are live or
-// within the deletion grace period.
+// Count checks all copies in the store of a node, and counts them by the reason why the node has
+// them. In a cluster that has been idle for long enough, only Holdings.Live and Holdings.Grace have
+// copies.
 func Count(ctx context.Context, self storage.NodeID, store *storage.Store, fsm *meta.FSM) (Holdings, error) {
 	var all Holdings
 	for after := (*storage.CID)(nil); ; {

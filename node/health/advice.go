@@ -181,8 +181,8 @@ func Codes() []string { return slices.Sorted(maps.Keys(advice)) }
 // AdviceFor returns the advice for a reason's code; it is empty for an unknown one.
 func AdviceFor(code string) Advice { return advice[code] }
 
-// Advise returns the advice for a reason of this report, and whether there is any. Other reasons
-// in the report can rule out a step that would otherwise help.
+// Advise returns the advice for a reason code in this report, and whether there is any. It changes
+// the advice if another problem in the report would make the usual steps fail.
 func (h Health) Advise(code string) (Advice, bool) {
 	a, ok := advice[code]
 	has := func(other string) bool {

@@ -24,8 +24,8 @@ type Health struct {
 	Lost []string `json:"lost,omitempty"`
 }
 
-// Reason is one thing that makes the node unready, or one safety margin that is lost (invariant
-// I18).
+// Reason is one problem in a health report: the node is not ready, or a safety margin is lost
+// (invariant I18).
 type Reason struct {
 	Code  string    `json:"code"` // one of the Code constants
 	Text  string    `json:"text"`
@@ -76,8 +76,8 @@ const (
 	CodeDiskSoon     = "disk_filling"         // a disk will soon reach its minimum of free space
 )
 
-// Advisory are the codes of reasons that do not degrade the status. A clock jump is among
-// them, because a cluster that is switched off every night always has one.
+// Advisory lists the reason codes that do not degrade the health status. CodeClockJump is among
+// them, because a cluster that is switched off every night always reports it.
 var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeDiskSoon, CodeLinks}
 
 // byItself lists the reason codes that need no action of the operator. They clear by themselves, or are only a
@@ -101,9 +101,9 @@ type DownMember struct {
 	Name  string    `json:"name"`
 	RPC   string    `json:"rpc"`
 	Since time.Time `json:"since"` // when the reporting node first had no answer
-	// Replace is the command that starts a new node in its place. DIR and FILE
-	// stand for paths on the new machine. Without a majority of the voters no node can
-	// join, and Replace is empty.
+	// Replace is the shell command that starts a new node in this member's place. In it, DIR and
+	// FILE are placeholders for paths on the new machine. Without a majority of the voters no node
+	// can join, and Replace is empty.
 	Replace string `json:"replace"`
 	// OtherSecret is set if the member had another cluster secret when it was last reached.
 	OtherSecret bool `json:"secret_differs,omitempty"`
@@ -138,12 +138,14 @@ func OtherSecretReasons(down []DownMember) []Reason {
 	}}
 }
 
-// jumpShown is how far the cluster's date may be ahead of its settled date (see [clock.Times]) before
-// health reports a clock jump. Restarts and short outages of a whole cluster cause a smaller difference.
+// jumpShown is the threshold for reporting a clock jump. It is compared with how far the cluster's
+// date is ahead of its settled date, which lags behind jumps (see [clock.Times]). Restarts and
+// short outages of a whole cluster stay below it.
 const jumpShown = time.Hour
 
-// JumpReasons returns a health reason if the nodes' clocks have jumped ahead together. Records
-// that expired because of the jump are removed after twice the duration `proof` at the latest.
+// JumpReasons returns a health reason if the nodes' clocks have jumped ahead together. The argument
+// `proof` is how long the clocks must agree on a new date before it is trusted. Records that
+// expired by the jump are removed within twice that time.
 func JumpReasons(now clock.Times, proof time.Duration) []Reason {
 	ahead := time.Duration(now.Date-now.Settled) * time.Millisecond
 	if ahead <= jumpShown {

@@ -17,14 +17,14 @@ type Unreachable struct {
 	of     map[storage.NodeID]unreachableMember
 }
 
-// passedMax limits how much of the time between two checks counts as time without an
-// answer.
+// passedMax is the most that one health check adds to a member's downtime, however long ago the
+// previous check was.
 const passedMax = 14 * time.Second
 
-// unreachableMember records how long one member has not answered. The field `watched` decides
-// when a new node may replace the member. A new leader counts from zero, since it may reach
-// members that its predecessor could not. Time without checks, as in a paused virtual machine,
-// does not count.
+// unreachableMember records how long one member has not answered. A new node may replace the member
+// once the field `watched` is long enough. A new leader counts that time from zero, since it may
+// reach members that its predecessor could not. Time without checks, as in a paused virtual
+// machine, does not count.
 type unreachableMember struct {
 	since   time.Time     // when this node first had no answer
 	term    uint64        // Raft term in which this node led during the checks; 0: it did not lead
@@ -33,9 +33,9 @@ type unreachableMember struct {
 	otherSecret bool
 }
 
-// Record stores the result of a health check of all other members. A member that does
-// not answer but still gossips is not dead. term is the term in which this node is the
-// leader, or 0. otherSecret reports whether the check found another cluster secret.
+// Record stores the result of a health check of all other members. A member that does not answer
+// but still gossips does not count as dead. The argument `term` is the Raft term in which this node
+// leads, or 0. The callback `otherSecret` reports whether a member has a different cluster secret.
 func (s *Unreachable) Record(now time.Time, term uint64, members []storage.NodeID, answers, gossips, otherSecret func(storage.NodeID) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,9 +88,9 @@ func (s *Unreachable) DeadFor(id storage.NodeID, term uint64) time.Duration {
 	return 0
 }
 
-// CompareStates finds an index of the Raft log for which this node and others have reported
-// the hash of their replicated state. The result `agree` counts the nodes with this node's
-// hash, itself included. `differ` counts the nodes of the largest group that has another hash.
+// CompareStates detects diverged nodes, by comparing hashes of the replicated state at the same
+// Raft log index. The result `agree` counts the nodes with this node's hash, itself included.
+// `differ` counts the nodes of the largest group that has another hash.
 func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at uint64, agree, differ int) {
 	for _, pick := range []func(peer.Status) (uint64, [32]byte){
 		func(s peer.Status) (uint64, [32]byte) { return s.CheckIndex, s.CheckHash },
@@ -119,8 +119,8 @@ func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at
 	return 0, agree, 0
 }
 
-// TakesContent reports whether a node has room for content: its free space is at least
-// floor bytes.
+// TakesContent reports whether a node has room for content. It needs at least `floor` bytes of free
+// space, and must not have deleted its ballast (the file that reserves disk space).
 func TakesContent(st peer.Status, floor int64) bool {
 	return !st.BallastOut && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }

@@ -120,9 +120,9 @@ func MissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (mi
 	return missing, "limits that a new cluster has are not set: ringbin settings set" + set.String()
 }
 
-// PrivateNetworks are the default trusted proxies of a node behind a TLS terminator: loopback,
-// RFC 1918 and RFC 4193. Without them, all visitors would have the address of the proxy, and
-// share one rate limit.
+// PrivateNetworks are the loopback and private networks (RFC 1918, RFC 4193). By default, a node
+// behind a TLS terminator trusts proxies in them. Otherwise all visitors would have the address of
+// the proxy, and share one rate limit.
 var PrivateNetworks = []netip.Prefix{
 	netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128"),
 	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),

@@ -57,12 +57,12 @@ func IsAlphanumeric(s string) bool {
 	return true
 }
 
-// Fits reports whether a text can be an id of n symbols. Callers refuse other texts
-// without asking the leader.
+// Fits reports whether id consists of exactly n letters and digits. Callers use it to refuse
+// malformed ids without asking the leader.
 func Fits(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
 
-// Possible is like Fits, but also accepts imported ids, which may have another format. It looks those
-// up in this node's metadata only, so that requests for arbitrary paths do not reach the leader.
+// Possible reports whether id has n letters and digits, or is an imported id of another format. It looks for
+// imported ids only in this node's metadata, so that requests for arbitrary paths do not reach the leader.
 func Possible(applied *meta.FSM, id string, n int) bool { return Fits(id, n) || applied.Issued(id) }
 
 // New returns a new id, with a prefix that names the kind of thing: user, key.
@@ -89,8 +89,8 @@ func Request(now int64) (id meta.RequestID) {
 	return id
 }
 
-// Draw calls create with random ids of n symbols until one is not taken, at most drawsMax times.
-// It skips reserved ids, and texts that are also valid CIDs. The argument `reserved` may be nil.
+// Draw calls `create` with a random id of n symbols. It retries with a new id after the error id_taken, for at most
+// drawsMax draws. It skips reserved ids, and texts that are also valid CIDs. The argument `reserved` may be nil.
 func Draw[T any](op string, n int, reserved func(id string) bool, create func(id string) (T, error)) (T, error) {
 	var v T
 	err := error(&storage.Error{Op: op, Kind: storage.KindConflict, Code: "id_taken"})
@@ -106,9 +106,9 @@ func Draw[T any](op string, n int, reserved func(id string) bool, create func(id
 	return v, err
 }
 
-// DrawPart is for ids that consist of a time and a random part. It calls create with random
-// parts until the id is not taken. The first draw nearly always succeeds: the part has 48
-// bits, and the account rarely has another id with the same time.
+// DrawPart calls `create` with the random part of an id that consists of a time and such a part. It
+// retries with a new part after the error id_taken. The first draw nearly always succeeds: the part
+// has 48 bits, and the account rarely has another id with the same time.
 func DrawPart[T any](create func(part meta.RandomID) (T, error)) (v T, err error) {
 	for range drawsMax {
 		var part meta.RandomID

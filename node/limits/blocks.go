@@ -19,7 +19,7 @@ type block struct {
 
 	left  int64     // requests
 	until time.Time // end of the minute or month
-	spent int64     // value of the limit when it was found to be used up for this period; 0: it was not
+	spent int64     // the limit that was used up in this period; 0: not used up
 }
 
 func newBlock() block { return block{turn: make(chan struct{}, 1)} }
@@ -35,9 +35,9 @@ func (b *block) lock(ctx context.Context) error {
 
 func (b *block) unlock() { <-b.turn }
 
-// take uses one request of the block. If none is left, it calls reserve, which must set b.left
-// and b.until. If reserve gets nothing, the limit is used up. take then returns false until
-// the minute or month ends or the limit changes.
+// take uses up one of the reserved requests. If none is left, it calls the argument `reserve`,
+// which must set b.left and b.until. If that yields no requests, the limit is used up. Later calls
+// then return false until the minute or month ends or the limit changes.
 func (b *block) take(now time.Time, limit int64, reserve func() error) (admitted bool, err error) {
 	if !b.until.After(now) {
 		b.left, b.spent = 0, 0
@@ -55,8 +55,8 @@ func (b *block) take(now time.Time, limit int64, reserve func() error) (admitted
 	return true, nil
 }
 
-// blocksPerNode is the number of blocks into which a node's share of a monthly quota is divided.
-// Reserving a block costs one Raft command. A crash loses at most one block per account.
+// blocksPerNode is the number of batches (blocks) in which a node reserves its share of an account's monthly
+// request quota. Reserving a block costs one Raft command. A crash loses at most one block per account.
 const blocksPerNode = 100
 
 // requestBlocks holds, for each account, the requests to JSONBin that this node has reserved

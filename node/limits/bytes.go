@@ -12,10 +12,10 @@ import (
 // Even small content takes room in the metadata of every node.
 const contentBytesMin = 1 << 10
 
-// TakeBytes counts content of size bytes that a client without a key is about to store through
-// this node. It returns KindRateLimited, with details limit and scope and with RetryAfter, if
-// the day's allowance is used up. customer is the client; if it is zero, there is no limit. A
-// client that has used none of its allowance may store one piece of content of any size.
+// TakeBytes charges `size` bytes to the daily upload allowance of an anonymous client on this node.
+// It returns KindRateLimited, with details limit and scope and with RetryAfter, if the day's
+// allowance is used up. The zero Customer has no limit. A client that has used none of its
+// allowance may store one piece of content of any size.
 func (s *Service) TakeBytes(customer share.Customer, size int64) error {
 	size = max(size, contentBytesMin)
 	return s.countBytes(customer, size, size)

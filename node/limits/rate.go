@@ -34,7 +34,7 @@ const reportsPerHour = 10
 // its own limits.
 type RateClass int
 
-// The classes. A request counts for RateWrongSecrets after its secret was refused.
+// The rate classes. A request is counted in RateWrongSecrets only after its secret was refused.
 const (
 	RateReads RateClass = iota
 	RateWrites
@@ -141,9 +141,9 @@ func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error 
 	return err
 }
 
-// CheckWrongSecrets returns the error that Admit would return for one more wrong secret from
-// an address, and counts nothing. Call it before checking a secret, and skip the check after
-// an error. Then nobody gets more guesses than the limit.
+// CheckWrongSecrets returns KindRateLimited if an address has reached its limit of wrong secrets.
+// It counts nothing. Call it before verifying a secret, and do not verify the secret if it fails.
+// Then nobody gets more guesses than the limit.
 func (s *Service) CheckWrongSecrets(a netip.Addr) error {
 	_, err := count(s.rates.pasteAddrs[RateWrongSecrets], share.Client(a), perSpan(time.Minute, s.state.Settings().Paste69.Rates.WrongSecretsPerMinute), "ip", 1, 0)
 	return err
@@ -161,9 +161,9 @@ func admit(cache *buckets, who share.Customer, a allowance, scope string) (Rate,
 	return count(cache, who, a, scope, 1, 1)
 }
 
-// count removes `take` tokens from each bucket of a customer, if every one of them has `need`
-// tokens. A full bucket satisfies any need. Otherwise count removes none and returns
-// KindRateLimited. It also returns the state of the bucket with the fewest tokens left.
+// count checks that each token bucket of a customer is full or has at least `need` tokens. If so,
+// it removes `take` tokens from each. Otherwise it removes none and returns KindRateLimited. It
+// also returns the state of the bucket with the fewest tokens left.
 func count(cache *buckets, who share.Customer, a allowance, scope string, need, take int64) (Rate, error) {
 	if a.perSecond <= 0 || a.burst <= 0 {
 		return Rate{}, nil

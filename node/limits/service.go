@@ -44,23 +44,23 @@ func New(st *state.State, self func() storage.NodeID, peers Peers) *Service {
 // requests with a key for the whole cluster. A new counter grants no requests at first,
 // and tests of clusters can't wait for minutes until it does.
 
-// SkipCounterDelay makes this node grant requests at once as a counter, as if it had
-// been one for an hour. It is for tests.
+// SkipCounterDelay is for tests. A member that begins to count a key's requests for the cluster normally
+// grants none at first. This call skips that delay, as if this node had counted for an hour.
 func (s *Service) SkipCounterDelay() {
 	s.counter.mu.Lock()
 	defer s.counter.mu.Unlock()
 	s.counter.applied = []applied{{time.Now().Add(-time.Hour), math.MaxUint64}}
 }
 
-// CountsFor reports whether this node counts the requests with a token for the whole
+// CountsFor reports whether this node is the member that counts a token's requests for the whole
 // cluster.
 func (s *Service) CountsFor(token int64) bool {
 	id, _ := s.state.Applied.Counter(keyPartition(tokenWindow(token)))
 	return id == s.self()
 }
 
-// AdmittedWithoutCounter returns how many requests with a token this node has admitted
-// in the newest window without asking the member that counts them.
+// AdmittedWithoutCounter returns how many of a token's requests this node has admitted on its own
+// in the current minute. It does so while the member that counts them for the cluster grants none.
 func (s *Service) AdmittedWithoutCounter(token int64) int64 {
 	w := s.windows
 	w.mu.Lock()

@@ -21,22 +21,22 @@ const (
 	windowsMax   = 100_000 // keys in a node's memory for one window
 	windowKeyMax = 256     // bytes
 
-	// counterStale is the largest age of a counter's metadata. With older metadata a
-	// counter grants nothing, since another node might have replaced it.
+	// counterStale is how stale the metadata of a counting member may be. Beyond that the member
+	// grants no requests, since another member might have taken over the counting.
 	counterStale = 5 * time.Second
-	// counterLag is how long the old counter may still grant after a new one took
-	// over: until its metadata is too old, plus the error of both clocks.
+	// counterLag is how long a member may still grant requests after another has taken over the
+	// counting. It is the time until its metadata is too stale, plus the skew of both clocks.
 	counterLag = counterStale + 2*clock.SkewMax + time.Second/2
-	// recordEvery is how often a node records what it has applied.
+	// recordEvery is how often a node records its applied Raft log index.
 	recordEvery = time.Second / 2
 )
 
 func windowOf(wall int64) int64 { return wall / windowLength.Milliseconds() }
 
-// windowCounter counts the requests that this node, as the counter of some keys, has granted
-// in the current minute (window). It grants nothing in a window in which another node may have
-// granted too. That is the case if the window began before this node started or became the
-// key's counter, or while the old counter could still grant.
+// windowCounter counts requests in the current minute (window), for the keys that this node counts
+// for the whole cluster. It grants nothing in a window in which another node may have granted too.
+// So it skips a window that began before this node started or took over the key, or while its
+// predecessor could still grant.
 type windowCounter struct {
 	mu      sync.Mutex         // protects the fields below
 	window  int64              // the newest; older ones are over even if the clock goes back
@@ -67,9 +67,9 @@ func (c *windowCounter) record(index uint64) {
 	c.applied = append(c.applied, applied{now, index})
 }
 
-// grant grants up to q.Want requests. `entry` is the index of the log entry that made this
-// node the counter. `wall` is the time in Unix milliseconds. grant returns KindUnavailable
-// (counting_begins) if another node may have granted in this window.
+// grant allows up to q.Want requests from a key's limit per minute. `entry` is the Raft log index at
+// which this node became the member that counts the key. `wall` is the time in Unix milliseconds. grant
+// returns KindUnavailable (counting_begins) if another node may have granted requests in this minute.
 func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (peer.WindowReply, error) {
 	const op = "node.grant"
 	c.mu.Lock()
@@ -113,8 +113,8 @@ func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.W
 	return s.counter.grant(q, entry, s.state.Running())
 }
 
-// RunWindows periodically records this node's applied log index, which shows since when the
-// node has been a counter. It runs until ctx ends.
+// RunWindows periodically records this node's applied log index, until ctx ends. The records show
+// since when this node has been the member that counts a key's requests.
 func (s *Service) RunWindows(ctx context.Context) {
 	duty.Repeat(ctx, recordEvery, nil, func(context.Context) { s.counter.record(s.state.Applied.AppliedIndex()) })
 }

@@ -17,8 +17,8 @@ import (
 // Times and limits for nodes that ask a counter, the member that counts the requests
 // with a key for the whole cluster.
 const (
-	// While the counter does not answer, all nodes together admit 1/shareParts of the
-	// limit.
+	// While the member that counts a key does not answer, all nodes together admit 1/shareParts of
+	// the key's limit.
 	shareParts = 4
 
 	counterTimeout = 200 * time.Millisecond // timeout of a request to the counter
@@ -29,9 +29,10 @@ const (
 	counterPause  = time.Second
 )
 
-// windows enforces limits per minute for the whole cluster. While the key's counter answers, exactly
-// the limit is admitted in a window. Without the counter each node admits a small share of the limit.
-// After any failure other than a restart, the limit is exceeded by at most the sum of these shares:
+// windows enforces limits per minute (window) for the whole cluster. For each key it asks one
+// member, the key's counter. While the counter answers, exactly the limit is admitted in a window.
+// Without the counter each node admits a small share of the limit. After any failure other than a
+// restart, the limit is exceeded by at most the sum of these shares:
 //
 //   - A counter never grants more than the limit in a window.
 //   - No two counters grant in the same window.
@@ -65,8 +66,8 @@ type keyState struct {
 var errUnanswered = errors.New("the counter did not answer")
 
 // admit counts one request. Above the limit it returns KindRateLimited (rate_limited) with the
-// detail limit_per_minute, and with RetryAfter. Only one request per key asks the counter at a
-// time. It asks on behalf of all requests that are waiting.
+// detail limit_per_minute, and with RetryAfter. For each key, only one call at a time asks the
+// member that counts the key. It asks on behalf of all requests that are waiting.
 func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	k, err := w.enter(key)
 	if err != nil {
@@ -102,8 +103,8 @@ func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	return nil
 }
 
-// admitAlone admits a request without the counter, up to this node's share of the
-// window.
+// admitAlone admits a request when the member that counts the key can't be asked. It admits at most
+// this node's share of the limit per minute.
 func (w *windows) admitAlone(k *keyState, limit int64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,7 +120,7 @@ func (w *windows) admitAlone(k *keyState, limit int64) error {
 	return nil
 }
 
-// enter returns the state of a key for one more request, which must call leave.
+// enter registers one more request in progress for a key, and returns the key's state. The caller must call leave.
 func (w *windows) enter(key string) (*keyState, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -149,8 +150,8 @@ func (w *windows) waiting(k *keyState) int64 {
 	return k.requests
 }
 
-// advance begins a new window if it is time. It deletes a key's state only after its window is
-// over. Otherwise the node could use its share twice. The caller holds mu.
+// advance moves to the next window when a new minute has begun. Only then does it delete idle keys,
+// since otherwise the node could use its share of a limit twice in one minute. The caller holds mu.
 func (w *windows) advance() {
 	now := windowOf(w.wall())
 	if now <= w.window {
@@ -183,7 +184,7 @@ func tokenWindow(number int64) string { return "rate/" + strconv.FormatInt(numbe
 
 func keyPartition(key string) int { return storage.PartitionOf(sha512.Sum512([]byte(key))) }
 
-// askCounter asks the counter of a key, which may be this node.
+// askCounter asks the member that counts a key's requests to grant `want` more. That member may be this node.
 func (s *Service) askCounter(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error) {
 	const op = "node.askCounter"
 	q := peer.WindowRequest{Key: key, Limit: limit, Want: want}

@@ -26,8 +26,8 @@ const pageMax = 1 << 32
 // SortKey returns the value by which an entry is sorted: a number, or else a text.
 type SortKey func(meta.Listed) (number int64, text []byte)
 
-// Pastes, Links and Objects map the values of Order.Sort to sort keys. Pastes also serves
-// notes. A list's default order has no entry.
+// Pastes, Links and Objects map the values of Order.Sort to sort keys. Notes use the map Pastes,
+// too. The default order of a list is not in these maps.
 var (
 	Pastes  = map[string]SortKey{"expires_at": byExpiry, "size": bySize, "filename": byFilename, "views": byUses}
 	Links   = map[string]SortKey{"expires_at": byExpiry, "clicks": byUses}
@@ -71,7 +71,7 @@ func newSelection(o Order, sorts map[string]SortKey) *selection {
 	return s
 }
 
-// compare sorts equal entries newest first, in both directions.
+// compare orders two entries by their sort key. Ties are sorted newest first, even if the order is reversed.
 func (s *selection) compare(a, b listed) int {
 	if s.key == nil && s.reverse {
 		return cmp.Compare(b.at, a.at)
@@ -116,9 +116,9 @@ func (s *selection) sort() {
 	}
 }
 
-// Page returns a page of a list, and the number of entries on all pages. scan must call its
-// callback for every entry, newest first. fetch returns the record of an entry. Page leaves out
-// entries that have expired or were deleted since the list was read.
+// Page returns a page of a list, and the number of entries on all pages. The argument `scan` must
+// call its callback for every entry, newest first. The argument `fetch` returns the record of an
+// entry. Page leaves out entries that have expired or were deleted since the list was read.
 func Page[T any](o Order, sorts map[string]SortKey, scan func(each func(meta.Listed)) error, fetch func(id string) (T, bool, error)) (page []T, total int, err error) {
 	s := newSelection(o, sorts)
 	if err := scan(s.add); err != nil {

@@ -36,10 +36,10 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *notes.Serv
 // paths. A paste with such an id could not be read. Call SetReserved before the first request.
 func (s *Service) SetReserved(reserved func(id string) bool) { s.reserved = reserved }
 
-// PageMax is the number of items at which a page ends. A page can be longer, because it never splits a bin's versions.
+// PageMax is the usual number of items in a page. A page is longer if needed to hold all versions of its last bin.
 const PageMax = 500
 
-// Reasons in Item.Withheld.
+// The values of Item.Withheld: why an item's content can't be exported.
 const (
 	withheldBurn  = "only its one reader gets a note that burns"
 	withheldTaken = "the operator took it down"
@@ -143,7 +143,7 @@ func (s *Service) item(account string, kind Kind, id string, version int64) (ite
 	}
 	item.Kind, item.ID, item.Version = kind, id, version
 	if item.Withheld != "" {
-		item.CID = storage.CID{} // a CID may contain the content
+		item.CID = storage.CID{} // the CID of short content contains its bytes
 	}
 	return item, true, nil
 }

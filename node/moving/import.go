@@ -143,7 +143,7 @@ func explain(err error) error {
 func (s *Service) create(ctx context.Context, c accounts.Caller, in Incoming) error {
 	created, expires := millisOf(in.Created), millisOf(in.Expires)
 	origin := &meta.Origin{ID: in.ID, Created: created}
-	// Without a delete key the hash stays zero, which is the hash of no key.
+	// An item without a delete key keeps a hash of zeros, which no key matches.
 	var deleteKey [32]byte
 	hash, err := hex.DecodeString(in.DeleteKey)
 	if err != nil || len(hash) != 0 && len(hash) != len(deleteKey) {
@@ -215,8 +215,8 @@ func (s *Service) addVersion(ctx context.Context, c accounts.Caller, in Incoming
 	})
 }
 
-// schemaOf returns the schema doc of a collection, which commands on its bins must name. Imported
-// records are not validated: like all stored records, they may be older than the schema.
+// schemaOf returns the schema doc of a collection. Commands that write the collection's bins must name it.
+// Imported records are not validated against it, because a stored record may be older than the schema.
 func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
 	l, _, err := s.state.Applied.Collection(collection)
 	if err != nil || l.SchemaDoc == "" {

@@ -19,7 +19,7 @@ const (
 	Bin        Kind = "bin"
 )
 
-// Kinds lists all kinds. An item refers only to kinds before its own.
+// Kinds lists all kinds in dependency order: an item refers only to items of earlier kinds.
 var Kinds = []Kind{Paste, Link, Note, Schema, Collection, Bin}
 
 // Item describes a paste, short link, note, schema doc, collection, or one version of a bin. Its JSON is the
@@ -31,7 +31,7 @@ type Item struct {
 	Name    string      `json:"name,omitempty"`    // a file name, a title, or the name in JSONBin
 	Created time.Time   `json:"created,omitzero"`
 	Expires time.Time   `json:"expires,omitzero"`
-	Privacy string      `json:"privacy,omitempty"` // see Public
+	Privacy string      `json:"privacy,omitempty"` // Public, Unlisted or Private
 	CID     storage.CID `json:"cid,omitzero"`      // of the content
 	Uses    int64       `json:"uses,omitempty"`    // views or clicks; an import does not keep them
 
@@ -70,8 +70,8 @@ func PrivacyOf(private bool) string {
 // HasContent reports whether items of this kind have bytes beside their description.
 func (k Kind) HasContent() bool { return k != Link && k != Collection }
 
-// Same reports whether two descriptions of one item have the same content and target. Notes that
-// burn do not show their content, so they count as the same.
+// Same reports whether two descriptions of one item have the same content and target. Two
+// burn-after-read notes count as the same, because their content is not exported.
 func (i Item) Same(o Item) bool {
 	return i.Target == o.Target && (i.CID == o.CID || i.Burn && o.Burn)
 }

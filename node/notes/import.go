@@ -13,12 +13,14 @@ import (
 	"ringbin/storage/meta"
 )
 
-// ImportNote stores text as a note imported from another host. The note keeps its id (Hash), its short code
-// and its password hash. A note without a code gets a new one. Apply refuses all callers but the operator.
+// ImportNote stores text as a note imported from another host. The note keeps its id (Hash), its
+// short code and its password hash. A note without a code gets a new one. The state machine refuses
+// the command unless the caller is the operator.
 func (s *Service) ImportNote(ctx context.Context, c accounts.Caller, cmd meta.CreateNote, text []byte) error {
 	const op = "node.ImportNote"
 	if cmd.Password != "" {
-		// Accept only our own parameters, since they decide how much memory and time each password check costs.
+		// Accept only hashes with ringbin's own Argon2 parameters, since they decide how much
+		// memory and time each password check costs.
 		if params, _, _, err := argon2id.DecodeHash(cmd.Password); err != nil || *params != *passwordHashing {
 			return storage.Invalid(op, "invalid_parameter", "password_argon2id", "a hash as ringbin exports it")
 		}

@@ -13,13 +13,13 @@ import (
 	"ringbin/storage/meta"
 )
 
-// burnRetryTimeout limits how long burnAgain tries to find out whether a burn
-// succeeded.
+// burnRetryTimeout limits how long burnAgain tries to find out whether a burn-after-read note was
+// burned.
 const burnRetryTimeout = 5 * time.Second
 
-// burn burns a note and returns its views. The caller has already fetched and checked the whole
-// content. If burn returns no error, this reader may have the content, and no other reader ever
-// gets it (invariant I9):
+// burn destroys a burn-after-read note and returns its view count. The caller has already fetched
+// and checked the whole content. If burn returns no error, this reader may have the content, and no
+// other reader ever gets it (invariant I9):
 //
 //   - The replicated state machine decides which burn succeeds. The note must be
 //     open, unexpired and still have the revision whose content was fetched. The same
@@ -60,9 +60,9 @@ func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (vie
 	return b.Note.Views, nil
 }
 
-// burnAgain finds out whether a burn with an unknown outcome succeeded. It proposes
-// the burn again under the same id. It also checks the note's record before and
-// after: this node may have applied the burn while the leader can't be reached.
+// burnAgain finds out whether a burn with an unknown outcome succeeded. It proposes the command
+// again under the same request id. Before and after that it checks the note's record, because this
+// node may have applied the burn even if the leader is unreachable.
 func (s *Service) burnAgain(ctx context.Context, h meta.Header, cmd meta.BurnNote, unknown error) (meta.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, burnRetryTimeout)
 	defer cancel()
@@ -78,8 +78,8 @@ func (s *Service) burnAgain(ctx context.Context, h meta.Header, cmd meta.BurnNot
 	return meta.Result{}, unknown // even if this attempt certainly failed, the first one may have succeeded
 }
 
-// burnedBy returns the result of the burn with a request id if the note's record
-// shows that it succeeded.
+// burnedBy reports whether the note's record shows that the request with this id burned it. If so,
+// it also returns that request's result.
 func (s *Service) burnedBy(id meta.RequestID, hash string) (meta.Result, bool) {
 	n, found, err := s.state.Applied.Note(hash)
 	if err != nil || !found || n.Burned == 0 || n.BurnedBy != id {
@@ -88,9 +88,9 @@ func (s *Service) burnedBy(id meta.RequestID, hash string) (meta.Result, bool) {
 	return meta.Result{Value: meta.Burn{Note: n, Won: true}}, true
 }
 
-// The content of a note that burns is encrypted everywhere: on its owners and, if it
-// is short, in its CID. Its key is in the note's record, encrypted too. Burning the
-// note removes the key, and then no copy that was left anywhere can be decrypted.
+// The content of a burn-after-read note is encrypted everywhere: on its owner nodes and, if it is
+// short, in its CID. Its key is in the note's record, encrypted too. Burning the note removes the
+// key, and then no copy that was left anywhere can be decrypted.
 
 // noteKeyBytes is the length of the key of a note's content, for AES-256.
 const noteKeyBytes = 32
@@ -123,13 +123,13 @@ func openContent(sealed, key []byte) ([]byte, error) {
 // used twice with a key.
 func onlyNonce(aead cipher.AEAD) []byte { return make([]byte, aead.NonceSize()) }
 
-// EncryptNoteKey encrypts the key of a note's content for the note's record.
+// EncryptNoteKey encrypts a note's content key, so that it can be stored in the note's record.
 func EncryptNoteKey(s *secrets.Sealer, hash string, key []byte) []byte {
 	return s.Seal(key, []byte(hash))
 }
 
-// DecryptNoteKey decrypts the key of a note's content. current is false if an older
-// cluster secret encrypted it, so that it must be encrypted again.
+// DecryptNoteKey decrypts the key of a note's content. The result `current` is false if an older
+// cluster secret encrypted the key. It must then be encrypted again.
 func DecryptNoteKey(s *secrets.Sealer, n meta.Note) (key []byte, current bool, err error) {
 	return s.Open(n.Sealed, []byte(n.Hash))
 }

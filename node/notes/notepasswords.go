@@ -23,8 +23,8 @@ const (
 	passwordBytesMax = 1024
 
 	attemptsKeptMax = 100_000          // pairs of reader and note whose attempts a node remembers
-	attemptsMax     = 10               // wrong passwords of a reader for a note within attemptsSpan; a network around its address has several times as many
-	attemptsSpan    = 60 * time.Second // for which a wrong password counts; above attemptsMax all are refused unchecked
+	attemptsMax     = 10               // wrong passwords per reader and note; a whole network gets a multiple
+	attemptsSpan    = 60 * time.Second // how long a wrong password counts; at attemptsMax all are refused unchecked
 
 	unlockedFor = 10 * time.Minute // how long the token from UnlockNote can be used instead of the password
 )
@@ -46,8 +46,8 @@ func newPasswords() *passwords {
 	}
 }
 
-// turn waits until one more hash may be computed. It returns KindUnavailable
-// (overloaded) if that takes longer than passwordWait.
+// turn waits for a free slot to compute a password hash. It returns KindUnavailable (overloaded) if
+// that takes longer than passwordWait.
 func (p *passwords) turn(ctx context.Context) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, passwordWait)
 	defer cancel()
@@ -222,9 +222,9 @@ func (s *Service) unlocks(n meta.Note, unlock string) bool {
 	return good
 }
 
-// unlockMAC returns the HMAC of a note's id (Hash), its password revision and an expiry in
-// Unix milliseconds. Ids are never reused and the other two have a fixed length, so no two
-// notes have the same input.
+// unlockMAC returns the HMAC of a note's id (Hash), its password revision and an expiry in Unix
+// milliseconds. No two notes have the same HMAC input, because ids are never reused and both
+// numbers have a fixed length.
 func unlockMAC(key []byte, n meta.Note, until int64) []byte {
 	mac := hmac.New(sha256.New, key)
 	text := binary.BigEndian.AppendUint64([]byte(n.Hash), n.PasswordRevision)

@@ -31,7 +31,7 @@ const (
 	plainLanguage = "plaintext" // for content whose language can't be guessed
 )
 
-// Sizes of notes, and the number of attempts when others change a note.
+// Size limits of notes, and the retry limit for concurrent changes.
 const (
 	noteHashSymbols = 8
 	noteCodeSymbols = 6        // of public notes
@@ -90,7 +90,7 @@ func (r NoteReader) withReadScope() NoteReader {
 
 // NoteView is a note with its content, for one reader. Close it after use.
 type NoteView struct {
-	Note    meta.Note // as it was before this reader burned it, if it burns
+	Note    meta.Note // for a burn-after-read note: as it was before this read
 	Content []byte
 	Views   int64      // including this one
 	Owner   *NoteOwner // nil: the account does not exist any more
@@ -192,7 +192,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, o lists.Order) (p
 		})
 }
 
-// end returns the time at which a note expires if its lifetime begins now; 0: never.
+// end returns the expiry time of a note whose lifetime begins at `now`, or 0 if it never expires.
 // Both times are in Unix milliseconds.
 func (e NoteExpiry) end(now int64) int64 {
 	if e.Span == 0 {
@@ -230,8 +230,8 @@ func (s *Service) prepareContent(ctx context.Context, op string, burn bool, text
 	return preparedContent{content: sealed, key: key, release: release}, nil
 }
 
-// sealedKey returns the content's key, encrypted for the record of a note. It is nil
-// for content that is not encrypted.
+// sealedKey returns the content's key in the encrypted form that the note's record stores. It
+// returns nil for content that is not encrypted.
 func (k preparedContent) sealedKey(sealers secrets.Source, hash string) ([]byte, error) {
 	if k.key == nil {
 		return nil, nil
@@ -333,11 +333,10 @@ func (s *Service) checkNote(ctx context.Context, op string, r NoteReader, hash s
 // looks it up again.
 var errNoteChanged = errors.New("the note has changed")
 
-// ReadNote returns a note to a reader and counts the view. If the note burns, this burns
-// it: only one reader in the whole cluster gets its content. It returns the errors of
-// CheckNote, KindUnavailable (content_unavailable, note_changing), or KindUnknown
-// (outcome_unknown) if the note may have been burned although this reader does not get
-// it.
+// ReadNote returns a note to a reader and counts the view. A burn-after-read note is destroyed by
+// this read, so only one reader in the whole cluster gets its content. It returns the errors of
+// CheckNote, KindUnavailable (content_unavailable, note_changing), or KindUnknown (outcome_unknown)
+// if the note may have been burned although this reader does not get it.
 func (s *Service) ReadNote(ctx context.Context, r NoteReader, hash string) (*NoteView, error) {
 	const op = "node.ReadNote"
 	for range noteTries {
@@ -386,8 +385,8 @@ func (s *Service) fillView(ctx context.Context, op string, c accounts.Caller, v 
 	return err
 }
 
-// noteContent returns the checked content of a note. Its error does not wrap the cause,
-// since the cause contains the content's CID.
+// noteContent returns the checked content of a note. Its error does not wrap the cause, which would
+// reveal the content's CID.
 func (s *Service) noteContent(ctx context.Context, op string, n meta.Note) ([]byte, error) {
 	text, err := s.content.ReadAll(ctx, n.CID)
 	if err == nil && n.Burn {
@@ -404,7 +403,7 @@ func (s *Service) noteContent(ctx context.Context, op string, n meta.Note) ([]by
 	return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable"}
 }
 
-// decrypt decrypts the content of a note that burns.
+// decrypt decrypts the content of a burn-after-read note.
 func (s *Service) decrypt(n meta.Note, sealed []byte) ([]byte, error) {
 	sealer, err := s.sealers(cluster.SealNotes)
 	if err != nil {
@@ -437,7 +436,7 @@ type Found uint8
 
 // The values of Found.
 const (
-	FoundNothing Found = iota // also under the id of somebody else's private note
+	FoundNothing Found = iota // also for somebody else's private note
 	FoundNote                 // which may be burned or expired
 	FoundPaste
 )
@@ -445,9 +444,9 @@ const (
 // Find returns whether an id refers to a note, a paste or nothing, as seen by the reader r. If
 // this node has a public note or paste, the answer comes without asking the leader.
 //
-// For a private note that the reader may not see, Find does the same work as for an
-// unknown id. So the response time does not reveal that the note exists. Find does this
-// for private pastes too, even for their owners, since it does not know Paste69's keys.
+// For a private note that the reader may not see, Find does the same work as for an unknown id. So
+// the response time does not reveal that the note exists. Private pastes are treated like unknown
+// ids too, even for their owners, because Find does not check Paste69's API keys.
 func (s *Service) Find(ctx context.Context, r NoteReader, id string) (Found, error) {
 	if !ids.Possible(s.state.Applied, id, noteHashSymbols) {
 		return FoundNothing, nil

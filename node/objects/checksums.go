@@ -47,9 +47,9 @@ var joined = map[string]*storage.CRC{
 // CanJoin reports whether the algorithm can compute a whole object's checksum from the checksums of its parts.
 func CanJoin(algorithm string) bool { return joined[algorithm] != nil }
 
-// JoinedChecksum computes the checksum of a multipart object. The result is zero if a part lacks a checksum. The
-// argument `given` is the checksum that the client sent, or zero. If it differs or can't be compared, the error is
-// KindInvalid (bad_digest, checksum_missing).
+// JoinedChecksum computes the checksum of a multipart object. The result is zero if a part lacks a
+// checksum. The argument `given` is the checksum that the client sent, or zero. The error is KindInvalid
+// if `given` differs from the result (bad_digest), or can't be compared with it (checksum_missing).
 func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
 	const op = "node.JoinedChecksum"
 	if sums.Algorithm == "" { // the client did not choose one when it began the upload
@@ -77,7 +77,7 @@ func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
 	if sums.Whole {
 		sum.Value = whole(sums.Algorithm, values, parts)
 	}
-	// Some clients leave out the number of parts.
+	// Some clients leave out the suffix "-N" (the number of parts) of a composite checksum.
 	if plain, _, _ := strings.Cut(sum.Value, "-"); given.Value != "" && given.Value != sum.Value && given.Value != plain {
 		return Checksum{}, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "bad_digest", Text: fmt.Sprintf("The object has another %s checksum than the client says", sum.Algorithm),

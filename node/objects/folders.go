@@ -12,7 +12,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Folders are not stored, only shown to people. A folder is a common prefix of object names that ends with a slash.
+// Folders are not stored. They exist only in the lists that users see. A folder is a common prefix
+// of object names that ends with a slash.
 
 // Limits of searching and renaming many objects at once.
 const (
@@ -85,8 +86,8 @@ func eachOf(page meta.ObjectPage, folder string, each func(meta.Listed)) {
 	}
 }
 
-// Selected expands names to objects. A name that ends with a slash stands for all objects below that folder.
-// Selected returns at most limit objects. The result `more` reports whether there are further ones.
+// Selected returns the objects with the given names. A name that ends with a slash selects all objects below that
+// folder. Selected returns at most limit objects. The result `more` reports whether there are further ones.
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
 	for _, name := range names {
 		if !strings.HasSuffix(name, "/") {

@@ -76,7 +76,7 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missing(op, "no_such_bucket")
-	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActList, n.Key): // lists reveal it too
+	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActList, n.Key): // a list shows that too
 		err = notFound(op, n, found)
 	case !found.Bucket.Shows(c.Account, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
 		err = denied(op)
@@ -201,8 +201,8 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 	return s.content.CheckRoom(ctx, claimOf(c, found), size)
 }
 
-// claimOf returns the quota claim for content that replaces the object `old`. It counts
-// against the bucket's owner.
+// claimOf returns the quota claim for content that replaces the object `old`. The content counts
+// against the quota of the bucket's owner.
 func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
 	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account)}
 	switch {
@@ -295,9 +295,9 @@ func commit(
 // copyTries is how often a copy is tried while its source is being replaced.
 const copyTries = 5
 
-// Copy gives the content of an object another name, without moving bytes. Unless replaceHeader
-// is set, the new object has the header of the old one. Copy returns other_owner for a
-// multipart object if the buckets belong to different accounts.
+// Copy makes a new object that refers to the source's content, so no bytes are moved. Unless
+// replaceHeader is set, the new object has the source's header. Copy returns the error code
+// other_owner for a multipart object if the buckets belong to different accounts.
 func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
 	const op = "node.CopyObject"
 	if err := s.checkWrite(op, c, to); err != nil {
@@ -355,9 +355,9 @@ func (s Source) check(op string, o meta.Object) error {
 	return nil
 }
 
-// versionIn returns the version id to put into a command. Clients call an object's only version
-// "null", even in a bucket that never had versioning. There versionIn returns "" instead,
-// because members of an older release accept no version id.
+// versionIn returns the version id to put into a command. In a bucket that never had versioning, it
+// replaces the id "null", which clients use for an object's only version, with "". Members that run
+// an older release accept no version id.
 func (s *Service) versionIn(b meta.Bucket, id string) string {
 	if b.Versioning == meta.VersionsNever && id == meta.VersionNull {
 		return ""

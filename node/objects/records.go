@@ -6,12 +6,12 @@ import "ringbin/storage/meta"
 type (
 	// Bucket is a space of names that one account owns.
 	Bucket = meta.Bucket
-	// Rule says when the objects of a bucket expire whose names begin with Prefix, and when
-	// unfinished uploads to such names end. Both happen at the midnight (UTC) after the given
-	// number of days. If several rules apply to an object, the earliest expiry wins.
+	// Rule is an S3 lifecycle rule for the names that begin with Prefix. It says when such objects
+	// expire, and when unfinished uploads to such names end. Both happen at the midnight (UTC) after the
+	// given number of days. If several rules apply to an object, the earliest expiry wins.
 	Rule = meta.ExpiryRule
-	// Header is what a client stored beside the bytes of an object and gets back with them.
-	// The names in Meta are those of x-amz-meta-NAME without the prefix, in lower case.
+	// Header holds the HTTP headers that a client stored with an object, and gets back when it reads the
+	// object. The names in Meta are those of x-amz-meta-NAME without the prefix, in lower case.
 	Header = meta.ObjectHeader
 	// Checksum is a checksum that the client sent with an object. Algorithm is crc32, crc32c,
 	// crc64nvme, sha1, sha256 or sha512, or "" for none. Value is in base64. A composite checksum
@@ -42,12 +42,12 @@ type Object struct {
 	Parts       int // number of parts of its upload; 0: uploaded in one piece
 	Header      Header
 	Checksum    Checksum
-	// Expires is when a rule of the bucket deletes the object, and Rule the id of that
-	// rule. Expires is 0 if the object stays. Lists and copies don't set it.
+	// Expires is when a lifecycle rule of the bucket deletes the object, or 0 for never. Rule is
+	// the id of that rule. Neither is set in the results of a list or a copy.
 	Expires int64
 	Rule    string
-	// Public reports whether the ACL of the object, or else that of the bucket, lets everybody
-	// read it. Lists and copies don't set it.
+	// Public reports whether the ACL of the object, or else that of the bucket, lets everybody read
+	// it. It is not set in the results of a list or a copy.
 	Public bool
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
@@ -97,7 +97,7 @@ type Listing struct {
 	Objects  []Object
 	Prefixes []string
 	More     bool
-	Last     string // the last name or common prefix of the page: After of the next one
+	Last     string // the page's last name or common prefix; use it as List.After for the next page
 	Owner    string // account that owns the bucket
 }
 

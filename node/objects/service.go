@@ -117,8 +117,8 @@ func limited(op string, r meta.ObjectRights) error {
 	}
 }
 
-// able returns access_denied or append_only unless the caller may do at least one of `acts`.
-// It does not check in which buckets.
+// able checks that the caller's key allows at least one of the actions in `acts`, regardless of the
+// bucket. If not, it returns the error code access_denied or append_only.
 func (s *Service) able(op string, c accounts.Caller, acts meta.ObjectActs) error {
 	r := c.Objects()
 	switch {
@@ -135,9 +135,9 @@ func (s *Service) able(op string, c accounts.Caller, acts meta.ObjectActs) error
 	}
 }
 
-// may returns access_denied or append_only unless the caller may do at least one of the
-// acts with all names of a bucket that begin with prefix. An empty prefix stands for the
-// whole bucket and its settings.
+// may checks that the caller's key allows at least one of the actions in `acts`, on all object
+// names in the bucket that begin with prefix. If not, it returns the error code access_denied or
+// append_only. An empty prefix stands for the whole bucket and its settings.
 func (s *Service) may(op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
 	if err := s.able(op, c, acts); err != nil {
 		return err
@@ -148,7 +148,8 @@ func (s *Service) may(op string, c accounts.Caller, acts meta.ObjectActs, bucket
 	return nil
 }
 
-// mayEnter is like may, but the caller's key needs access to only some names in the bucket.
+// mayEnter checks that the caller's key allows at least one of the actions in `acts`, on at least
+// some object names in the bucket. If not, it returns the error code access_denied or append_only.
 func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, bucket string) error {
 	if err := s.able(op, c, acts); err != nil {
 		return err
@@ -159,8 +160,8 @@ func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, b
 	return nil
 }
 
-// reader checks the caller's rights as the method `may` does. It then waits until this node
-// has applied all that was committed when reader was called (invariant I4).
+// reader prepares a read. It checks that the caller's key allows one of `acts` on the bucket and prefix.
+// It then waits until this node has applied everything committed before the call (invariant I4).
 func (s *Service) reader(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
 	if err := s.may(op, c, acts, bucket, prefix); err != nil {
 		return err
@@ -219,7 +220,7 @@ type NewBucket struct {
 	Name   string
 	Public bool   // everybody can read its objects
 	Lock   bool   // it keeps versions, which clients can lock
-	Tags   []byte // its configuration of the kind TextTags, or nil
+	Tags   []byte // the bucket's tags as a document (see TextTags), or nil
 }
 
 // CreateBucket makes a bucket for the caller's account.
@@ -270,7 +271,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 			return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, because no unfinished upload is kept for longer", days))
 		}
 	}
-	rules = append([]Rule{}, rules...) // never nil: a command with nil would not change them
+	rules = append([]Rule{}, rules...) // not nil, which would leave the bucket's rules unchanged
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
 }
 

@@ -18,7 +18,7 @@ type (
 	PublicBlock = meta.PublicBlock
 )
 
-// The acts that grants allow. Package meta describes them.
+// The actions that a [Grant] can allow. Package meta describes them.
 const (
 	ActGet            = meta.ActGet
 	ActGetVersions    = meta.ActGetVersions
@@ -44,8 +44,8 @@ const (
 	BlockPublic   = meta.BlockPublic
 )
 
-// visitor checks the caller's rights and brings this node up to date, like reader. It skips
-// the check for anonymous callers.
+// visitor prepares a read that may be anonymous. It checks the rights of the caller's key, if there
+// is one, and brings this node's metadata up to date.
 func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, acts Acts, bucket, prefix string) error {
 	if c.Account == "" {
 		return s.state.CatchUp(ctx)
@@ -65,8 +65,8 @@ func permitted(op string, c accounts.Caller, b meta.Bucket, acts Acts, name stri
 	return nil
 }
 
-// traits returns the traits (lock, tags, ACL) to store with an object that is written to b. Members below LevelDates do
-// not support traits. While there are any, traits omits an ACL that equals the bucket's.
+// traits returns the traits (lock, tags, ACL) to store with an object that is written to b. Members below the feature
+// level LevelDates do not support them. While the cluster has such members, an ACL that equals the bucket's is omitted.
 func (s *Service) traits(w Write, b meta.Bucket) Traits {
 	t := w.Traits
 	if s.state.Applied.Level() < meta.LevelDates && (t.Access == AccessPublic) == b.Public {
@@ -75,8 +75,8 @@ func (s *Service) traits(w Write, b meta.Bucket) Traits {
 	return t
 }
 
-// shared returns a bucket in which the caller's account has at least one right. The caller's key must allow one of
-// `acts`.
+// shared returns the named bucket if the caller's account has any right in it. The caller's key
+// must also allow one of the actions in `acts`.
 func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts Acts, name string) (b meta.Bucket, err error) {
 	if c.Account != "" {
 		err = s.mayEnter(op, c, acts, name)

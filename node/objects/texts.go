@@ -31,8 +31,8 @@ func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind s
 	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
 }
 
-// CORS returns a bucket's CORS configuration, or nil. It checks no key, because the rules are meant for
-// browsers to apply.
+// CORS returns a bucket's CORS configuration, or nil. It needs no authentication, because the rules
+// are public: browsers apply them.
 func (s *Service) CORS(bucket string) ([]byte, error) {
 	b, found, err := s.state.Applied.Bucket(bucket)
 	if err != nil || !found {

@@ -34,8 +34,8 @@ const (
 	copiesWait = time.Minute // longest wait for a slot; SDKs wait as long for a response
 )
 
-// Begin starts a multipart upload. The condition of w is not used: it belongs to
-// [Service.Complete].
+// Begin starts a multipart upload. It ignores w.Condition: pass the condition to [Service.Complete]
+// instead.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (Upload, error) {
 	if err := s.checkWrite("node.BeginUpload", c, w); err != nil {
 		return Upload{}, err
@@ -52,8 +52,8 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (Upload
 	return u, content.ExplainQuota(err)
 }
 
-// checkUpload returns no_such_upload if u is not an upload to this bucket and key. It does the
-// same if the caller's account may do none of `acts` with the upload.
+// checkUpload returns no_such_upload if u is not an upload to this bucket and key. It returns the
+// same error if the caller's account is allowed none of the actions in `acts` on the upload.
 func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
 		return missing(op, "no_such_upload")
@@ -232,8 +232,8 @@ func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed
 	if at < 0 || end != offset+length || o.Parts[at].Size() != length {
 		return summed{}, nil
 	}
-	// If the part numbers have no gaps, this finds the right part. Otherwise the CID nearly always
-	// differs, and the caller reads the bytes.
+	// Look the part up by its position, which is right if the part numbers have no gaps. A wrong
+	// part nearly always has another CID. The result is then zero, and the caller reads the bytes.
 	u, err := s.state.Applied.Upload(o.Object.Upload, int64(at), 1)
 	if err != nil || len(u.Parts) == 0 || u.Parts[0].CID != o.Parts[at] {
 		return summed{}, err
@@ -254,8 +254,8 @@ func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, len
 }
 
 // sum reads length bytes. It computes their CID, their ETag, and their checksum unless algorithm is
-// empty. An account can read only a few parts at a time, because a short request can make the nodes
-// read 5 GiB.
+// empty. Each account gets only a few such reads at a time, because one small copy request can make
+// the nodes read 5 GiB.
 func (s *Service) sum(
 	ctx context.Context, length int64, algorithm string, open func(context.Context) (io.ReadCloser, error),
 ) (known summed, err error) {
@@ -309,9 +309,9 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 	return found.Upload, partsOf(found.Parts), found.More, nil
 }
 
-// Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix,
-// sorted by key and id. The page begins after all uploads of afterKey. If afterID is set, it
-// begins after that upload of afterKey instead.
+// Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix, sorted
+// by key and id. The page begins after all uploads to the object key afterKey. If afterID is set,
+// it begins after the upload with that key and id instead.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Uploads(
@@ -333,9 +333,9 @@ func (s *Service) Uploads(
 	return uploads, more, nil
 }
 
-// Complete makes an object of the named parts of an upload, in their order. Parts that
-// are not named are dropped; if Complete fails, the upload keeps them all. Completing an upload again returns the first answer while
-// the object exists.
+// Complete joins the listed parts of a multipart upload into an object, in their order. It drops
+// the other parts, unless it fails. Completing an upload again returns the first answer while the
+// object exists.
 //
 //nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
 func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
@@ -374,9 +374,9 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 	}
 }
 
-// prepare checks the parts that a client lists against those of the upload. It also checks the
-// object's size and checksum against cond. It then sets the size, the checksum and the parts to
-// drop in cmd.
+// prepare compares the client's list of parts with the parts that the upload has. It also checks
+// the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
+// parts to drop.
 func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	const op = "node.CompleteUpload"
 	kept, unnamed, err := comparedParts(op, s.partBytesMin, parts, u.Parts)
@@ -398,8 +398,8 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 		cmd.Drop = unnamed
 		return nil
 	}
-	// Members of the older version can't drop parts while they complete an upload, so drop them
-	// first. Check the client's condition before that, since a client can make it fail at any time.
+	// Members of the older version can't drop parts while they complete an upload, so drop them first. Check the
+	// write's precondition before that: a client can make it fail at any time, and the parts must then stay.
 	old, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
 	if err == nil {
 		err = cmd.Match.Check(old)
@@ -416,8 +416,8 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 	return nil
 }
 
-// etagOf returns the ETag of an object with these parts: the MD5 of their MD5 sums, and
-// their number. It returns invalid_part_order unless the numbers of the parts rise.
+// etagOf returns the ETag of a multipart object: the MD5 of its parts' MD5 sums, a hyphen, and the
+// number of parts. It returns invalid_part_order unless the numbers of the parts rise.
 func etagOf(op string, parts []Part) (string, error) {
 	if len(parts) == 0 || len(parts) > meta.PartsMax {
 		return "", storage.Invalid(op, "invalid_part", "parts", "1 to 10000 parts")
@@ -443,9 +443,9 @@ func invalidPart(op string, number int) error {
 	}
 }
 
-// comparedParts checks the parts that a client names against those that the upload has. Every
-// named part but the last must have at least `least` bytes. It returns the parts of the
-// object, and the numbers of all others.
+// comparedParts compares the parts that a client lists (`named`) with those that the upload has
+// (`has`). The argument `least` is the minimum size in bytes of each listed part except the last.
+// It returns the parts of the object, and the numbers of all others.
 func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
 	for _, p := range partsOf(has) {
 		if len(named) == 0 || named[0].Number > p.Number {
@@ -469,8 +469,8 @@ func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept 
 	return kept, unnamed, nil
 }
 
-// agree reports whether two checksums may belong to the same bytes. That is always so if their
-// algorithms differ.
+// agree reports whether two checksums are equal, or can't be compared because their algorithms
+// differ.
 func agree(a, b Checksum) bool { return a.Algorithm != b.Algorithm || a.Value == b.Value }
 
 // Abort ends an unfinished upload without making an object.

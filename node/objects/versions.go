@@ -15,7 +15,7 @@ type (
 	LockMode = meta.LockMode
 )
 
-// Values of the types above, and limits. Package meta describes them.
+// Values of Versioning and LockMode, and related constants. Package meta describes them.
 const (
 	VersionsNever     = meta.VersionsNever
 	VersionsEnabled   = meta.VersionsEnabled
@@ -84,9 +84,9 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 	return listing, nil
 }
 
-// SetVersioning enables or suspends versioning for a bucket. While it is suspended, existing versions
-// stay and new writes replace each other. SetVersioning returns KindConflict (bucket_state) if the
-// bucket has object lock enabled.
+// SetVersioning enables or suspends versioning for a bucket. While it is suspended, existing
+// versions stay and new writes replace each other. SetVersioning returns KindConflict
+// (bucket_state) on an attempt to suspend it in a bucket with object lock.
 func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error {
 	to := meta.VersionsSuspended
 	if enabled {

@@ -75,7 +75,8 @@ type cover struct {
 	KeyID      string `json:"key_id"`
 }
 
-// formatCovered is the format of a cover. Versions that can't decrypt refuse it.
+// formatCovered is the format number in the unencrypted manifest.json of an encrypted backup (see
+// [cover]). Versions of ringbin that can't decrypt backups refuse this number.
 const formatCovered = 3
 
 // archive is an open backup.
@@ -103,8 +104,8 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 	return a, nil
 }
 
-// hold locks the backup, creates the temporary directory a.work inside `parent`, and calls work. If parent
-// is empty, hold chooses one. Unencrypted metadata never goes into the directory of an encrypted backup.
+// hold locks the backup, creates the temporary directory a.work inside `parent`, and runs the callback `work`. If
+// `parent` is empty, a default is used. Unencrypted metadata never goes into the directory of an encrypted backup.
 func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
 	if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
 		parent = d.join(archiveTmp)
@@ -141,7 +142,7 @@ func LastBackup(ctx context.Context, address string, access Access) (Manifest, e
 	return a.newest(ctx)
 }
 
-// newest checks that the key fits, and returns the manifest of the newest backup.
+// newest checks that the encryption key matches the backup, and returns the manifest of the newest backup.
 func (a *archive) newest(ctx context.Context) (Manifest, error) {
 	if _, err := a.checkKey(ctx); err != nil {
 		return Manifest{}, err
@@ -153,8 +154,8 @@ func (a *archive) newest(ctx context.Context) (Manifest, error) {
 	return m, err
 }
 
-// checkKey returns an error unless the given key matches the backup's, or neither has a key. It reports
-// whether the backup has a [cover], the file that marks it as encrypted.
+// checkKey returns an error unless a.key is the backup's encryption key, or is nil for an unencrypted
+// backup. It reports whether the backup has a [cover], the file that marks it as encrypted.
 func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
 	const op = "node.checkKey"
 	var c cover
@@ -239,7 +240,7 @@ func (a *archive) writeJSON(ctx context.Context, name string, v any) error {
 //
 //  1. The file is missing: KindNotFound.
 //  2. It can't be read from the disk, or can't be decrypted: KindCorrupt.
-//  3. The place failed, and nothing is known about the file: its error.
+//  3. The directory or bucket failed, so nothing is known about the file: that failure's error.
 //  4. Otherwise the error of take.
 func (a *archive) read(ctx context.Context, name string, take func(io.Reader) error) error {
 	for try := 1; ; try++ {
@@ -322,7 +323,7 @@ func (a *archive) manifest(ctx context.Context, index uint64) (Manifest, error) 
 // snapshotCopy returns the path of the copy of a snapshot on this machine.
 func (a *archive) snapshotCopy() string { return filepath.Join(a.work, "state.snap") }
 
-// openCopy opens the metadata in the copy of a snapshot. One can be open at a time.
+// openCopy opens the local copy of a snapshot as a metadata database. Only one such database can be open at a time.
 func (a *archive) openCopy() (*meta.FSM, error) {
 	dir := filepath.Join(a.work, "state")
 	if err := os.RemoveAll(dir); err != nil {

@@ -29,7 +29,7 @@ const (
 	silentMax      = 2 * time.Minute // a connection that moves no byte for so long is given up
 )
 
-// bucketAddress is s3:URL/BUCKET/PREFIX in its parts.
+// bucketAddress is a parsed backup address of the form s3:URL/BUCKET/PREFIX.
 type bucketAddress struct {
 	host   string
 	secure bool
@@ -67,7 +67,7 @@ type bucket struct {
 	client    *minio.Client
 	transport *http.Transport
 	lease     time.Duration // of locks
-	// The name and the CID of this process's lock object while it adds to the backup.
+	// The name and CID of the S3 object that is this process's lock. They are set while it adds to the backup.
 	ownName string
 	ownLock storage.CID
 }
@@ -108,7 +108,7 @@ func readCredentials(file string) (*credentials.Credentials, error) {
 		return nil, err
 	}
 	words := strings.Fields(text)
-	// The id is sent in clear, so nothing that looks like NAME=SECRET may be taken for it.
+	// The access key id is sent in clear text. So refuse a first word like NAME=SECRET, which would leak the secret.
 	if len(words) != 2 || strings.ContainsAny(words[0], "=:") {
 		return nil, badOption(option, "%s must have the access key id, a space and the secret, and nothing else", file)
 	}
@@ -206,8 +206,8 @@ func (o objectBody) Read(p []byte) (int, error) {
 }
 
 func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
-	// With a checksum the library keeps each part in memory, so it can repeat a request that failed.
-	// Buckets with object lock require one, too.
+	// SendContentMd5 makes the library keep each part in memory, so it can retry a failed request.
+	// Buckets with object lock also require that checksum.
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, size, minio.PutObjectOptions{SendContentMd5: true})
 	return b.failure(ctx, "node.put", err)
 }

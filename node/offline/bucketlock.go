@@ -13,9 +13,9 @@ import (
 	"ringbin/storage"
 )
 
-// Several processes may add to a backup in a bucket at once, because a name always gets the same content.
-// So a new leader need not wait for the lock of one that died. Pruning needs exclusive access, because it
-// could remove blobs that another process relies on.
+// Several processes may add to a backup in a bucket at once, because they all write the same
+// content under a given file name. So a new leader need not wait for a dead leader's lock. Pruning
+// needs exclusive access, because it could remove blobs that another process relies on.
 //
 // A process writes its lock first, and then lists all locks. Of two that begin at once, at least one
 // sees the other. Ages of locks are compared by the store's clock.
@@ -83,7 +83,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	return err
 }
 
-// create calls write, and makes the bucket if write finds none.
+// create runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write` again.
 func (b *bucket) create(ctx context.Context, write func(context.Context) error) error {
 	err := write(ctx)
 	if storage.KindOf(err) != storage.KindNotFound {
@@ -96,8 +96,8 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 	return write(ctx)
 }
 
-// checkLocks returns KindConflict if the lock of another process conflicts with the use u. It removes
-// the locks of dead processes.
+// checkLocks returns KindConflict if another process holds a lock that rules out u (adding or
+// pruning). It removes the locks of dead processes.
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "node.checkLocks"
 	written := map[string]time.Time{}

@@ -18,7 +18,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Limits of the sample that each backup reads back.
+// Limits of the sample of blobs that each backup reads back to verify them.
 const (
 	sampleBlobs = 32
 	sampleBytes = 256 << 20 // a sample stops growing once it has this many bytes
@@ -129,8 +129,8 @@ func Cause(err error) string {
 	return err.Error()
 }
 
-// prepare checks that the key fits the backup, and writes the [cover] file if this is a new encrypted
-// backup. It returns the manifest of the newest existing backup, or an empty manifest.
+// prepare checks that the encryption key matches the backup, and writes the [cover] file if this is a new
+// encrypted backup. It returns the manifest of the newest existing backup, or an empty manifest.
 func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 	covered, err := b.checkKey(ctx)
 	if err != nil {
@@ -217,9 +217,9 @@ func OtherCluster(was, is string) error {
 	}
 }
 
-// refuseItself returns an error if the bucket is in the cluster that is backed up. Each backup would contain
-// all earlier ones, and be lost with the cluster. It detects this by finding this process's own lock object
-// in the cluster's metadata.
+// refuseItself returns an error if the bucket is in the cluster that is backed up. Each backup
+// would then contain all earlier ones, and be lost with the cluster. The sign is that the cluster's
+// metadata contains the lock object which this process wrote to the bucket.
 func (b *backup) refuseItself(fsm *meta.FSM) error {
 	in, remote := b.files.(*bucket)
 	if !remote {
@@ -232,8 +232,8 @@ func (b *backup) refuseItself(fsm *meta.FSM) error {
 	return err
 }
 
-// takeContent brings the blobs up to date, and reads a sample back. If the sample has a damaged file,
-// takeContent checks all files.
+// takeContent copies the missing blobs into the backup, and reads a sample back. If the sample has
+// a damaged file, takeContent checks all files.
 func (b *backup) takeContent(ctx context.Context, fsm *meta.FSM) error {
 	err := eachAlive(ctx, fsm, func(blob meta.Blob) error {
 		b.report.Blobs++
@@ -364,7 +364,7 @@ func (r *blobReader) Read(p []byte) (int, error) {
 			r.err = errOtherBytes
 		}
 	} else if err != nil {
-		r.err = errors.New("the body broke off: " + err.Error()) // not wrapped: nobody may take it for io.EOF
+		r.err = errors.New("the body broke off: " + err.Error()) // not wrapped, so that it never matches io.EOF
 	}
 	if r.err != nil {
 		return 0, r.err
@@ -372,8 +372,8 @@ func (r *blobReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// publish makes this backup the newest one. All files that it needs are durable before its
-// manifest is. The argument `was` is the index of the newest backup when this run began.
+// publish makes this backup the newest one. It writes the manifest only after all other files of
+// the backup are durable. The argument `was` is the index of the newest backup when this run began.
 func (b *backup) publish(ctx context.Context, was uint64) error {
 	m := b.report.Manifest
 	f, err := os.Open(b.snapshotCopy())

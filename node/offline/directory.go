@@ -102,7 +102,7 @@ func (d *directory) remove(_ context.Context, name string) error {
 	return storage.Wrap("node.remove", storage.KindInternal, os.Remove(d.join(name)))
 }
 
-// hold locks the backup exclusively for every kind of use, because all processes work in the folder archiveTmp.
+// hold takes an exclusive lock on the backup, even for reading, because all processes share the folder archiveTmp.
 func (d *directory) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
 	const op = "node.hold"
 	if u == pruning {

@@ -42,16 +42,16 @@ type FsckReport struct {
 	// Orphans are copies without a live reference. They will be deleted and are no
 	// problem.
 	Orphans int64 `json:"orphans"`
-	// Unheld are blobs that the ring assigns to this node and that it does not have.
-	// Repair fetches them, and they are no problem of this disk.
+	// Unheld are blobs that the ring assigns to this node and that it does not have. They do not
+	// count as damage, and the node's repair fetches them.
 	Unheld   int64    `json:"owned_and_not_held"`
 	Problems []string `json:"problems"`
 }
 
 // Fsck checks a node's data directory while no node runs on it, and changes nothing. Damage is
-// listed in the report. An error means that the directory could not be checked. Fsck skips the
-// log of API requests: a node starts even if that log is damaged, and searching the log
-// reports the damage.
+// listed in the report. An error means that the directory could not be checked. Fsck skips the log
+// of API requests, because damage there does not keep a node from starting. A search of that log
+// reports such damage.
 func Fsck(ctx context.Context, o FsckOptions) (FsckReport, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	d, err := datadir.OpenExisting(o.DataDir)
@@ -156,7 +156,7 @@ func (f *fsck) metadata(ctx context.Context) (*meta.FSM, error) {
 // listedAtOnce is the number of copies that the store lists in one call.
 const listedAtOnce = 1000
 
-// blobs hashes every copy that the store lists. The list ends early at a damaged block, so
+// blobs hashes every copy that the store lists. Damage in the store can cut that list short. So
 // this method also looks up each blob that the ring assigns to this node.
 func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {

@@ -26,8 +26,8 @@ const (
 // labelNames is the HKDF label of the key that hides file names. Existing backups depend on it.
 const labelNames = "ringbin backup names v1"
 
-// backupKey encrypts the files of a backup, and hides their names. Its public key is stored nowhere, so
-// nobody without the private key can forge a file that decrypts.
+// backupKey encrypts the files of a backup, and hides their names. The public key, which is enough
+// to encrypt, is stored nowhere. So nobody without the private key can forge a file of the backup.
 type backupKey struct {
 	identity  *age.X25519Identity
 	names     []byte // key of the HMAC
@@ -78,7 +78,7 @@ func (k *backupKey) hide(text string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// id distinguishes the key from others. It is no secret.
+// id returns a fingerprint of the key. It is no secret.
 func (k *backupKey) id() string { return k.hide("id")[:16] }
 
 // size returns the size of an encrypted file whose plaintext has `content` bytes.

@@ -30,8 +30,8 @@ import (
 // RecoverOptions are the options of [Recover].
 type RecoverOptions struct {
 	DataDir string
-	// Do carries the recovery out. If it is false, Recover changes nothing: it only
-	// returns the report and writes the list of lost blobs.
+	// Do must be set to carry the recovery out. Otherwise Recover makes a dry run: it only returns
+	// the report and writes the list of lost blobs.
 	Do bool
 	// Force carries the recovery out although other members answer. Without Force, Recover returns
 	// KindConflict in that case.
@@ -88,9 +88,9 @@ const (
 	forgotten    = ".forgotten" // suffix of directories that are about to be removed
 )
 
-// Recover makes a cluster of one node from the node that is left when a cluster has lost
-// its majority for ever. All entries in this node's Raft log become committed. A new
-// epoch begins, in which all other members are removed for ever.
+// Recover turns a surviving node into a one-node cluster, after its cluster has permanently lost
+// its majority. All entries in this node's Raft log become committed. A new epoch begins, in which
+// all other members are removed for ever.
 //
 // Recover works on a copy of the metadata, and changes the node's own files in one
 // durable write to its Raft log. If power is lost, the node is either unchanged or
@@ -163,9 +163,9 @@ func (r *recovery) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The removed members are also in the Raft log, but the node needs them before it
-	// has applied the log. If power is lost before this update, running the recovery
-	// again writes the log entry and node.json.
+	// The removed members are also in the Raft log, but the node needs them before it has applied
+	// the log. So write them to node.json too. If power is lost before that, running the recovery
+	// again writes both.
 	err = r.d.Update(func(id *datadir.Identity) { id.Removed = removed })
 	r.report.Done = err == nil
 	return err
@@ -291,7 +291,7 @@ func (r *recovery) countLost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rep.BlobsBlank = !has // don't make an empty store: the node would take it for its own
+	rep.BlobsBlank = !has // don't create an empty store: it would hide the loss from the node
 	var store *storage.Store
 	if has {
 		if store, err = openStore(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { //nolint:contextcheck // a store outlives the call that opens it
@@ -344,9 +344,9 @@ func eachAlive(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) e
 	return ctx.Err()
 }
 
-// decide makes the log entry that begins the new epoch, with this node as the only
-// member. It applies the entry to the copy first, since an entry that is refused must
-// not get into the Raft log.
+// decide builds the Raft log entry that restarts the cluster's history (a new epoch) with this node
+// as the only member. It first tries the entry on the copy of the metadata, since a refused entry
+// must not get into the log.
 func (r *recovery) decide() (entry []byte, err error) {
 	rep := &r.report
 	self, known := r.ahead.Node(rep.Node)
@@ -360,8 +360,8 @@ func (r *recovery) decide() (entry []byte, err error) {
 	return entry, err
 }
 
-// BeginEpoch makes the log entry that begins an epoch with one node as the only member,
-// and applies it to the metadata at an index.
+// BeginEpoch builds the Raft log entry that restarts the cluster's history (a new epoch) with one
+// node as the only member. It applies the entry to fsm, with the given index and term.
 func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
 	const op = "node.BeginEpoch"
 	if begin.Ring, err = ringOfOne(fsm, begin.Node); err != nil {
@@ -373,7 +373,7 @@ func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry [
 	if err != nil {
 		return nil, e, err
 	}
-	// Keep the running time: only a leader may advance it.
+	// Stamp the entry with the cluster's current running time, because only a leader may advance that clock.
 	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, [][]byte{command})
 	pending := fsm.Expect(h.ID)
 	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
