@@ -10,15 +10,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blobFiles has the open table files of large blobs, each of which has a file of its own. blobTable
-// puts the chunks at known positions, so readers take them directly from the file. Through Pebble,
+// blobFiles tracks the open SSTables of large blobs, one file per blob. The chunks are at known
+// offsets (see blobTable), so readers bypass Pebble and read the file directly. Through Pebble,
 // each chunk would go into the block cache. That costs several times the read itself, and evicts
 // rows that small blobs need.
 //
 // Each chunk that is read this way is checked by its own CRC, which covers the CID and the chunk
 // number. If the file has another format, the CRC is wrong or the read fails, the caller reads the
-// chunk through Pebble, which classifies the error. The scrub always reads through Pebble, and so
-// checks Pebble's blocks as well.
+// chunk through Pebble, which classifies the error. The scrub (the background integrity check)
+// always reads through Pebble, and so checks Pebble's blocks as well.
 type blobFiles struct {
 	lay layout
 
@@ -43,9 +43,9 @@ type blobFS struct {
 	files *blobFiles
 }
 
-// Open implements vfs.FS. It registers a table that Pebble opens for random reads, because Pebble
-// keeps that file open. For a long sequential read Pebble opens the table a second time, and only
-// for that read.
+// Open implements vfs.FS. It registers an SSTable for direct reads only if Pebble opens it for
+// random reads, because Pebble keeps that file open. A file that Pebble opens for a long sequential
+// read is a second, temporary handle.
 func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := fs.FS.Open(name, o...)
 	if err != nil || !strings.HasSuffix(name, ".sst") || !slices.Contains(o, vfs.RandomReadsOption) {
@@ -113,7 +113,7 @@ func (b *blobFiles) has(cid CID) bool {
 	return b.open[cid] != nil
 }
 
-// drop removes a blob's table from the open ones, so that readers go through Pebble.
+// drop unregisters a blob's open table file, so that readers go through Pebble.
 func (b *blobFiles) drop(cid CID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -136,7 +136,7 @@ func (b *blobFiles) read(cid CID, i, end int64, buf []byte) ([]byte, bool) {
 		if cap(buf) < filled+size+checksumBytes {
 			break
 		}
-		// The next chunk overwrites the checksum, so that the content is in one piece.
+		// The next chunk overwrites this chunk's checksum in buf, so that the content is contiguous.
 		framed := buf[filled : filled+size+checksumBytes]
 		number := at / b.lay.chunk
 		key := b.lay.key(cid, uint32(number))

@@ -79,7 +79,8 @@ type tableValue struct {
 	bytes []byte // the value, which the caller fills in
 }
 
-// end appends the checksums of a filled value and of its block. sum is the CRC of v.bytes.
+// end finishes a value that the caller has filled in: it appends the checksums of the value and of
+// its block. The argument `sum` is the CRC of v.bytes.
 func (v *tableValue) end(sum uint32) {
 	t := v.t
 	n := len(v.bytes) + checksumBytes

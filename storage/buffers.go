@@ -2,8 +2,8 @@ package storage
 
 import "sync"
 
-// readChunks is how many chunks of a large blob are read and sent together. Each write to a socket
-// also wakes the client, which costs as much as copying 100 KiB.
+// readChunks is how many chunks of a large blob are read and sent together. Sending several at once
+// saves socket writes. Each write wakes the client, which costs as much as copying 100 KiB.
 const readChunks = 8
 
 // readBuffersMax limits how many readers of a Store get a large buffer, for readChunks chunks.
@@ -22,7 +22,7 @@ type bufferPool struct {
 	free   sync.Pool
 }
 
-// get returns an empty buffer. Its capacity says how much a read may take.
+// get returns an empty buffer. Its capacity limits how many bytes one read fetches.
 func (p *bufferPool) get(lay layout) []byte {
 	size := p.chunks*lay.chunk + checksumBytes
 	if b, ok := p.free.Get().(*[]byte); ok && int64(cap(*b)) >= size {

@@ -34,7 +34,7 @@ func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) {
 	if int64(len(content)) != cid.Size() {
 		return VerifiedBlob{}, LengthMismatch(cid.Size(), int64(len(content)))
 	}
-	crc := crcOfPiece(crcOfCID(cid), 0, content) // before hashing, so memory corruption fails the CRC or the hash
+	crc := crcOfPiece(crcOfCID(cid), 0, content) // first, so that a later bit flip fails the CRC or the hash
 	if got := SumCID(content); got != cid {
 		return VerifiedBlob{}, DigestMismatch(cid, got)
 	}

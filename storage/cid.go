@@ -12,9 +12,9 @@ import (
 	"log/slog"
 )
 
-// Sizes of the 256t format. A CID consists of LENGTH and PAYLOAD, both in base64url without
-// padding. LENGTH is the content's size as six big-endian bytes. PAYLOAD is the content itself up
-// to InlineMax bytes, and the SHA-512 of larger content.
+// Sizes in the CID format, which the 256t specification defines. A CID consists of LENGTH and
+// PAYLOAD, both in base64url without padding. LENGTH is the content's size as six big-endian bytes.
+// PAYLOAD is the content itself up to InlineMax bytes, and the SHA-512 of larger content.
 const (
 	// InlineMax is the size in bytes up to which a CID contains the content itself.
 	InlineMax = 64
@@ -30,7 +30,7 @@ const (
 
 // CID identifies content by its bytes. Equal contents have equal CIDs, and different contents have
 // different ones. A CID is comparable, so it can be a map key. Only [ParseCID], [SumCID],
-// [CIDFromBinary] and [Hasher] create CIDs. The zero CID is that of empty content.
+// [CIDFromBinary] and [Hasher] create CIDs. The zero CID identifies empty content.
 type CID struct {
 	size    uint64
 	payload [sha512.Size]byte // the content, zero-padded, or its digest
@@ -208,10 +208,10 @@ func (c CID) AppendBinary(b []byte) ([]byte, error) {
 	return append(b, c.payload[:c.payloadBytes()]...), nil
 }
 
-// MarshalBinary returns the form of AppendBinary.
+// MarshalBinary returns the CID's binary form; see [CID.AppendBinary].
 func (c CID) MarshalBinary() ([]byte, error) { return c.AppendBinary(nil) }
 
-// UnmarshalBinary reads the form of AppendBinary.
+// UnmarshalBinary parses the binary form that [CID.AppendBinary] writes.
 func (c *CID) UnmarshalBinary(b []byte) error {
 	v, err := CIDFromBinary(b)
 	if err != nil {
@@ -221,10 +221,10 @@ func (c *CID) UnmarshalBinary(b []byte) error {
 	return nil
 }
 
-// MarshalText returns the form of String.
+// MarshalText returns the same text as [CID.String].
 func (c CID) MarshalText() ([]byte, error) { return c.appendText(nil), nil }
 
-// UnmarshalText reads the form of String, as ParseCID does.
+// UnmarshalText parses a CID's text, as [ParseCID] does.
 func (c *CID) UnmarshalText(b []byte) error {
 	v, err := ParseCID(string(b))
 	if err != nil {

@@ -9,8 +9,8 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 // A checksum is a polynomial over GF(2), modulo the generator polynomial. Its highest bit is the coefficient of x^0.
 // Values are kept in the high bits of a uint64, so that the same multiplication works for 32 and 64 bits.
 type CRC struct {
-	low     int    // bits that are not used
-	poly    uint64 // without its highest power
+	low     int    // number of unused low bits in a uint64
+	poly    uint64 // the generator polynomial, without its highest term
 	squares [64]uint64
 }
 

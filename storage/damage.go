@@ -20,7 +20,7 @@ const (
 // damage tracks the corrupt blocks that were found in a store's database.
 type damage struct {
 	full   chan struct{} // has an element if the database must be replaced
-	healed atomic.Int64  // how often forget dropped remembered errors
+	healed atomic.Int64  // counts the calls of damage.forget that dropped cached errors
 
 	mu         sync.Mutex // protects the fields below
 	tables     map[string]bool
@@ -48,7 +48,7 @@ func (s *Store) blockCorrupt(info pebble.DataCorruptionInfo) {
 	}
 	cid, sole := soleCID(&info)
 	if !sole && !s.damage.countTable(info.Path) {
-		return // reported before, or too many: each retry of a compaction finds the block again
+		return // already reported, or limit reached; each retry of a compaction would report the table again
 	}
 	if s.opts.OnCorrupt != nil {
 		s.opts.OnCorrupt(cid, info.Details)
@@ -120,8 +120,8 @@ func (s *Store) get(cid CID, key []byte, use func([]byte) error) error {
 		return err //nolint:wrapcheck // callers look for it
 	}
 	if err != nil && pebble.IsCorruptionError(err) && s.damage.healed.Load() != healed {
-		// The key may have been written again during Pebble's search. The new row is good, and must
-		// not be quarantined for the old one.
+		// Read again: the key may have been rewritten while Pebble examined the corrupt block. The
+		// new row is good, and must not be quarantined because of the old row's error.
 		v, closer, err = s.db.Get(key)
 	}
 	switch {

@@ -14,10 +14,10 @@ import (
 	"ringbin/storage/manifest"
 )
 
-// Names in a store's directory. The first database is db, its replacement db-2, and so on. If there
-// are two, the store writes to the one with the higher number, and only reads the other one. A
-// database is built under a temporary name, and renamed when it is complete. It is renamed again
-// before it is removed. So a database under a numbered name is always complete.
+// File names in a store's directory. The first database is "db". If it gets corrupt, "db-2" replaces it, and
+// so on. If there are two, the store writes to the one with the higher number, and only reads the other one.
+// A database is built under a temporary name, and renamed when it is complete. It is renamed again before it
+// is removed. So a database under a numbered name is always complete.
 const (
 	storeDBDir      = "db"
 	storeErasedDir  = "db.gone"

@@ -41,8 +41,8 @@ func RenameDurably(fs vfs.FS, from, to string) error {
 // MkdirAllDurably creates a directory and its missing parents. It returns once
 // all of them survive power loss.
 func MkdirAllDurably(fs vfs.FS, dir string) error {
-	// Sync the entry of dir itself even if dir exists: the process that created it may have ended
-	// before its sync.
+	// Sync the parent directory even if dir exists: the process that created dir may have ended
+	// before it synced the parent.
 	parents := []string{fs.PathDir(dir)}
 	for {
 		last := parents[len(parents)-1]

@@ -14,7 +14,7 @@ func (s *Store) Erase(cid CID, below uint64) (bool, error) {
 	return s.EraseIf(context.Background(), cid, func(held BlobInfo) (bool, error) { return held.Generation < below, nil })
 }
 
-// EraseIf removes a blob if the callback returns true for the information about the copy. It
+// EraseIf removes a blob if the callback `may` returns true for the stored copy's BlobInfo. It
 // reports whether it removed the blob.
 //
 // EraseIf holds the CID's lock from before the callback until the blob is gone. Put and Confirm

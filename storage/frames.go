@@ -140,8 +140,8 @@ func (s *Framer) End() []byte {
 	return binary.BigEndian.AppendUint32(make([]byte, pieceHead, pieceOverhead), crcOfPiece(s.cidCRC, s.offset, nil))
 }
 
-// FramedReader returns a range of a blob as a framed stream. If the reader of the content fails or
-// has too few bytes, the stream has no end, and receivers reject it.
+// FramedReader encodes a range of a blob as a framed stream: checksummed pieces and an end marker. If the
+// underlying reader fails or ends early, the end marker is left out, and receivers reject the stream.
 type FramedReader struct {
 	*Pieces
 
@@ -152,15 +152,15 @@ type FramedReader struct {
 	ended bool
 }
 
-// NewFramedReader frames length bytes of r. The first of them is at offset in the content of cid.
-// Close closes r, too.
+// NewFramedReader encodes `length` bytes of r as a framed stream. The argument `offset` is the
+// position of the first byte within the blob cid. Close closes r, too.
 func NewFramedReader(cid CID, offset, length int64, r io.ReadCloser) *FramedReader {
 	s := &FramedReader{r: r, s: NewFramer(cid, offset), left: length}
 	s.Pieces = NewPieces(s.frame)
 	return s
 }
 
-// frame returns the next piece as it is sent, then the end, then io.EOF.
+// frame returns the next piece in wire format. After the last piece it returns the end marker, then io.EOF.
 func (s *FramedReader) frame() ([]byte, error) {
 	if s.ended {
 		return nil, io.EOF
@@ -191,9 +191,9 @@ func (s *FramedReader) Close() error {
 	return s.r.Close() //nolint:wrapcheck // a reader returns errors unchanged
 }
 
-// Unframer returns the content of a framed stream. It returns only bytes that passed their checks,
-// and the last of them only after the stream's end has arrived. A read returns an error if the
-// stream is cut short or does not match the range.
+// Unframer decodes a framed stream: checksummed pieces and an end marker. It returns only bytes
+// that passed their checks, and holds back the last piece until the end marker has arrived. A read
+// returns an error if the stream is cut short or does not match the range.
 type Unframer struct {
 	*Pieces
 
@@ -202,13 +202,14 @@ type Unframer struct {
 	offset int64  // of the next piece
 	left   int64  // bytes that are still to come
 	piece  *Piece // holds the bytes that frame returned last
-	err    error  // returned after the bytes that were checked before
+	err    error  // returned once all verified bytes have been read
 
 	sum    uint32 // CRC of the last piece's content
 	summed int    // number of bytes that sum covers, if one read returned them all; otherwise 0
 }
 
-// NewUnframer returns the content of the framed stream r: length bytes of cid, from offset on.
+// NewUnframer returns a reader that decodes the framed stream r. The stream must carry `length`
+// bytes of the blob cid, starting at `offset`.
 func NewUnframer(cid CID, offset, length int64, r io.Reader) *Unframer {
 	u := &Unframer{r: r, cidCRC: crcOfCID(cid), offset: offset, left: length}
 	u.Pieces = NewPieces(u.frame)

@@ -14,7 +14,7 @@ import (
 //
 //	0x00 CID chunk    small blobs
 //	0x40 CID          marks: what has changed about a copy since its header was written
-//	0xff CID          the lead of a large blob, see leadKey
+//	0xff CID          the empty first row of a large blob, see leadKey
 //	0xff CID chunk    large blobs, in tables of their own
 //
 // CID is the binary form, and chunk is a big-endian number. The header of a blob is stored as its
@@ -64,9 +64,9 @@ func (l layout) key(cid CID, chunk uint32) []byte {
 }
 
 // leadKey returns the first key of a large blob's table. Its row, the lead, has an empty value.
-// Pebble reads the first and last block of each table that it ingests, and a list reads the first
-// block of each large blob. The lead keeps that first block small, because no chunk is in it. Older
-// tables have no lead.
+// Pebble reads the first and last block of each table that it ingests, and Store.List reads the
+// first block of each large blob. The lead keeps that first block small, because no chunk is in it.
+// Older tables have no lead.
 func (l layout) leadKey(cid CID) []byte {
 	key := l.key(cid, 0)
 	return key[:len(key)-chunkNumberBytes]
@@ -126,8 +126,8 @@ func unframe(key, framed []byte) ([]byte, error) {
 	return framed[:n], nil
 }
 
-// The header of a blob consists of version, size, generation and time. The content of a tiny blob
-// follows.
+// The header of a blob consists of version, size, generation and time. For a tiny blob (up to
+// layout.tinyMax bytes), the content follows in the same value.
 const (
 	headerVersion = 1
 	headerBytes   = 1 + 8 + 8 + 8
@@ -140,8 +140,8 @@ func appendHeader(b []byte, cid CID, m Mark) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(m.Time))
 }
 
-// parseHeader parses a header without its checksum. tiny is the content of a tiny blob, which is
-// part of the header.
+// parseHeader parses a header without its checksum. The result `tiny` is the blob's content, if the
+// blob is small enough to be stored in its header.
 func parseHeader(cid CID, b []byte) (m Mark, tiny []byte, err error) {
 	if len(b) < headerBytes || b[0] != headerVersion {
 		return Mark{}, nil, errors.New("header is malformed")

@@ -25,8 +25,8 @@ func (s *Store) listIn(snapshot *pebble.Snapshot, after *CID, limit int) ([]Blob
 		more, err := s.listClass(snapshot, class, span{after: after}, limit-len(infos))
 		if err != nil {
 			if KindOf(err) == KindCorrupt {
-				// Every later list would fail, too. Storing a good copy of the blob again does not help:
-				// iterators still read the corrupt block.
+				// Request the replacement of the database, because every later List would fail, too. Storing
+				// a good copy of the blob again does not help: iterators still read the corrupt block.
 				s.damage.count(damagedJobsMax)
 			}
 			return nil, err
@@ -68,8 +68,8 @@ func (s *Store) listClass(snapshot *pebble.Snapshot, class byte, in span, limit 
 	return append(infos, rest...), err
 }
 
-// listSound is listClass for a range without corrupt tables. It reads the blobs' header rows and
-// mark rows in one pass, which is much faster than two look-ups for each blob.
+// listSound lists the small or the large blobs in a range that has no corrupt tables. It reads their header
+// rows and mark rows (later updates to a header) in one pass. That is much faster than two look-ups per blob.
 func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]BlobInfo, error) {
 	marks, err := newMarks(snapshot, in.after)
 	if err != nil {
@@ -146,8 +146,8 @@ func (s *Store) headers(db pebble.Reader, class byte, in span, each func(CID, *p
 	return nil
 }
 
-// soundInfo returns the information about a blob. It reads the header at an iterator's position,
-// and the blob's mark, whose generation and time may be newer.
+// soundInfo returns the information about a blob. It reads the header at the iterator's position,
+// and merges in the blob's mark row, which holds later updates to the header.
 func soundInfo(cid CID, header *pebble.Iterator, marks *marks) (BlobInfo, error) {
 	value, err := header.ValueAndErr()
 	if err != nil {
@@ -186,8 +186,8 @@ func newMarks(db pebble.Reader, after *CID) (marks, error) {
 	return marks{it: it, ok: it.First()}, nil
 }
 
-// of returns the mark of a blob: its newest generation, time and flags. They are zero if the blob
-// has no mark. Callers must ask for the blobs in ascending order.
+// of returns the generation, time and flags from a blob's mark row, which holds later updates to its header.
+// They are zero if the blob has no mark. Callers must ask for the blobs in ascending order.
 func (m *marks) of(cid CID) (Mark, byte, error) {
 	if !m.ok {
 		return Mark{}, 0, m.it.Error() //nolint:wrapcheck // never shown: List then looks up each blob
@@ -231,9 +231,9 @@ func (c *counts) add(cid CID, blobs int64) {
 	}
 }
 
-// countHeld counts the blobs that exist at startup, and adds their header rows and all mark rows to
-// the filter s.rows. A blob that is written while the count starts may be counted twice, or not at
-// all. The next start corrects that.
+// countHeld counts the blobs that exist at startup, and fills s.rows, the filter of header and mark
+// rows that may exist. A blob that is written while the count starts may be counted twice, or not
+// at all. The next start corrects that.
 func (s *Store) countHeld(ctx context.Context, snapshot *pebble.Snapshot) {
 	defer func() { _ = snapshot.Close() }()
 	const page = 1000

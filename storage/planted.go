@@ -11,11 +11,11 @@ const (
 	BugNoRequestIDs    Bug = "no-request-ids"       // a request with a used id is executed again
 	BugStaleLeaderRead Bug = "stale-leader-read"    // strong reads do not verify leadership
 	BugNoBarrier       Bug = "no-barrier"           // a new leader answers before it is up to date
-	BugReceiptUnsynced Bug = "receipt-before-fsync" // an owner gives its receipt before its fsync
+	BugReceiptUnsynced Bug = "receipt-before-fsync" // a node confirms a stored copy before its fsync
 	BugOneCopy         Bug = "w1"                   // a put succeeds when only one copy is stored
 	BugSkipUnknown     Bug = "skip-unknown-command" // a node skips commands that it does not know
-	BugRingFromGossip  Bug = "ring-from-gossip"     // a node that seems dead loses its place in the ring
-	BugDeleteByAbsence Bug = "delete-by-absence"    // a node erases copies that its metadata lacks
+	BugRingFromGossip  Bug = "ring-from-gossip"     // a node that seems dead is dropped from the ring
+	BugDeleteByAbsence Bug = "delete-by-absence"    // a node erases copies that its metadata does not list
 	BugLogUnsynced     Bug = "nosync-log"           // a node acknowledges Raft entries before the fsync of its log
 	BugChargeFirst     Bug = "charge-before-commit" // an account is charged first, and a refused command keeps what it has written
 	BugExpiredServed   Bug = "expired-served"       // expired content is served until it is erased
@@ -23,6 +23,6 @@ const (
 	BugReadyEarly      Bug = "ready-early"          // a node reports that it is ready as soon as it has a leader
 	BugBurnAfterSend   Bug = "burn-after-sending"   // a burn-after-read paste is sent first and burned afterwards
 	BugMatchEarly      Bug = "match-early"          // only the node that gets a conditional write checks the condition
-	BugPartAsWhole     Bug = "part-as-whole"        // the first part of an append to a follower counts as the whole
-	BugRulesUnlock     Bug = "rules-unlock"         // the rules of a bucket delete locked versions
+	BugPartAsWhole     Bug = "part-as-whole"        // a partly sent Raft append counts as complete
+	BugRulesUnlock     Bug = "rules-unlock"         // a bucket's lifecycle rules delete locked versions
 )

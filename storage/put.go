@@ -12,12 +12,12 @@ import (
 )
 
 // Put reads body to its end, verifies it against cid and stores it. It returns after the fsync. If
-// a good copy exists already, Put still verifies the body, and raises the copy's generation and
-// time to those of m. A corrupt copy is replaced.
+// a good copy exists already, Put still verifies the body, and raises the copy's generation (a Raft
+// index) and time to the values in m. A corrupt copy is replaced.
 //
 // If the body has another size or digest, nothing is stored, and the error is KindInvalid with code
 // hash_mismatch. An error of body itself is wrapped (errors.Is finds it). The error is KindFull if
-// the write would take the volume below its floor of free space.
+// the write would leave less than the minimum of free disk space.
 func (s *Store) Put(ctx context.Context, cid CID, body io.Reader, m Mark) (BlobInfo, error) {
 	if cid.Inline() {
 		return BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.discard(ctx, cid, body)
@@ -75,7 +75,7 @@ func (s *Store) discard(ctx context.Context, cid CID, body io.Reader) error {
 	}
 }
 
-// putSmall verifies the body in memory, and stores it as a bundle of one blob.
+// putSmall verifies the body in memory, and stores it through PutAll.
 func (s *Store) putSmall(ctx context.Context, cid CID, body io.Reader, m Mark) (BlobInfo, error) {
 	v := newVerifier(cid, body)
 	content := make([]byte, cid.Size())
@@ -133,8 +133,8 @@ func (s *Store) addSmall(b *pebble.Batch, cid CID, content []byte, m Mark, newMa
 	return nil
 }
 
-// header returns the row of the header, for a blob whose chunks are stored under their own keys.
-// The value has no checksum yet.
+// header returns the key and value of a blob's header row, without the checksum. It is only for
+// blobs whose content is stored in separate chunk rows, not in the header.
 func (s *Store) header(cid CID, m Mark) (key, value []byte) {
 	s.rows.Add(blobRow(cid))
 	return s.lay.key(cid, headerChunk), appendHeader(nil, cid, m)

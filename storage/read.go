@@ -20,7 +20,7 @@ func (s *Store) Stat(cid CID) (BlobInfo, bool, error) {
 // copyState is the result of lookUp.
 type copyState struct {
 	BlobInfo
-	fault  error  // the failed check of this look-up; nil if the copy was quarantined before
+	fault  error  // corruption that this look-up found; nil if none, or if quarantined earlier
 	marked bool   // a mark row exists, even if it is unreadable or there is no copy
 	tiny   []byte // the content of a tiny blob, which is part of the header
 }
@@ -57,8 +57,8 @@ func (s *Store) lookUp(cid CID) (copyState, bool, error) {
 	return c, true, nil
 }
 
-// readMark reads the mark of a copy: generation, time and flags. If the mark can't be read, the
-// copy's generation is lost, so the copy counts as corrupt.
+// readMark reads a copy's mark row, which holds later changes of generation, time and flags. If the
+// row is corrupt, the copy's generation is lost, so the copy counts as corrupt.
 func (s *Store) readMark(cid CID) (copyState, error) {
 	c := copyState{BlobInfo: BlobInfo{CID: cid}}
 	if s.rows.Excludes(markRow(cid)) {
@@ -82,9 +82,9 @@ func (s *Store) readMark(cid CID) (copyState, error) {
 	return c, nil
 }
 
-// Open returns a reader of length bytes from offset. A negative length means to the end. The error
-// is KindNotFound if there is no copy, KindCorrupt if the copy failed a check now or earlier, and
-// KindRange if the range is not within the content. If ctx ends, all reads fail.
+// Open returns a reader for `length` bytes of a blob, starting at `offset`. A negative length reads to the
+// end. The error is KindNotFound if there is no copy, KindCorrupt if the copy failed a check now or earlier,
+// and KindRange if the range is not within the content. If ctx ends, all reads fail.
 //
 // While a corrupt database is being replaced, its copies are readable, too.
 func (s *Store) Open(ctx context.Context, cid CID, offset, length int64) (*Reader, error) {
@@ -105,7 +105,8 @@ func (s *Store) Open(ctx context.Context, cid CID, offset, length int64) (*Reade
 	return r, nil
 }
 
-// openCopy is Open for the copy in the store's own database.
+// openCopy opens a range of a blob in the current database. Unlike Open, it does not fall back to a
+// corrupt database that is being replaced.
 func (s *Store) openCopy(ctx context.Context, cid CID, offset, length int64) (*Reader, error) {
 	r, err := s.reader(ctx, cid, offset, length)
 	if err != nil {
@@ -262,7 +263,7 @@ func (r *Reader) piece() ([]byte, error) {
 		r.offset += int64(len(piece))
 		return piece, nil
 	case <-r.ctx.Done():
-		r.dropBuffer() // it does not return to its pool, because the goroutine may still write into it
+		r.dropBuffer() // do not return the buffer to its pool: the goroutine may still write into it
 		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
 	}
 }

@@ -19,8 +19,8 @@ import (
 // confirmation of a stored copy) for a copy in the old database.
 
 // awaitDamage waits until the database must be replaced. It then creates the next database, which
-// the next OpenStore uses. The rename to its final name is the moment of the switch: if power is
-// lost before it, the store opens with the old database only.
+// the next OpenStore uses. The switch takes effect when the new database is renamed to its final
+// name. If power is lost before that, the store opens with only the old database.
 func (s *Store) awaitDamage(ctx context.Context) {
 	for {
 		select {
@@ -105,9 +105,9 @@ func (s *Store) Adopt(ctx context.Context, cid CID) error {
 	return err
 }
 
-// EndRebuild removes the old database, and a database that was set aside. The caller must have made
-// sure that the current database has every copy that is still needed. While somebody still reads
-// from the old database, EndRebuild does nothing, and Rebuilding stays true.
+// EndRebuild removes the corrupt database that was replaced, and any database that SetAside has renamed. The
+// caller must have made sure that the current database has every copy that is still needed. While somebody
+// still reads from the old database, EndRebuild does nothing, and Rebuilding stays true.
 func (s *Store) EndRebuild() error {
 	if !s.oldUse.TryLock() {
 		return nil
@@ -121,8 +121,8 @@ func (s *Store) EndRebuild() error {
 	return nil
 }
 
-// removeOld renames the old database before it closes it, so that no later open finds it, complete
-// or in part.
+// removeOld deletes the corrupt database that was replaced. It renames the directory before closing the
+// database, so that a later OpenStore finds neither the database nor half-deleted remains of it.
 func (s *Store) removeOld() error {
 	if s.old != nil {
 		erased := s.fs.PathJoin(s.dir, storeErasedDir)

@@ -78,8 +78,8 @@ func (r *Ring) owned(p int, by RingNode) bool {
 	})
 }
 
-// OwnsPartition reports whether a node owns a partition under the given incarnation, a number that
-// changes when the node loses its blobs.
+// OwnsPartition reports whether partition p has an owner with this node id and incarnation. A
+// node's incarnation number changes when the node loses its blobs.
 func (r *Ring) OwnsPartition(p int, id NodeID, incarnation uint64) bool {
 	return r.owned(p, RingNode{ID: id, Incarnation: incarnation})
 }

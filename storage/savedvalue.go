@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// classSaved is the key class of small named values that a node stores beside its blobs, such as the
-// progress of the scrub.
+// classSaved is the first key byte of small named values that a node stores beside its blobs, such
+// as the progress of the scrub (the background integrity check).
 const classSaved byte = 0x50
 
 func savedKey(name string) []byte { return append([]byte{classSaved}, name...) }

@@ -69,7 +69,7 @@ func DiskError(op string, err error) *Error {
 	return E(op, KindInternal, err)
 }
 
-// admit returns KindFull for a write that would take the free space below the floor.
+// admit returns KindFull if writing `size` bytes would leave less than the minimum of free disk space.
 func (w *spaceWatch) admit(size int64) error {
 	const op = "storage.Put"
 	if w.full.Load() {
@@ -98,8 +98,8 @@ func (s *Store) FreeBytes() (free, total int64, err error) {
 	return free, total, nil
 }
 
-// Room returns KindFull if the free space is at the floor or SetFull was called. Other writers to
-// the volume call Room before they write.
+// Room returns KindFull if the free space is below FloorBytes, or while SetFull(true) is in effect.
+// Other writers to the volume call Room before they write.
 func (s *Store) Room() error { return s.space.admit(0) }
 
 // SetFull makes the store refuse all writes, until it is called with false. The remaining space is

@@ -2,15 +2,15 @@ package storage
 
 // Standing has the facts from the metadata that decide whether a node may erase its copy of a CID.
 // Nothing else plays a part in the decision. The facts are read while the CID is locked in the
-// store. The clock and the rings are read first. If they were newer than the other facts, a copy
-// that was needed again meanwhile could be erased.
+// store. The time and the placement rings must be read before the content's record. Otherwise the
+// record could be older than they are, and a copy that is needed again could be erased.
 type Standing struct {
 	Now   int64 // the cluster's running time (see package clock) in Unix milliseconds
 	Grace int64 // milliseconds of running time that a former owner keeps a copy after last confirming it
 
-	// Unclaimed is how long bytes without a reference are kept after they were last touched, in
-	// milliseconds of running time. A receipt confirms a stored copy. It is accepted for a shorter
-	// time than this, so the copy still exists when an upload refers to it.
+	// Unclaimed is how long an unreferenced copy is kept after it was last received or confirmed,
+	// in milliseconds of running time. A node's receipt for a copy expires sooner than that. So the
+	// copy still exists when an upload commits with that receipt.
 	Unclaimed int64
 	// Epoch is the running time at which the cluster was restored from one survivor or from a backup; 0
 	// means never. References to older bytes may have been lost, so these bytes are kept for Grace.
@@ -28,7 +28,7 @@ type Standing struct {
 // Fate is the decision about a copy: keep it, or erase it for one of several reasons.
 type Fate uint8
 
-// The fates. Each reason to erase has its own, so that it can be counted.
+// Values of Fate. Each reason to erase a copy has its own value, so that erasures can be counted by reason.
 const (
 	FateKeep      Fate = iota
 	FateCondemned      // no reference names it, and a command to erase it is newer than the copy

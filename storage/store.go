@@ -17,8 +17,8 @@ import (
 	"ringbin/storage/rowfilter"
 )
 
-// storeFormat is the Pebble format of new stores. Older stores are upgraded to it. An upgrade can't
-// be undone, so raise the format one release after the first release that can read it.
+// storeFormat is the Pebble format of new stores. Older stores are upgraded to it. An upgrade can't be
+// undone, so switch to a new format only when the previous release of ringbin can already read it.
 const storeFormat = pebble.FormatTableFormatV6
 
 // Defaults of a Store.
@@ -101,7 +101,7 @@ type Store struct {
 	rebuilding atomic.Bool  // there is an old database, or one that was set aside
 
 	staging string
-	staged  atomic.Uint64 // numbers the files that this process creates in staging
+	staged  atomic.Uint64 // counter for the names of files in the staging directory
 	locks   cidLocks
 	ingests ingests // groups the ingests of large blobs' tables
 	space   spaceWatch

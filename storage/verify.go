@@ -117,8 +117,8 @@ func (v *verifier) verdict() error {
 	return err
 }
 
-// LengthMismatch returns the error for a body that is longer or shorter than its CID says. actual
-// is the number of bytes read so far.
+// LengthMismatch returns the error for a body that is longer or shorter than its CID says. The
+// argument `actual` is the number of bytes read so far.
 func LengthMismatch(expected, actual int64) error {
 	return &Error{
 		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",

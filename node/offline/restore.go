@@ -47,10 +47,10 @@ type RestoreReport struct {
 // restoring is the suffix of a data directory that is being filled.
 const restoring = ".restoring"
 
-// RestoreBackup makes the data directory of a new cluster with one node from a
-// backup. The node starts like any other, and others can join it. The members of the
-// backup's cluster are removed for ever in the new one. The directory gets its name
-// only when it is complete.
+// RestoreBackup makes the data directory of a new cluster with one node from a backup. The node
+// starts like any other, and others can join it. The new cluster treats the nodes of the backed-up
+// cluster as permanently removed. The directory is built under a temporary name, and renamed when
+// it is complete.
 func RestoreBackup(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 	const op = "node.RestoreBackup"
 	if o.DataDir == "" {
@@ -152,7 +152,7 @@ func (r *restore) fillBlob(ctx context.Context, store *storage.Store, cid storag
 	err := r.read(ctx, r.blobName(cid), func(content io.Reader) error {
 		_, err := store.Put(ctx, cid, content, mark) // Put checks the bytes against the CID
 		if kind := storage.KindOf(err); err == nil || kind == storage.KindFull || kind == storage.KindInternal {
-			return err // an error of this machine's disk; all others mean that the file is damaged
+			return err // nil or a local disk error; any other error means that the backup's file is damaged
 		}
 		return storage.E("node.fillBlob", storage.KindCorrupt, err)
 	})
@@ -179,7 +179,7 @@ func (r *restore) publish() error {
 		return err
 	}
 	path := filepath.Clean(r.o.DataDir)
-	err := os.Remove(path) // an empty one may be there
+	err := os.Remove(path) // the data directory may already exist, empty
 	if err == nil || errors.Is(err, os.ErrNotExist) {
 		err = storage.RenameDurably(vfs.Default, r.dir, path)
 	}

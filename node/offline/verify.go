@@ -62,8 +62,8 @@ func VerifyBackup(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	return r, err
 }
 
-// open reads and compares the manifest and the metadata of a backup. If the metadata
-// can't be read, it returns nil and the problem is in the report.
+// open loads a backup's metadata and checks it against the backup's manifest. If the metadata is
+// damaged and can't be read, open returns a nil FSM and records the problem in r.
 func (a *archive) open(ctx context.Context, index uint64, r *VerifyReport) (*meta.FSM, error) {
 	r.Problems = []string{}
 	m, err := a.manifest(ctx, index)
@@ -183,7 +183,7 @@ func sample(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error
 func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 	return a.read(ctx, a.blobName(cid), func(r io.Reader) error {
 		h := storage.NewHasher()
-		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // read reports the errors of r
+		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // a.read reports the errors of r
 		if got, err := h.CID(); err != nil || got != cid {
 			return &storage.Error{Op: "node.checkBlob", Kind: storage.KindCorrupt, Text: errOtherBytes.Error()}
 		}

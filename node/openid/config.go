@@ -25,7 +25,8 @@ const (
 	secretMax = 8 << 10
 )
 
-// Config describes the provider and what its claims allow. Without an Issuer there is no provider.
+// Config describes the OpenID Connect provider, and the rights that its role claims grant. An empty
+// Issuer turns OpenID Connect off.
 type Config struct {
 	Issuer           string
 	ClientID         string
@@ -77,7 +78,8 @@ func (c Config) Fault() (field, want string) {
 	return "", ""
 }
 
-// isProtected reports whether other machines can neither read nor change requests to a URL.
+// isProtected reports whether requests to a URL are safe from eavesdropping and tampering: the URL
+// uses HTTPS, or HTTP to a loopback address.
 func isProtected(u *url.URL) bool {
 	ip, err := netip.ParseAddr(u.Hostname())
 	local := u.Hostname() == "localhost" || err == nil && ip.IsLoopback()

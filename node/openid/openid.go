@@ -1,8 +1,9 @@
 // Package openid asks an OpenID Connect provider who a person is. It uses the authorization code flow with PKCE,
 // state and nonce. Package accounts decides what the person may do.
 //
-// The package caches nothing. Each step of a login reads the provider's description and keys again. So a node starts
-// without the provider, follows a change of its keys, and notices an outage before it sends a browser there.
+// The package caches nothing. Each step of a login fetches the provider's discovery document and
+// keys again. So a node can start while the provider is down, and picks up rotated keys. It also
+// notices an outage before it redirects a browser to the provider.
 package openid
 
 import (
@@ -28,7 +29,7 @@ const (
 	CodeDown     = "provider_down"     // the provider does not answer, or reports an error of its own
 	CodeUnusable = "provider_unusable" // its answer is invalid, or does not fit the node's options
 	CodeDenied   = "provider_denied"   // the person or the provider has declined the login
-	CodeStale    = "login_stale"       // the answer belongs to no open login of this browser
+	CodeStale    = "login_stale"       // the callback matches no pending login of this browser
 )
 
 // Limits of the requests to the provider.
@@ -125,7 +126,7 @@ func codeOfRefusal(refusal string) string {
 	return CodeUnusable
 }
 
-// client returns the client of OAuth 2 for the provider, without its secret.
+// client returns the OAuth 2 configuration for the provider, without the client secret.
 func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config {
 	var described struct {
 		Methods []string `json:"token_endpoint_auth_methods_supported"`
@@ -142,8 +143,8 @@ func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config 
 	return &oauth2.Config{ClientID: p.ClientID, Endpoint: endpoint, RedirectURL: callback, Scopes: append([]string{oidc.ScopeOpenID}, more...)}
 }
 
-// step fetches the provider's discovery document and calls the callback, within stepTimeout and
-// stepsMax. It adds one of this package's codes to any error.
+// step fetches the provider's discovery document and passes it to the callback `do`. It times out after
+// stepTimeout, and fails if stepsMax calls are already running. Every error has one of this package's codes.
 func (p *Provider) step(ctx context.Context, op string, do func(context.Context, *oidc.Provider) error) error {
 	select {
 	case p.steps <- struct{}{}:

@@ -89,7 +89,7 @@ func (p *Provider) verify(ctx context.Context, found *oidc.Provider, tokens *oau
 	return token.Subject, signed, nil
 }
 
-// claims is a JSON object of the provider.
+// claims is the decoded JSON of an ID token or of a UserInfo response.
 type claims map[string]any
 
 func (c claims) text(name string) string {

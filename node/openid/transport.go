@@ -7,8 +7,9 @@ import (
 	"sync/atomic"
 )
 
-// watched is the transport of one step of a login. It refuses plain HTTP to other machines, limits the size of
-// answers, and records an outage. The errors of the libraries do not distinguish an outage from an invalid answer.
+// watched is the HTTP transport for one call of Begin or Finish. It refuses plain HTTP to other
+// machines, and limits the size of responses. It also records whether the provider is down, because
+// the libraries' errors do not distinguish an outage from an invalid response.
 type watched struct {
 	// step is the context that cancels all requests. It is needed because the library fetches keys in a
 	// goroutine that ignores the caller's context.

@@ -1,4 +1,4 @@
-// Package optionfile reads the small text files that options name: passwords, keys, credentials.
+// Package optionfile reads small text files whose paths are given in options: passwords, keys, credentials.
 package optionfile
 
 import (
@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// sizeMax is the size of the largest such file, in bytes. A bundle of all public certificate authorities fits.
+// sizeMax is the largest file size that Read accepts, in bytes. A bundle of all public certificate authorities fits.
 const sizeMax = 1 << 20
 
 // Read returns the text of a file as UTF-8. The file may begin with a byte order mark, and may then be in

@@ -17,7 +17,7 @@ import (
 // linkIDSymbols is the length of a short link's id in characters, unless its owner chose it.
 const linkIDSymbols = 6
 
-// Length limits of an ending: a short link's id that the owner chose.
+// Length limits of an "ending", which is a custom id that the owner chose for a short link.
 const (
 	endingMin = 3
 	endingMax = 64
@@ -144,8 +144,8 @@ func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, dele
 	return state.Submit[meta.Link](ctx, s.state, c, meta.SetLinkExpiry{ID: id, Expires: expires})
 }
 
-// UpdateLink changes the target and the title of a short link, unless they are nil. It returns KindConflict
-// (link_reported) if the link was reported and the operator has not decided yet.
+// UpdateLink changes a short link's target and title; a nil argument leaves its field unchanged. It returns
+// KindConflict (link_reported) while an abuse report about the link awaits the operator's decision.
 func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteKey string, target, title *string) (meta.Link, error) {
 	const op = "node.UpdateLink"
 	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
@@ -186,8 +186,8 @@ type LinkStats struct {
 	Days []meta.LinkDay // in the order of time; days without clicks are left out
 }
 
-// LinkStats returns the clicks of a short link to its owner, for the days from the
-// first to the last one inclusive. Days are counted from 1970-01-01 in UTC.
+// LinkStats returns the clicks of a short link to its owner, for the days in the interval [from,
+// to]. Days are counted from 1970-01-01 in UTC.
 func (s *Service) LinkStats(ctx context.Context, c accounts.Caller, id string, from, to int32) (LinkStats, error) {
 	l, err := s.OwnLink(ctx, c, id)
 	if err != nil {

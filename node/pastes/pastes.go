@@ -19,7 +19,7 @@ const pasteIDSymbols = 8
 // HeadBytes is how many leading bytes of a paste are used to guess its type.
 const HeadBytes = 3072
 
-// Announcement is what a client sends about a paste before its content.
+// Announcement has the size and options of a paste that are known before its content is read.
 type Announcement struct {
 	ContentLength int64 // size of the content itself in bytes; -1: unknown
 	Private       bool
@@ -241,8 +241,8 @@ func (s *Service) CheckPasteKey(ctx context.Context, id, deleteKey string) (meta
 	return s.managedPaste(ctx, "node.CheckPasteKey", accounts.Caller{}, id, deleteKey)
 }
 
-// SetPasteExpiry changes when a paste expires. The longest allowed retention is counted
-// from now. It is longer or shorter depending on whether the paste was made with a key.
+// SetPasteExpiry changes when a paste expires. The new expiry may be at most the maximum retention
+// from now. That maximum depends on whether the paste was made with an API key.
 func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, deleteKey string, e Expiry) (meta.Paste, error) {
 	const op = "node.SetPasteExpiry"
 	p, err := s.managedPaste(ctx, op, c, id, deleteKey)

@@ -12,7 +12,7 @@ import (
 // Limits of expiry.
 const (
 	yearMax    = 9999
-	secondsMax = yearMax * 366 * 24 * 3600 // in one Expiry, so that no sum with it overflows
+	secondsMax = yearMax * 366 * 24 * 3600 // limit of Expiry.Seconds, so that adding it to a time can't overflow
 	hourMillis = 3_600_000
 )
 
@@ -21,7 +21,7 @@ const (
 type Expiry struct {
 	Never   bool
 	At      int64 // Unix seconds; 0: use Months and Seconds, counted from now
-	Months  int64 // calendar months in UTC; a day that the last month lacks becomes its last day
+	Months  int64 // calendar months in UTC; the day is clamped to the end of a shorter month
 	Seconds int64 // added after Months
 }
 
@@ -59,8 +59,8 @@ func expiryInvalid(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "expiry_invalid"}
 }
 
-// addMonths adds calendar months. A day that the resulting month lacks becomes its
-// last day.
+// addMonths adds calendar months. If the resulting month is too short for t's day, the result is
+// that month's last day.
 func addMonths(t time.Time, months int64) time.Time {
 	year, month, day := t.Date()
 	first := time.Date(year, month+time.Month(months), 1, t.Hour(), t.Minute(), t.Second(), 0, time.UTC)
@@ -80,8 +80,8 @@ func retention(p meta.Paste69Settings, withKey bool, size int64) int64 {
 	return 24*daysMin + int64(more)
 }
 
-// retentionDays returns the retention in days of the largest and of the smallest
-// pastes.
+// retentionDays returns the range of retention in days. The largest pastes are kept for daysMin,
+// and the smallest for daysMax.
 func retentionDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64) {
 	if withKey {
 		return p.KeyMinDays, p.KeyMaxDays

@@ -9,8 +9,8 @@ import (
 	"ringbin/node/accounts"
 )
 
-// loggedMax limits each text in a log line about a client, in bytes. Clients choose paths
-// of up to 30 KB.
+// loggedMax limits each text in a log line about a client, in bytes. Without it, a client could put
+// a path of up to 30 KB into the log.
 const loggedMax = 200
 
 // StackKey is the attribute key of a stack trace in a log line. A trace contains no client input,

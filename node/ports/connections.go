@@ -30,13 +30,13 @@ const (
 	DescriptorsMin = 4096    // with fewer the node logs a warning when it starts
 	publicShare    = 2       // the public port gets 1/publicShare of the descriptors
 	addressShare   = 8       // one address gets 1/addressShare of the public port's connections
-	networkShare   = 2       // a network around an IPv6 address gets at most 1/networkShare of them
-	keyShare       = 4       // 1/keyShare of them are only kept open for clients with a known key
+	networkShare   = 2       // an IPv6 /56 or /48 network gets at most 1/networkShare of the connections
+	keyShare       = 4       // the last 1/keyShare of the connections are kept alive only for known keys
 )
 
-// Limit returns a listener for the public port, and how many files and connections this
-// process may have open. Below [DescriptorsMin] the node logs a warning. The limit per
-// address does not apply to proxies and to programs on this machine.
+// Limit wraps the public port's listener to limit its connections, in total and per address. It also returns
+// the process's file descriptor limit. The node logs a warning if that is below [DescriptorsMin]. The limit
+// per address does not apply to proxies and to programs on this machine.
 func Limit(l net.Listener, proxies []netip.Prefix) (limited net.Listener, descriptors int) {
 	descriptors = DescriptorLimit()
 	return limitConnections(l, max(1, descriptors/publicShare), proxies), descriptors
@@ -116,7 +116,7 @@ type limitedConn struct {
 
 type connKey struct{}
 
-// withConn returns the context of a connection's requests, for [Crowded].
+// withConn stores a connection in the context of its requests, so that [Crowded] can find it.
 func withConn(ctx context.Context, c net.Conn) context.Context {
 	if encrypted, ok := c.(*tls.Conn); ok {
 		c = encrypted.NetConn()

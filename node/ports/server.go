@@ -68,7 +68,7 @@ func (c *Certificate) Load() error {
 // File returns the name of the file with the certificate.
 func (c *Certificate) File() string { return c.certFile }
 
-// Fault returns why the files could not be read again, or "".
+// Fault returns why the last Load of the certificate and key failed, or "" if it succeeded.
 func (c *Certificate) Fault() string {
 	if why := c.fault.Load(); why != nil {
 		return *why

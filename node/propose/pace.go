@@ -19,11 +19,11 @@ const (
 	joinMax         = 2 * time.Millisecond  // longest wait of the leader for packs of other nodes
 )
 
-// gatherPause returns how long a node collects commands after it has sent a pack, a
-// batch of commands, to the leader. After a large pack it collects for as long as the
-// pack took. The next pack is then larger, and its commands wait no longer than if they
-// had just missed a pack. The duration of a failed pack is ignored, since it says
-// nothing about the next one.
+// gatherPause returns how long a node collects commands after it has sent a pack, a batch of
+// commands, to the leader. After a large pack, the pause equals the time that the pack took to
+// commit, up to gatherMax. The next pack is then larger, and its commands wait no longer than if
+// they had just missed a pack. The duration of a failed pack is ignored, since it says nothing
+// about the next one.
 func gatherPause(commands int, took time.Duration, err error) time.Duration {
 	if commands < gatherThreshold || err != nil {
 		return packPause - took

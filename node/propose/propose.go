@@ -66,7 +66,7 @@ type Options struct {
 	// LogFails reports whether this node's disk refuses Raft log entries. The node then can't apply
 	// a command, even if the leader commits it. Nil means never.
 	LogFails func() bool
-	// Behind returns the names of members that keep the cluster below a feature level.
+	// Behind returns the names of the members that prevent the cluster from reaching a feature level.
 	Behind func(meta.Level) []string
 	Logger *slog.Logger
 }
@@ -151,11 +151,11 @@ func (p *Proposer) Run(ctx context.Context) {
 	wg.Go(func() { p.runQueue(ctx) })
 }
 
-// Propose returns the result of a command once this node has applied it. A refusal
-// by the FSM is in the result. The error is KindUnavailable if the command was
-// certainly not carried out, and KindUnknown if that is not known. A header without
-// a request id gets a new one. To repeat a command whose outcome is unknown, a
-// caller passes the same header from Named again.
+// Propose returns the result of a command once this node has applied it. If the FSM refuses the
+// command, the refusal is in Result.Err. The error is KindUnavailable if the command was certainly
+// not carried out, and KindUnknown if that is not known. A header without a request id gets a new
+// one. To retry safely after an unknown outcome, get a header from [Proposer.Named] and pass it in
+// every attempt.
 func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	const op = "node.propose"
 	if p.frozen.Load() {
@@ -181,7 +181,7 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 	return r, err
 }
 
-// propose returns the result of a command under a request id.
+// propose does the work of Propose for a header that already has a request id. It retries failed attempts.
 func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	command, err := meta.Encode(h, c)
 	if err != nil {
@@ -480,8 +480,8 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 		answer(packs, packResult{err: state.NoLeader("node.commit", nil)})
 		return
 	}
-	// Refuse packs for another term. Their nodes send them again, perhaps to another
-	// leader. That may change the order of commands, which is not guaranteed.
+	// Refuse packs (batches of commands) that were sent for another Raft term. Their nodes resend
+	// them, perhaps to another leader. That may reorder commands, but no order is guaranteed.
 	term := raft.Term()
 	var commands [][]byte
 	var live []*queuedPack
@@ -527,11 +527,10 @@ func answer(packs []*queuedPack, res packResult) {
 // ErrDiverged is the reason why a frozen node refuses commands.
 var ErrDiverged = errors.New("the replicated states of nodes differ")
 
-// ErrCutOff is the reason why a node without a path to the leader stops waiting for
-// one.
+// ErrCutOff is the reason why a node gives up on a command when it can't reach the leader.
 var ErrCutOff = errors.New("other members follow a leader that this node can't reach")
 
-// ErrLogFails is the reason why a node with a full disk does not wait for log entries.
+// ErrLogFails is the reason why a node gives up on a command when its disk is too full for Raft log entries.
 var ErrLogFails = errors.New("this node's disk takes no log entries")
 
 // checkLevel returns an error for a command that needs a higher feature level than the

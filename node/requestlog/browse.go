@@ -126,8 +126,8 @@ func (s *Service) logQuery(op string, q Query) (apilog.Query, bool, error) {
 	return query, found, err
 }
 
-// cursorGrace is how long a cursor works after its entry was deleted. So a client can read the log to
-// its end.
+// cursorGrace is how long a cursor stays valid after its log entry has expired. So a client can
+// keep paging while the oldest entries are deleted.
 const cursorGrace = 24 * time.Hour
 
 // wasCursor reports whether id is plausible as a cursor. Its time must be within the log's

@@ -30,8 +30,8 @@ const (
 	endpointBytesMax = 100
 )
 
-// Entry is one answered request with a key, as the package of its HTTP API reports it.
-// It contains no secrets, and no content or parameters of the request.
+// Entry describes one answered request that was made with an API key. The HTTP API's package fills
+// it in. It contains no secrets, and no content or parameters of the request.
 type Entry struct {
 	API      string // the HTTP API, for example accounts.APIPasteWizard
 	Caller   accounts.Caller
@@ -242,8 +242,8 @@ func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, us
 }
 
 // oldestRequest returns the retention cutoff at the given date, both in Unix milliseconds. Readers
-// see no entries from before the cutoff. Deletion passes the settled date (see package clock), so
-// that a wrong clock deletes nothing.
+// see no entries from before the cutoff. To delete entries, callers pass the settled date, which
+// ignores brief clock jumps (see package clock). So a wrong clock deletes nothing.
 func (s *Service) oldestRequest(date int64) int64 {
 	return date - s.state.Settings().PasteWizard.LogRetentionDays*state.DayMillis
 }

@@ -34,8 +34,8 @@ type Use struct {
 	Agent  string     // the header User-Agent
 }
 
-// AddUse logs a request on a bin for the bin's owner. Like [Service.Add] it never waits. The key is
-// logged only if it belongs to the owner.
+// AddUse adds a request on a bin to the usage log of the bin's owner. It never blocks. The caller's
+// API key is recorded only if it belongs to the owner.
 func (s *Service) AddUse(u Use) {
 	e := apilog.Entry{
 		API: accounts.APIJSONBin, Account: u.Owner, Endpoint: u.Route, Status: u.Status, Addr: addrText(u.Addr),
@@ -129,8 +129,8 @@ type FoundUse struct {
 	AccessKey string // id of the access key that was used; "": none
 }
 
-// Usage reads the requests on the bins of an account on one day, oldest first, from the logs of all
-// nodes. It keeps at most one page of each node in memory.
+// Usage iterates over one day's requests to an account's bins, oldest first. It merges the logs of
+// all nodes, and keeps at most one page per node in memory.
 type Usage struct {
 	s       *Service
 	query   apilog.UsageQuery

@@ -1,10 +1,9 @@
-// Package secrets encrypts the secrets that a node keeps in the replicated
-// metadata: access keys that are shown again, and the keys of notes that are read
-// once.
+// Package secrets encrypts the secrets that a node keeps in the replicated metadata: access keys
+// that their owner can view again, and the keys of burn-after-read notes.
 //
-// An encrypted secret consists of a version, the epoch of the cluster secret, a nonce, and the
-// ciphertext with its tag. The record that holds the secret is authenticated as associated data, so
-// a secret can't be copied into another record.
+// An encrypted secret consists of a version, the epoch (key number) of the cluster secret, a nonce,
+// and the ciphertext with its tag. The record that holds the secret is authenticated as associated
+// data, so a secret can't be copied into another record.
 package secrets
 
 import (
@@ -65,7 +64,8 @@ func AEAD(k []byte) (cipher.AEAD, error) {
 	return aead, storage.Wrap("secrets.AEAD", storage.KindInternal, err)
 }
 
-// Seal encrypts a secret for the record that it belongs to.
+// Seal encrypts a secret. The argument `record` identifies the record that stores the secret, and
+// is authenticated as associated data.
 func (s *Sealer) Seal(secret, record []byte) []byte {
 	k := s.keys[0]
 	out := make([]byte, headSize+k.aead.NonceSize(), headSize+k.aead.NonceSize()+len(secret)+k.aead.Overhead())
@@ -76,8 +76,8 @@ func (s *Sealer) Seal(secret, record []byte) []byte {
 	return k.aead.Seal(out, nonce, secret, record) //nolint:gosec // the nonce was drawn above
 }
 
-// Open decrypts the secret of a record. current is false if an older key encrypted it,
-// so that the caller can encrypt it again. Errors contain no part of the secret.
+// Open decrypts the secret of a record. The result `current` is false if an older key encrypted it;
+// the caller can then re-encrypt it. Errors contain no part of the secret.
 func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err error) {
 	if len(sealed) < headSize || sealed[0] != version {
 		return nil, false, NotOpened("it is of no known form")

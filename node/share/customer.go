@@ -8,23 +8,23 @@ import (
 // Customer is a consumer of a node's shared resources: an account, or a client without a known key.
 // The zero value stands for the node's own work.
 type Customer struct {
-	// ID names the account, the client's IPv4 address, or the /64 network of its IPv6
-	// address. All addresses of such a network usually belong to one connection.
+	// ID names the account, the client's IPv4 address, or the /64 network of its IPv6 address. All
+	// addresses in a /64 usually belong to one subscriber.
 	ID string
 
 	around [len(networks)]string // the /56 and /48 networks that contain an IPv6 address; otherwise ""
 }
 
-// networks are the IPv6 networks that providers also assign to a single customer: a /56
-// to homes, and a /48 to companies and rented machines. Other providers put many
-// customers into one. So such a network gets several times the limit of one customer.
+// networks lists the larger IPv6 networks whose usage is limited, too. Some ISPs give one customer
+// a whole /56 (homes) or /48 (companies and rented machines). Others put many customers into such a
+// network. So each network gets a multiple of one customer's limit.
 var networks = [...]struct {
 	bits  int
 	times int64
 }{{56, 4}, {48, 16}}
 
-// customerBits is the length of the smallest IPv6 network that a provider assigns. Its
-// user chooses the remaining bits of an address.
+// customerBits is the prefix length of the smallest IPv6 network that an ISP assigns. The
+// subscriber chooses the remaining bits of an address.
 const customerBits = 64
 
 // Account returns the customer for the id of an account or a key, or for any other id that is not an address.

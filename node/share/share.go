@@ -1,9 +1,9 @@
 // Package share divides scarce resources of a node among its customers: memory, upload
 // slots, requests. So one customer who sends slowly can't block other customers.
 //
-// A customer is the account of a key, or else the address of a client. One client can
-// have many IPv6 addresses, so the networks around an address are counted, too. The HTTP
-// server determines the customer of each request and puts it into the request's context.
+// A customer is the account of a key, or else the address of a client. One client can have many
+// IPv6 addresses, so usage is also counted for the /56 and /48 networks that contain the address.
+// The HTTP server determines the customer of each request and puts it into the request's context.
 package share
 
 import (
@@ -28,7 +28,7 @@ type Pool struct {
 
 type part struct {
 	held  *semaphore.Weighted
-	users int // takers that hold something or wait
+	users int // callers of Take that hold units or wait for them
 }
 
 // New returns a Pool whose size in units is `total`. The argument `each` is the limit for one customer.
@@ -65,8 +65,8 @@ func (p *Pool) Idle() bool {
 	return true
 }
 
-// acquire takes n units. If they are free, it succeeds even when ctx has ended. So a
-// wait of 0 takes free units.
+// acquire takes n units from s. If they are available, it succeeds even when ctx has ended. So Take
+// with a timeout of 0 still gets available units.
 func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
 	if s.TryAcquire(n) {
 		return nil

@@ -61,7 +61,7 @@ func (b *TwiceRead) write(p []byte) error {
 			return err
 		}
 	}
-	// The reader still needs p, and a [vfs.File] may change the bytes that it writes.
+	// Write a copy: the caller still needs p, and a [vfs.File] may modify the slice that is passed to Write.
 	b.copied = append(b.copied[:0], p...)
 	if _, err := b.disk.Write(b.copied); err != nil {
 		return b.disk.err
@@ -85,8 +85,8 @@ func (b *TwiceRead) create() error {
 	return nil
 }
 
-// Err returns the error that ended the first reading, of the body or of the disk.
-// It is nil at the regular end of the body.
+// Err returns the error that stopped Read, whether it came from the body or from the disk. It
+// returns nil for io.EOF.
 func (b *TwiceRead) Err() error {
 	if errors.Is(b.err, io.EOF) {
 		return nil

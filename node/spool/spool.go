@@ -1,7 +1,7 @@
-// Package spool keeps bodies on disk until they are stored. The node keeps bodies whose
-// CID is not known before their end, and bodies that it must read twice, for example to
-// find out their format. It refuses bodies before the volume is full. A crash may lose
-// them, since no client has had an answer for them yet.
+// Package spool keeps bodies on disk until they are stored. The node keeps bodies whose CID is not
+// known before their end, and bodies that it must read twice, for example to find out their format.
+// It refuses bodies before the volume is full. Losing spooled bodies in a crash is harmless, since
+// none has been acknowledged to its client yet.
 package spool
 
 import (
@@ -26,7 +26,7 @@ const op = "node.spool"
 // Volume is the disk volume that contains the spool's directory.
 type Volume interface {
 	FreeBytes() (free, total int64, err error)
-	FloorBytes() int64 // free space that bodies must leave; 0: no floor
+	FloorBytes() int64 // bytes that must stay free on the volume; 0: no minimum
 }
 
 // Spool is a directory for bodies.
@@ -39,7 +39,7 @@ type Spool struct {
 	twice  *share.Pool   // files of TwiceRead
 
 	mu   sync.Mutex       // protects held
-	held map[string]int64 // bytes on disk, by customer and by the networks around its address
+	held map[string]int64 // bytes on disk, by customer and by the IPv6 networks that contain its address
 }
 
 // Open makes an empty directory. It removes files that a crash has left there.
@@ -82,7 +82,7 @@ func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64
 	}
 	f := &File{disk: disk}
 	h := storage.NewHasher()
-	// The disk is last, because a [vfs.File] may change the bytes that it writes.
+	// Hash before writing to disk, because a [vfs.File] may modify the slice that is passed to Write.
 	size, err := io.Copy(io.MultiWriter(h, disk), io.LimitReader(body, limit+1))
 	if disk.err != nil {
 		err = disk.err
@@ -108,12 +108,12 @@ func (f *File) Open() (io.ReadCloser, error) { return f.disk.open() }
 // Close removes the file.
 func (f *File) Close() { f.disk.remove() }
 
-// unknownSizeDivisor is for bodies of unknown size. When such a body begins, the free
-// space must have room for limit/unknownSizeDivisor bytes.
+// unknownSizeDivisor estimates the size of a body whose length was not declared. The first check of
+// free space assumes the body's size limit divided by this number.
 const unknownSizeDivisor = 100
 
-// checkSpace returns KindFull (insufficient_storage) if a body of size bytes would leave
-// the volume with less free space than its floor.
+// checkSpace returns KindFull (insufficient_storage) if a body of size bytes would leave the volume
+// with less free space than Volume.FloorBytes.
 func (s *Spool) checkSpace(size int64) error {
 	floor := s.volume.FloorBytes()
 	free, _, err := s.volume.FreeBytes()
@@ -130,8 +130,8 @@ func (s *Spool) checkSpace(size int64) error {
 // Volume.FloorBytes. The same limit applies to each IPv6 network that contains a client's address.
 const customerPart = 2
 
-// grow counts n more bytes of the bodies of a customer. It returns KindFull
-// (insufficient_storage) if the volume, or the customer's part of it, has no room.
+// grow adds n bytes to the spool space that a customer (an account or a client address) uses. It
+// returns KindFull (insufficient_storage) if the volume, or the customer's part of it, has no room.
 func (s *Spool) grow(customer share.Customer, n int64) error {
 	if err := s.checkSpace(0); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (s *Spool) grow(customer share.Customer, n int64) error {
 	defer s.mu.Unlock()
 	for name := range customer.Counted {
 		held := s.held[name] + n
-		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // full until its other uploads end
+		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // retry after other uploads
 			return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", RetryAfter: time.Second}
 		}
 	}

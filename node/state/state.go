@@ -1,5 +1,5 @@
-// Package state gives the services of a node access to the replicated metadata: what
-// this node has applied, commands, and the time by which expiry is judged.
+// Package state gives the services of a node access to the replicated metadata. They can read this
+// node's copy, submit commands, and get the current time for expiry checks.
 //
 // Reads of [State.Applied] are local and may be outdated. A service that must not
 // answer from outdated data uses [LookUp] or [LookUpLatest], or calls [State.CatchUp]
@@ -17,8 +17,8 @@ import (
 
 // Log proposes commands for the Raft log.
 type Log interface {
-	// Propose returns the result of a command once this node has applied it. A
-	// refusal is in the result. The error is KindUnavailable when the command was
+	// Propose returns the result of a command once this node has applied it. If the FSM refuses the
+	// command, the refusal is in Result.Err. The error is KindUnavailable when the command was
 	// certainly not carried out, and KindUnknown when that is not known.
 	Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error)
 	// Named adds a request id to a header, and the time after which the command is
@@ -66,11 +66,11 @@ func (s *State) Settings() meta.Settings { return s.Applied.Settings() }
 // later, in Unix milliseconds.
 func (s *State) ClusterTime() int64 { return max(s.Now(), s.Applied.Now()) }
 
-// Run carries out a command in the node's own name. If the FSM refuses the command, Run
-// returns the refusal as its error.
+// Run executes a command on behalf of the node itself, not of a client. If the FSM refuses the
+// command, Run returns the refusal as its error.
 func (s *State) Run(ctx context.Context, c meta.Command) error { return s.RunFor(ctx, Nobody{}, c) }
 
-// RunFor is Run on behalf of an actor.
+// RunFor executes a command on behalf of a caller. If the FSM refuses the command, the refusal is the error.
 func (s *State) RunFor(ctx context.Context, a Actor, c meta.Command) error {
 	res, err := s.Log.Propose(ctx, meta.Header{Actor: a.Actor()}, c)
 	if err == nil && res.Err != nil {

@@ -79,8 +79,8 @@ func SubmitOnce[T any](ctx context.Context, s *State, c Actor, cmd meta.Command,
 	return SubmitUnder[T](ctx, s, c, cmd, idem.Hashed(c, ""))
 }
 
-// Replay returns the stored answer of an Idempotency-Key, if it has one. It returns
-// KindMismatch (idempotency_conflict) if the key was used for another request.
+// Replay returns the stored result of an earlier request with the same Idempotency-Key, if there is
+// one. It returns KindMismatch (idempotency_conflict) if the key was used for another request.
 func Replay[T any](s *State, idem *meta.Idempotency) (v T, found bool, err error) {
 	if idem == nil {
 		return v, false, nil
@@ -118,7 +118,7 @@ func (s *State) LockKey(c Actor, idem *Idempotency) (release func(), err error) 
 	}, nil
 }
 
-// Nobody is the actor of commands that a node carries out in its own name.
+// Nobody is the Actor for commands that the node itself issues, without a client.
 type Nobody struct{}
 
 // Actor implements the interface Actor.

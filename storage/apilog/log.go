@@ -17,8 +17,8 @@ import (
 	"ringbin/storage"
 )
 
-// Settings of the database. Raise the format one release after the first release
-// that can read it, because an upgrade can't be undone.
+// Settings of the database. An upgrade of the format can't be undone, so switch to a new one only
+// when the previous release of ringbin can already read it.
 const (
 	format       = pebble.FormatTableFormatV6
 	memTable     = 4 << 20
@@ -28,9 +28,9 @@ const (
 	version      = 1 // format of the keys and values below
 )
 
-// The keys are a tag, then an entry's id. They rise with time, so each new table follows the
-// previous ones in the key order, and old entries can be removed in one step. Keys of requests on
-// bins have the day and the owner's account before the id, see [usageKey].
+// A key is a tag byte followed by an entry's id. Keys increase with time, so each new SSTable sorts
+// after the previous ones, and old entries can be removed in one step. Keys of requests on bins
+// have the day and the owner's account before the id, see [usageKey].
 const (
 	tagVersion byte = 'f'
 	tagEntry   byte = 'l'
@@ -145,8 +145,8 @@ type logger struct {
 }
 
 // Fatalf is called when Pebble can't continue. Pebble assumes that Fatalf does not return, but this
-// implementation does. So the current batch may be lost, and writers must call fault after each
-// write to find out.
+// implementation does. So a write may seem to succeed although its batch was lost. Writers must
+// check Log.fault after each write.
 func (g logger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("pebble: "+format, args...)
 	g.Logger.Error("the log of requests can't go on", "err", err)
@@ -171,8 +171,8 @@ func (l *Log) writable() error {
 	if err := l.fault(); err != nil {
 		return err
 	}
-	// If the disk accepts no new tables, Pebble blocks the next writer until it does, and Close
-	// would wait for that writer.
+	// Refuse writes while the memtables are nearly full. If Pebble can't flush them to disk, it
+	// blocks the next writer, and Close would wait for that writer.
 	if l.db.Metrics().MemTable.Size >= unflushedMax {
 		return errors.New("earlier entries are not flushed to disk yet")
 	}

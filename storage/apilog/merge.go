@@ -17,9 +17,9 @@ type Merged struct {
 // nodes, newest first, up to a limit. To get the next page, the caller sets Query.Before to next.
 // If next is zero, there are no more entries.
 //
-// A node's result has no entries older than its SearchedTo. So Merge leaves out all entries that
-// are older than the newest SearchedTo; they appear on the next page. That way no entry is skipped.
-// A page may be short or even empty, but the next one always continues with older entries.
+// Each node has searched back only to the id in its QueryResult.SearchedTo. So Merge leaves out all entries
+// that are older than the newest such id; they appear on the next page. That way no entry is skipped. A page
+// may be short or even empty, but the next one always continues with older entries.
 func Merge(answers []QueryResult, limit int) (page []Merged, next ulid.ULID) {
 	for i, a := range answers {
 		if next.Compare(a.SearchedTo) < 0 {

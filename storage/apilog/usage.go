@@ -69,8 +69,8 @@ func (l *Log) usage(ctx context.Context, q UsageQuery) (UsageResult, error) {
 	return found, errors.Join(err, it.Close()) // Close also returns the iterator's error
 }
 
-// usageDays returns the days from the given one on that have entries of an account. It reads one or
-// two keys for each day.
+// usageDays returns the days on which an account has entries, starting at the argument `day`. It
+// reads one or two keys for each day.
 func usageDays(ctx context.Context, it *pebble.Iterator, account string, day int64) (days []int64, err error) {
 	for {
 		if ctx.Err() != nil {
@@ -87,7 +87,7 @@ func usageDays(ctx context.Context, it *pebble.Iterator, account string, day int
 			day++
 		case next > day:
 			day = next
-		default: // the day has entries of later accounts only
+		default: // this day has only entries of accounts that sort after this one
 			day++
 		}
 	}

@@ -3,7 +3,7 @@
 // A clock that is wrong for a moment must not remove anything, because what was removed
 // by mistake can't come back. A cluster therefore has three times:
 //
-//   - The running time only counts. Leaders measure it with monotonic clocks, so nobody can
+//   - The running time only increases. Leaders measure it with monotonic clocks, so nobody can
 //     set it. It stands still while the whole cluster is off. Durations use it.
 //   - The date is what the clocks of the voters show. It may jump, also back. It decides
 //     what readers see, and when new records begin and end.
@@ -48,15 +48,15 @@ type Stamp struct {
 // unchanged.
 const noise = 50 // milliseconds
 
-// Record has the distances between the three times in milliseconds. In the zero value all
-// three are equal.
+// Record stores the offsets between the cluster's running time, date and settled date, in
+// milliseconds. In the zero value all three times are equal.
 type Record struct {
 	Ahead   int64 `cbor:"1,keyasint"` // how far the clocks are ahead of the running time
 	Settled int64 `cbor:"2,keyasint"` // how far the settled date is ahead of the running time
 
-	// Low and High are the lowest and the highest value of Ahead, first in the present
-	// proof period, then in the one before. Since is the running time at which the
-	// present period began.
+	// Low and High are the minimum and maximum of Ahead: [0] in the current proof period, [1] in
+	// the previous one. A proof period is how long a clock jump must last to be accepted. Since is
+	// the running time at which the current period began.
 	Since int64    `cbor:"3,keyasint"`
 	Low   [2]int64 `cbor:"4,keyasint"`
 	High  [2]int64 `cbor:"5,keyasint"`
@@ -83,8 +83,8 @@ func (r Record) Next(s Stamp, proof int64) Record {
 		r.Ahead = ahead
 		r.Low[0], r.High[0] = min(r.Low[0], ahead), max(r.High[0], ahead)
 	}
-	// The settled date moves only as far as it must to lie within all readings of the two
-	// periods.
+	// Clamp the settled offset to the range of clock offsets seen in the current and the previous
+	// period.
 	r.Settled = min(max(r.Settled, min(r.Low[0], r.Low[1])), max(r.High[0], r.High[1]))
 	return r
 }
@@ -98,7 +98,7 @@ const SkewMax = 2 * time.Second
 // Read returns the date that a leader writes into a log entry. That is `own`, the leader's clock,
 // if it is within SkewMax of now.Clocks. Otherwise the voters' clocks decide. The callback `voters`
 // returns how far each is ahead of `own`, for a majority including the leader, or nil if no
-// majority answers. Read returns 0 if the clocks do not agree that the date is wrong.
+// majority answers. Read returns 0 if no majority agrees that now.Clocks is wrong.
 func Read(now Times, own int64, voters func() []int64) int64 {
 	off := own - now.Clocks
 	if distance(off, 0) <= SkewMax.Milliseconds() {

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Sizes in bytes of a File. Direct I/O writes whole pages. Writing in units of 1 MiB costs a third
-// of writing in units of 256 KiB.
+// Write sizes in bytes. Direct I/O writes whole pages. Writing a file in units of 1 MiB costs a
+// third as much as in units of 256 KiB.
 const (
 	directAlign = 4 << 10
 	directWrite = 1 << 20

@@ -2,5 +2,5 @@
 // enough. It has no effect on other systems, or in programs that are built without cgo.
 //
 // Pebble allocates its memtables with calloc. In pages of 4 KiB, the first write to each page of a
-// new memtable interrupts the program. That was 6 to 13 % of the CPU time of uploads of 64 KiB.
+// new memtable causes a page fault. These faults took 6 to 13 % of the CPU time for 64 KiB uploads.
 package largepages

@@ -23,9 +23,8 @@ func (t *tx) owner(id string) Account {
 
 func (t *tx) putAccount(a Account) { table.Put(t, key(tableAccounts).str(a.ID), a) }
 
-// anonymous is the account id of content that was uploaded without an account. No
-// [Account] record and no balance exist for it. Only the number and the bytes of its
-// uploads are counted.
+// anonymous is the account id of content that was uploaded without an account. No [Account] record
+// and no balance exist for it. Only the count and total size of its uploads are stored.
 const anonymous = ""
 
 // holder returns the account to whose quota content is charged. The anonymous account has no
@@ -151,7 +150,7 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	missingIf(!ok)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.Hash,
-		Created: t.wholeSeconds(), // answers show whole seconds; Expires is computed from the same time
+		Created: t.wholeSeconds(), // API responses show whole seconds; Expires is computed from the same time
 		Scopes:  c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creator(h), Index: t.keyIndex(),
 	}
 	if c.Days > 0 {

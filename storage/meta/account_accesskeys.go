@@ -83,10 +83,9 @@ func binKeys(r table.Reader, account string) []Key {
 	return keys.Listed(r, keysOf(account, APIJSONBin))
 }
 
-// newBinKey assigns an id to a new key for JSONBin. It refuses the key if another one
-// has the same id or secret. It also returns the account's binAccount, which contains
-// the time of the newest id. The caller must write the binAccount, so that the next id
-// differs.
+// newBinKey assigns an id to a new key for JSONBin. It refuses the key if another one has the same
+// id or secret. It also returns the account's updated JSONBin record, which holds the timestamp of
+// the newest id. The caller must store that record, so that the next id differs.
 func (t *tx) newBinKey(k Key, random RandomID) (Key, binAccount) {
 	_, ok := t.account(k.Account)
 	missingIf(!ok)

@@ -25,9 +25,9 @@ func (t *tx) creator(h Header) string {
 
 func createdBy(keyID string) keyBuilder { return key(tableKeysCreated).str(keyID) }
 
-// KeysCreatedWith returns the keys that were created with a given key, or with a login
-// that was opened with it. They can belong to any account. The caller uses the list to
-// find what else must be revoked with a stolen key. The list includes revoked keys.
+// KeysCreatedWith returns the keys that were created with a given key, or with a login that was
+// opened with it. They can belong to any account. If a key was stolen, the list shows which other
+// keys must be revoked, too. The list includes revoked keys.
 func (f *FSM) KeysCreatedWith(keyID string) (all []Key, err error) {
 	err = f.viewAtOnce("KeysCreatedWith", func(r table.Reader) { all = keys.Listed(r, createdBy(keyID)) })
 	return all, err

@@ -15,8 +15,8 @@ const APIIdentity = "oidc"
 // identityTextMax is the size in bytes of the longest issuer or subject.
 const identityTextMax = 255
 
-// Identity connects a person at an OpenID Connect provider with an account. The record stays when its key is
-// revoked, so that the person's next login does not connect the two again.
+// Identity connects a person at an OpenID Connect provider with an account. The record stays after its key is
+// revoked. Otherwise the person's next login would link the identity to the account again.
 type Identity struct {
 	Issuer  string `cbor:"1,keyasint"`
 	Subject string `cbor:"2,keyasint"`
@@ -39,7 +39,7 @@ type AdmitIdentity struct {
 
 	KeyID   string   `cbor:"4,keyasint"`
 	KeyName string   `cbor:"5,keyasint"`
-	KeyHash [32]byte `cbor:"6,keyasint"` // random, so that no secret leads to the key
+	KeyHash [32]byte `cbor:"6,keyasint"` // random, so that no secret matches the key
 
 	Email           string `cbor:"7,keyasint,omitempty"` // verified by the provider
 	UnverifiedEmail string `cbor:"8,keyasint,omitempty"`
@@ -47,8 +47,8 @@ type AdmitIdentity struct {
 	Name            string `cbor:"10,keyasint,omitempty"` // of a new account
 }
 
-// BarIdentity ends the logins of a person who has lost the right to log in, and removes the role that the provider
-// gave. Applying it returns nothing, and does nothing for an unknown identity.
+// BarIdentity ends the sessions of a person who may no longer log in. It also revokes the administrator role if the
+// OpenID Connect provider granted it. Applying it returns nothing, and does nothing for an unknown identity.
 type BarIdentity struct {
 	Issuer  string `cbor:"1,keyasint"`
 	Subject string `cbor:"2,keyasint"`
@@ -117,7 +117,8 @@ func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
 // accountForIdentity returns the id of the account for a person's first login.
 func (t *tx) accountForIdentity(c AdmitIdentity) string {
 	if a, found := t.accountOf(c.Email); found && c.Email != "" {
-		// Providers reuse addresses. The new holder of an address has another subject, and must not get the account.
+		// A provider may reassign an email address to another person, who has a different subject.
+		// That person must not get the account.
 		others := identitiesOf(a.ID, c.Issuer)
 		refuseIf(len(table.Keys(t, others, table.Past(others), 1)) > 0, storage.KindConflict, CodeIdentityOther)
 		return a.ID

@@ -26,9 +26,9 @@ type RequestKey struct {
 	Expires int64    `cbor:"4,keyasint"`
 }
 
-// RedeemToken uses up a token and makes the requested key. The key belongs to the
-// account with the e-mail address of the request. If no account has that address, Apply
-// makes a new one. Applying it returns a [Redeemed].
+// RedeemToken consumes the e-mailed confirmation token of a [KeyRequest], and creates the requested
+// key. The key belongs to the account with the e-mail address of the request. If no account has
+// that address, Apply makes a new one. Applying it returns a [Redeemed].
 type RedeemToken struct {
 	Token   [32]byte `cbor:"1,keyasint"` // SHA-256
 	Account string   `cbor:"2,keyasint"` // id for a new account
@@ -126,8 +126,8 @@ func (t *tx) openKey(_ Header, c OpenKey) Key {
 	return k
 }
 
-// PendingKey finds a key request by the SHA-256 of its token. It does not find a
-// request that has expired at the time now, in Unix milliseconds.
+// PendingKey finds a key request by the SHA-256 of its token. It does not find a request that has
+// expired at `now` (Unix milliseconds).
 func (f *FSM) PendingKey(token [32]byte, now int64) (k KeyRequest, found bool, err error) {
 	err = f.view("PendingKey", func(r table.Reader) {
 		k, found = keyRequests.Get(r, string(token[:]))

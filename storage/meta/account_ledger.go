@@ -122,8 +122,8 @@ func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 	}
 }
 
-// countDeposits sets the total of deposits in all accounts. It reads all deposits, but
-// it runs only once: when the cluster reaches LevelBuckets.
+// countDeposits backfills Account.DepositedCents with the sum of each account's deposits. It reads
+// all deposits, but runs only once: when the cluster reaches the feature level LevelBuckets.
 func (t *tx) countDeposits() {
 	totals := map[string]int64{}
 	r := t

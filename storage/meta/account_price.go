@@ -7,10 +7,9 @@ import (
 	"ringbin/storage"
 )
 
-// PriceCents returns the price in cents of size bytes for a number of days. p is the
-// price in cents of one GiB for a month of 30 days. The price is computed with 128 bits
-// and rounded up once. It is 0 if the content is so small that its CID contains it, if
-// days is 0, and if p is 0.
+// PriceCents returns the price in cents of size bytes for a number of days. p is the price in cents
+// of one GiB for a month of 30 days. The price is computed with 128 bits and rounded up once. It is
+// 0 if `days` or p is 0, or if the content is small enough to be inlined in its CID.
 func PriceCents(size int64, days int, p int64) int64 {
 	if size <= storage.InlineMax || days <= 0 || p <= 0 {
 		return 0

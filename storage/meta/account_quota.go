@@ -22,9 +22,9 @@ import (
 // Otherwise a client could store, delete and store again until the disks are full.
 //
 // From the feature level LevelDates on, a quota also limits records that are larger than a
-// reference, or have no reference. Each counts as extra references. The record stores that number,
-// and exactly that number is subtracted when the record is removed. Records from before LevelDates
-// store 0, so they never make the counters wrong.
+// reference, or have no reference. Such a record is charged as a number of extra references. It
+// stores that number, and exactly that number is subtracted when the record is removed. Records
+// from before LevelDates store 0, so they never make the counters wrong.
 
 // referenceBytes determines how many references a quota allows: one for each
 // referenceBytes bytes of the quota.
@@ -38,8 +38,8 @@ func referencesFor(n int) int64 { return max(1, (int64(n)+referenceBytes-1)/refe
 // 1/strangersShare of the owner's quota.
 const strangersShare = 100
 
-// Usage counts the references of an account. It also counts deleted content whose last
-// reference was in the account.
+// Usage counts an account's references, the records that keep content stored (uploads, pastes, bins
+// and so on). It also counts deleted content whose last reference belonged to the account.
 type Usage struct { //nolint:recvcheck // readers get copies, counters are changed in place
 	References   int64 `cbor:"1,keyasint,omitempty"`
 	Bytes        int64 `cbor:"2,keyasint,omitempty"` // stored bytes of the referenced content
@@ -49,8 +49,8 @@ type Usage struct { //nolint:recvcheck // readers get copies, counters are chang
 	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished multipart uploads, if begun at LevelDates or above
 }
 
-// usageClass selects the counters to which a reference is added: those of
-// [Account].Paid, Free or Strangers.
+// usageClass selects which of an account's counters a reference is added to: Account.Paid,
+// Account.Free or Account.Strangers.
 type usageClass uint8
 
 const (
@@ -67,8 +67,8 @@ type deletedBy struct {
 	Class   usageClass `cbor:"2,keyasint,omitempty"`
 }
 
-// storedBytes returns how many bytes the content takes on the disk of each node that
-// stores it. Content that its CID contains takes none.
+// storedBytes returns how many bytes the content takes on the disk of each node that stores it.
+// Content that is inlined in its CID takes none.
 func storedBytes(cid storage.CID) int64 {
 	if cid.Inline() {
 		return 0
@@ -97,8 +97,8 @@ func (u *Usage) refer(cid storage.CID, n int64) {
 	u.Bytes += n * storedBytes(cid)
 }
 
-// remove adds the content cid n times to the deleted content. A negative n subtracts
-// it.
+// remove counts cid as deleted content: it adds n to u.Deleted, and n times the stored size to
+// u.DeletedBytes. n may be negative.
 func (u *Usage) remove(cid storage.CID, n int64) {
 	u.Deleted += n
 	u.DeletedBytes += n * storedBytes(cid)
@@ -178,7 +178,7 @@ func (t *tx) withinQuotas(a Account, size, references int64, free bool) {
 }
 
 // roomForAnswer refuses a request with an Idempotency-Key if its account has too many stored
-// responses. The limit equals the number of references that a quota allows. Old responses can't be
+// responses. A quota allows one stored response per referenceBytes bytes. Old responses can't be
 // dropped to make room, because the APIs promise to keep them.
 func (t *tx) roomForAnswer(h Header) {
 	if h.Idem == nil || t.level() < LevelDates {
@@ -186,7 +186,7 @@ func (t *tx) roomForAnswer(h Header) {
 	}
 	a, ok := t.holder(h.Idem.Scope)
 	if !ok {
-		return // the operator's requests have a scope, too
+		return // the Idempotency-Key belongs to the operator, who has no account and no quota
 	}
 	for _, q := range t.cache.settings.quotas(a, true) {
 		if q.bytes != 0 && q.used.Answers >= q.references() {
@@ -210,16 +210,16 @@ func (t *tx) countAnswer(scope string, n int64) bool {
 }
 
 // forStrangers returns a copy of the account for checking the quota of a keyless update to a public
-// bin. In the copy, only deleted content from such updates counts as deleted. So that content has
-// the same limits as the owner's deleted content, but does not use up the owner's allowance.
+// bin. The copy's counters of deleted content include only content from keyless updates. So these
+// updates get a separate allowance for deleted content, as large as the owner's.
 func (a Account) forStrangers() Account {
 	a.Paid.Deleted, a.Paid.DeletedBytes = 0, 0
 	a.Free.Deleted, a.Free.DeletedBytes = a.Strangers.Deleted, a.Strangers.DeletedBytes
 	return a
 }
 
-// roomForStrangers reports whether content fits into the share of an account's quotas for bin
-// versions that are written without a key.
+// roomForStrangers reports whether an account has room for a bin version that is written without an
+// API key. Such versions may use 1/strangersShare of each of the account's quotas.
 func (s Settings) roomForStrangers(a Account, cid storage.CID) bool {
 	for _, q := range s.quotas(a, true) {
 		q.bytes = (q.bytes + strangersShare - 1) / strangersShare
@@ -366,8 +366,8 @@ func anonymousAt(r table.Reader) (a Account) {
 	return a
 }
 
-// countUsage changes the counters that the audit computes for an account. The audit
-// later compares them with the stored ones.
+// countUsage lets the callback `by` update the usage counters that the audit recomputes for an
+// account. The audit later compares them with the stored counters.
 func (a *audit) countUsage(account string, by func(*Account)) {
 	u := a.usage[account]
 	by(&u)

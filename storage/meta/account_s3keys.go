@@ -6,11 +6,10 @@ import (
 	"ringbin/storage"
 )
 
-// Keys of the S3 API are in the same table as all other keys, with API set to APIS3. The
-// id of such a key is its access key id, which clients send in clear with every request.
-// It is therefore no secret, and nothing accepts it as one: [Key].Hash is the hash of the
-// secret. The secret itself is stored encrypted, because nodes need it to check
-// signatures.
+// Keys of the S3 API are in the same table as all other keys, with API set to APIS3. The id of such
+// a key is its access key id, which clients send in clear with every request. So the id alone never
+// authenticates a request: [Key].Hash is the hash of the secret access key, not of the id. The
+// secret itself is stored encrypted, because nodes need it to check signatures.
 const (
 	// APIS3 is the value of [Key].API for keys that only the S3 API accepts.
 	APIS3 = "s3"
@@ -30,7 +29,7 @@ const (
 	S3Bypass = "bypass" // shorten or remove object locks, except in compliance mode
 )
 
-// Limits of [Key].Buckets.
+// Limits of [Key].Buckets, the buckets and prefixes to which an S3 key is restricted.
 const (
 	S3PlacesMax    = 20
 	s3PlacesLength = 4096 // bytes of all together
@@ -59,7 +58,8 @@ func (c CreateS3Key) needs() Level {
 	return LevelReleased
 }
 
-// ResealS3Key stores the same secret, encrypted again. Applying it returns nothing.
+// ResealS3Key replaces an S3 key's encrypted secret with a new encryption of the same secret.
+// Applying it returns nothing.
 type ResealS3Key struct {
 	ID     string `cbor:"1,keyasint"`
 	Sealed []byte `cbor:"2,keyasint"`

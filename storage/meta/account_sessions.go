@@ -8,9 +8,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// Session is a login that was opened with a key. It has the rights of the key and ends
-// no later than the key. The state contains the SHA-256 of its secret, never the
-// secret.
+// Session is a login that was opened with a key. It has the rights of the key and ends no later
+// than the key. Only the SHA-256 of the session's secret is stored, never the secret.
 type Session struct {
 	Hash    [32]byte `cbor:"1,keyasint"`
 	Account string   `cbor:"2,keyasint"`

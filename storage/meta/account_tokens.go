@@ -118,11 +118,10 @@ func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
 	return t.revoke(k)
 }
 
-// Once the cluster's feature level is LevelBuckets, the scope admin of a token has an
-// effect only while its account has the role of an administrator ([Account.Admin]).
-// When a token gets the scope, its account also gets the role. Only the operator and
-// administrators can give the scope, so they need no second step. Taking the role away
-// disables the scope in all tokens of the account.
+// Once the cluster's feature level is LevelBuckets, the scope admin of a token has an effect only
+// while its account has the role of an administrator ([Account.Admin]). When a token gets the
+// scope, its account also gets the role. That is safe, because only the operator and administrators
+// can grant the scope. Taking the role away disables the scope in all tokens of the account.
 
 // administers refuses a command on tokens if its sender is no longer an administrator.
 // The proposing node has checked the role, but its state can be older than the entry

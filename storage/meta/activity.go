@@ -47,8 +47,8 @@ const (
 // Limits of the event log.
 const (
 	ActivityKept = 90 * 24 * time.Hour
-	// ActivityMax is the maximum number of entries of each kind. So a member that keeps going down
-	// and up pushes out only entries about members.
+	// ActivityMax is the maximum number of entries of each kind. The limit is per kind, so a
+	// flapping node can't evict unrelated entries.
 	ActivityMax     = 1000
 	activityTextMax = 500 // bytes of a Subject or a Text
 	conditionsMax   = 1000
@@ -78,7 +78,7 @@ type Condition struct {
 	Since int64          `cbor:"4,keyasint,omitempty"` // date; set by Apply
 }
 
-// Observed is what the leader has last reported.
+// Observed is the cluster's leader and problems as of the last [ObserveCluster] command.
 type Observed struct {
 	Since      int64          `cbor:"1,keyasint"` // date of the first report; the event log begins then
 	Leader     storage.NodeID `cbor:"2,keyasint"`
@@ -182,7 +182,7 @@ func (t *tx) recordSettings(was, now *Settings) {
 	eachSetting("", reflect.ValueOf(was).Elem(), func(name string, v reflect.Value) { values[name] = v })
 	var changed []string
 	eachSetting("", reflect.ValueOf(now).Elem(), func(name string, v reflect.Value) {
-		empty := v.Kind() == reflect.Slice && v.Len()+values[name].Len() == 0 // nil or not
+		empty := v.Kind() == reflect.Slice && v.Len()+values[name].Len() == 0 // nil equals empty
 		if !empty && !reflect.DeepEqual(v.Interface(), values[name].Interface()) {
 			changed = append(changed, name)
 		}
@@ -212,7 +212,7 @@ func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, m
 	return page, more, err
 }
 
-// Observed returns what the leader has last reported, and the last backup.
+// Observed returns the cluster's leader and problems as last reported, and the last backup.
 func (f *FSM) Observed() (o Observed, last Backup, err error) {
 	err = f.view("Observed", func(r table.Reader) {
 		o, _ = table.Get[Observed](r, single(singleObserved))

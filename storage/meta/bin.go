@@ -22,9 +22,9 @@ type Bin struct {
 	// BaseTaken means that the operator took the base down, and that its bytes are
 	// erased.
 	BaseTaken bool `cbor:"10,keyasint,omitempty"`
-	// Clearings counts how many times all versions were deleted in one step. Versions
-	// from before the last time no longer belong to the bin, even if their records are
-	// not removed yet.
+	// Clearings counts how many times all versions were deleted in one step. Versions from before
+	// the last such deletion no longer belong to the bin, even if their records are not removed
+	// yet.
 	Clearings uint64 `cbor:"11,keyasint,omitempty"`
 	// XL marks an extra-large bin. Such a bin never has versions or a collection, and lists of bins
 	// leave it out. XL bins need the feature level [LevelBuckets].
@@ -291,7 +291,7 @@ func (f *FSM) Bin(id string) (b Bin, found bool, err error) {
 	return b, found, err
 }
 
-// bin checks that the content and all versions of a bin exist, and its collection.
+// bin checks that a bin's content, versions and collection exist.
 func (c *check) bin(b Bin) {
 	c.referenceOf(b.base())
 	c.owner(b.Account, "bin "+b.ID)

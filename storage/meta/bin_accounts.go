@@ -32,7 +32,7 @@ const (
 	binsMax        = 1_000_000
 	collectionsMax = 10_000
 	schemaDocsMax  = 10_000
-	leavingMax     = 16 // deleted collections whose bins are not moved to another list yet
+	leavingMax     = 16 // deleted collections whose bins are still indexed under them
 )
 
 // RequestsMax is the largest number of requests that one ReserveRequests can reserve.
@@ -161,9 +161,9 @@ func (a *audit) bins(r table.Reader) {
 	}
 }
 
-// binAccounts checks that each binAccount belongs to an existing account. The
-// collections in its field Leaving must be deleted, and the move of their bins must be
-// scheduled.
+// binAccounts checks that each binAccount belongs to an existing account. It also checks each
+// collection in binAccount.Leaving: the collection no longer exists, and a job is scheduled to move
+// its bins out.
 func (c *check) binAccounts() {
 	each(c, tableBinAccounts, func(k []byte, a binAccount) {
 		id := string(k[1 : len(k)-1])

@@ -142,9 +142,9 @@ func leavingID(account, collection string) []byte {
 }
 
 // endCollection moves up to `limit` bins of a deleted collection to the list of bins that are in no
-// collection. It returns the number of changed records. Readers see the bins in that list as soon
-// as the collection is deleted. After the last bin, it deletes `row`, the key in tableDue that
-// scheduled this move.
+// collection. It returns the number of changed records. Readers do not wait for the move: they see
+// the bins in that list as soon as the collection is deleted. After the last bin, it deletes `row`,
+// the key in tableDue that scheduled this move.
 func (t *tx) endCollection(row, id []byte, limit int) int {
 	account, collection, ok := strings.Cut(string(id), "\x00")
 	if !ok {
@@ -192,9 +192,8 @@ func (f *FSM) CollectionsOf(account string) (all []Collection, err error) {
 	return all, err
 }
 
-// leaving checks a row of tableDue that schedules the move of a deleted collection's
-// bins. It reports whether the account's binAccount lists that collection in its field
-// Leaving.
+// leaving checks a scheduled job that moves the bins out of a deleted collection. It reports
+// whether that collection is listed in its account's binAccount.Leaving.
 func (c *check) leaving(id []byte) bool {
 	account, collection, _ := strings.Cut(string(id), "\x00")
 	a, _ := table.Get[binAccount](c.r, binAccountKey(account))

@@ -20,7 +20,7 @@ type heldContent struct {
 	account string // account whose quota the content uses
 	cid     storage.CID
 	taken   bool
-	class   usageClass // usage class of a new reference; classNone means classFree here
+	class   usageClass // the quota counters for a new reference; classNone means classFree here
 }
 
 // Kinds of records that hold a reference of the kind refBin. A holder's name is one of these bytes,

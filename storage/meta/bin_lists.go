@@ -28,9 +28,8 @@ func (f *FSM) BinsOf(l BinList) (bins []Bin, err error) {
 	return bins, err
 }
 
-// binsAt reads the list of a collection. Bins in no collection can be in several lists:
-// the list of bins without a collection, and the lists of deleted collections whose
-// bins are not moved yet.
+// binsAt returns the bins that l selects. To list the bins without a collection, it merges their
+// own index with the indexes of deleted collections whose bins have not been moved yet.
 func binsAt(r table.Reader, l BinList) (bins []Bin) {
 	prefixes := [][]byte{binsOf(l.Account, l.Collection)}
 	a, _ := table.Get[binAccount](r, binAccountKey(l.Account))
@@ -54,7 +53,7 @@ const idTimeDigits = 12
 
 // checkAfter refuses l.After if it can't be the id of one of the account's bins. The bin may be
 // deleted by now, so the check uses the time at the start of the id. That time must lie between the
-// creation of the account and of its newest bin, unless the account has imported ids.
+// account's creation and its newest id, unless the account has imported ids.
 func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	if l.After == "" {
 		return

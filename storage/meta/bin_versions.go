@@ -130,8 +130,8 @@ func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
 	return res
 }
 
-// preserve makes the latest version of a bin its base. It does not check the quota,
-// although the content counts twice until the versions are removed.
+// preserve makes a bin's latest version its base (version 0). It does not check the quota, although
+// the content counts twice until the versions are removed.
 func (t *tx) preserve(b *Bin) {
 	latest := t.content(*b, b.Versions, false)
 	content, known := blobIn(t, latest.cid)
@@ -253,8 +253,8 @@ func (c *check) versions() {
 	})
 }
 
-// cleared reports whether versions whose removal is scheduled really no longer belong
-// to their bin.
+// cleared checks a scheduled removal of bin versions. It reports whether the bin was deleted, or
+// these versions were cleared from it.
 func (c *check) cleared(id []byte) bool {
 	bin, clearing := splitClearedID(id)
 	b, ok := bins.Get(c.r, bin)

@@ -85,9 +85,9 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	return r
 }
 
-// AddedDays returns by how many whole days an upload's expiry moves if the same content is uploaded
-// again for the given number of days. Exactly these days are charged, so repeated uploads gain no
-// unpaid time. The arguments `now` and `expires` are in Unix milliseconds.
+// AddedDays returns how many whole days are added to an upload's expiry when the same content is
+// uploaded again with a lifetime of `days`. Exactly these days are charged, so repeated uploads
+// gain no unpaid time. The arguments `now` and `expires` are in Unix milliseconds.
 func AddedDays(now, expires int64, days int) int {
 	return int(max(0, (now+int64(days)*dayMillis-expires)/dayMillis))
 }

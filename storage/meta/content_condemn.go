@@ -40,17 +40,17 @@ func (s Settings) receiptMillis() int64 { return min(receiptMaxAge, s.graceMilli
 // The time is 4/3 of a receipt's lifetime. The margin lets a slow upload confirm its copies again.
 func (s Settings) UnclaimedMillis() int64 { return s.receiptMillis() * 4 / 3 }
 
-// condemnedMillis returns how long the record of content is kept after a Condemn command has
-// allowed its erasure. A node that was offline for a shorter time still finds in the record that it
-// may erase its copy. The time exceeds the deletion grace plus a receipt's lifetime. So raising
-// singleFloor when the record is dropped refuses no receipt that would still be valid.
+// condemnedMillis returns how long the record of content is kept after a Condemn command has allowed its
+// erasure. A node that was offline for a shorter time still finds in the record that it may erase its copy.
+// The time exceeds the deletion grace plus a receipt's lifetime. So all receipts from before the Condemn have
+// expired when the record is dropped, and raising singleFloor refuses no valid one.
 func (s Settings) condemnedMillis() int64 { return 2 * s.graceMillis() }
 
-// receiptsSince returns the time before which receipts are invalid. A node erases bytes
-// without a reference some time after their receipts have expired, see UnclaimedMillis.
-// A lagging node might still use the deletion grace from before its last change. So it
-// might already have erased bytes for which it gave a receipt before the change.
-// Receipts from before the change are therefore invalid.
+// receiptsSince returns the running time before which receipts (confirmations of a stored copy) are
+// invalid. That is one receipt lifetime ago, or the last change of the deletion grace setting if
+// that is later. The setting decides when nodes erase unreferenced copies; see UnclaimedMillis. A
+// lagging node might still use its old value, and so might have erased a copy that it confirmed
+// before the change.
 func (t *tx) receiptsSince() int64 {
 	return max(t.now.Running-t.cache.settings.receiptMillis(), t.cache.graceSince)
 }
@@ -199,10 +199,10 @@ func (t *tx) removeFromHolder(id refID) {
 	}
 }
 
-// dropCondemned removes the records of content whose Condemn was long enough ago. Each
-// record contained the log index of its Condemn, and receipts from before that index
-// are refused. dropCondemned stores the highest of these indexes as the floor. All
-// receipts from before the floor are refused, whichever content they are for.
+// dropCondemned removes the records of content that a Condemn command marked for erasure at least
+// condemnedMillis ago. Each record held that command's log index, so that older receipts (confirmations of a
+// stored copy) were refused. To keep refusing them, dropCondemned stores the highest such index in
+// singleFloor. Receipts from before that index are then refused for all content.
 func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	limit := min(max(c.Limit, 1), dropCondemnedMax)
 	cids, more := due(t, tableCondemned, t.now.Running-t.cache.settings.condemnedMillis(), limit)
@@ -222,8 +222,8 @@ func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	return DropResult{Dropped: len(cids), More: more}
 }
 
-// CondemnDue returns up to limit CIDs whose deletion grace is over at the time now, in
-// Unix milliseconds. The leader passes them to a Condemn command.
+// CondemnDue returns up to limit CIDs whose deletion grace period is over at `now`, the cluster's
+// running time in Unix milliseconds. The leader passes them to a Condemn command.
 func (f *FSM) CondemnDue(now int64, limit int) (cids []storage.CID, err error) {
 	until := now - f.Settings().graceMillis()
 	err = f.view("CondemnDue", func(r table.Reader) {
@@ -232,8 +232,7 @@ func (f *FSM) CondemnDue(now int64, limit int) (cids []storage.CID, err error) {
 	return cids, err
 }
 
-// DropDue reports whether DropCondemned would drop a record at the time
-// now, in Unix milliseconds.
+// DropDue reports whether DropCondemned would drop a record at `now`, the cluster's running time in Unix milliseconds.
 func (f *FSM) DropDue(now int64) (found bool, err error) {
 	until := now - f.Settings().condemnedMillis()
 	err = f.view("DropDue", func(r table.Reader) {
@@ -247,8 +246,8 @@ func (f *FSM) DropDue(now int64) (found bool, err error) {
 // may be erased. cids must be sorted, so that one pass over the table of content is
 // enough.
 func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Standing, error) {
-	// Read the clock and the rings first. The records may be from a later index than
-	// these, and must not be from an earlier one.
+	// Read the time and the placement rings first. The blob records may be newer than those, but
+	// must not be older, or a copy that is needed again could be erased.
 	s := f.state.Load()
 	all := make([]storage.Standing, len(cids))
 	err := f.view("Standings", func(r table.Reader) {
