@@ -20,7 +20,8 @@ import (
 // FilenameMax is the length of the longest filename in bytes.
 const FilenameMax = 1024
 
-// filenamesAtOnce is the most filenames that are removed together with their upload. A larger set is left to sweeps.
+// filenamesAtOnce is the most filenames that are removed in the same command as their upload. If the
+// upload has more, later Sweep commands remove them.
 const filenamesAtOnce = 4
 
 // filenameRecord is what is stored about a filename.
@@ -41,7 +42,7 @@ func filenameKey(account, name string) []byte { return key(tableFilenames).str(a
 
 func filenameSet(set uint64) keyBuilder { return key(tableFilenameSets).u64(set) }
 
-// endedSet returns the id under which the removal of a set is scheduled.
+// endedSet returns the id under which tableDue schedules the removal of a deleted upload's set of filenames.
 func endedSet(set uint64, account string) []byte {
 	return keyBuilder(nil).u64(set).raw([]byte(account))
 }
@@ -95,9 +96,9 @@ func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) fil
 	return f
 }
 
-// giveFilename writes a filename that admitFilename has checked. `first` is true if the filename
-// begins a new set. If other content had the filename, that content loses it but stays stored, and
-// giveFilename returns its CID.
+// giveFilename writes a filename that admitFilename has checked. `first` is true if it is the upload's
+// first filename, which begins a new set. If another upload had the filename, that upload loses it but
+// stays stored, and giveFilename returns its CID.
 func (t *tx) giveFilename(account, name string, f filenameRecord, first bool) (former *storage.CID) {
 	if old, taken := table.Get[filenameRecord](t, filenameKey(account, name)); taken {
 		if old == f {
@@ -192,7 +193,7 @@ func splitFilenameKey(k []byte) (account, name string) {
 	return parts[0], parts[1]
 }
 
-// filenames adds the references that filenames count as to the usage of each account.
+// filenames adds the quota cost of each filename, which is measured in references, to its account's usage.
 func (a *audit) filenames(r table.Reader) {
 	table.Scan(r, []byte{tableFilenames}, func(k, v []byte) bool {
 		account, _ := splitFilenameKey(k)
@@ -201,8 +202,8 @@ func (a *audit) filenames(r table.Reader) {
 	})
 }
 
-// filenames checks that each filename is in its set, and that the set has an upload or will be
-// removed.
+// filenames checks that each filename is indexed in its upload's set of filenames. It also checks that
+// the upload exists, or else that the removal of the set is scheduled.
 func (c *check) filenames() {
 	each(c, tableFilenames, func(k []byte, f filenameRecord) {
 		account, name := splitFilenameKey(k)

@@ -23,8 +23,8 @@ func (o onlyRef) id(cid storage.CID) refID { return refID{cid: cid, kind: o.Kind
 
 func (o onlyRef) is(id refID) bool { return o.Kind == id.kind && o.Holder == id.holder }
 
-// reference returns a reference to the content of this record. If the record does not
-// contain it, reference reads it from tableRefs.
+// reference returns the reference `id` to this record's content. A content's only reference is stored
+// in the record itself; otherwise it is read from tableRefs.
 func (b blobRecord) reference(r table.Reader, id refID) (refRecord, bool) {
 	switch {
 	case b.Only.is(id):
@@ -49,7 +49,7 @@ func (t *tx) placeRef(b *blobRecord, id refID, r refRecord, old *refRecord) {
 	t.putRow(id, r, old)
 }
 
-// putRow writes a reference to tableRefs, with its index rows by content.
+// putRow writes a reference to tableRefs, and to the indexes that sort the references of one CID by time.
 func (t *tx) putRow(id refID, r refRecord, old *refRecord) {
 	if old != nil {
 		t.dropAll(id.contentIndexes(*old))

@@ -38,7 +38,9 @@ type refRecord struct {
 	Uploaded int64 `cbor:"1,keyasint"`
 	Expires  int64 `cbor:"2,keyasint"` // never, if it does not expire
 
-	Account string `cbor:"3,keyasint,omitempty"` // for refBin, refNote and refObject: the account whose quota the content uses; the holder's record might be removed first
+	// Account is set for refBin, refNote and refObject: the account whose quota the content uses. It is
+	// stored here because the record of the bin, note or object may be removed first.
+	Account string `cbor:"3,keyasint,omitempty"`
 
 	// Graceless means that nodes may erase the content as soon as its last reference is
 	// gone, without the deletion grace. The content is encrypted and its key is erased
@@ -51,8 +53,8 @@ type refRecord struct {
 
 	// Filenames is the number that identifies the upload's set of filenames, or 0 if it never had any.
 	Filenames uint64 `cbor:"6,keyasint,omitempty"`
-	// Unnamed is set if content with filenames was also uploaded without one. A client may know that
-	// upload by its CID alone, so it stays when its last filename is removed.
+	// Unnamed is set if the account uploaded this content both with and without a filename. A client may
+	// know the upload by its CID alone, so removing the last filename does not delete the upload.
 	Unnamed bool `cbor:"7,keyasint,omitempty"`
 }
 
@@ -61,8 +63,8 @@ func (r refRecord) extended(days int) refRecord {
 	return refRecord{Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed}
 }
 
-// erasableAtOnce is a value of blobRecord.Unreferenced for content that may be erased at once.
-// It is so long ago that any deletion grace is over.
+// erasableAtOnce is the deletion time (blobRecord.Unreferenced) of content that may be erased at once.
+// It is 1 ms after time zero, so any grace period after deletion is already over.
 const erasableAtOnce int64 = 1
 
 // never is the expiry of references that do not expire. It is later than all
@@ -81,8 +83,8 @@ func uploadRef(cid storage.CID, account string) refID {
 
 func (id refID) key() []byte { return key(tableRefs).cid(id.cid).byte(id.kind).str(id.holder) }
 
-// indexes returns the index rows of a reference. Each reference has them, whichever
-// table holds its record.
+// indexes returns the keys that index a reference by expiry and, for an upload, by account. Every
+// reference has them, whether it is stored in tableRefs or in its content's record.
 func (id refID) indexes(r refRecord) [][]byte {
 	all := [][]byte{key(tableExpiry).time(r.Expires).cid(id.cid).byte(id.kind).str(id.holder)}
 	if id.kind == refUpload {
@@ -109,7 +111,7 @@ func splitExpiryKey(k []byte) refID {
 	return splitRefID(k[1+8:])
 }
 
-// splitRefID returns the reference that the end of a key names.
+// splitRefID decodes a reference's id from b, the last part of a database key.
 func splitRefID(b []byte) refID {
 	cid, rest := cutCID(b)
 	if len(rest) < 2 || rest[len(rest)-1] != 0 {
@@ -190,11 +192,11 @@ func heldRef(held bool, r refRecord) *refRecord {
 	return &r
 }
 
-// addReference writes the reference `next` and charges the account `a` for it. b is the record of
-// the CID; `known` is false if there is none yet. `old` is the reference that is replaced, or nil.
-// The caller has made all other checks.
+// addReference writes the reference `next` and charges the account `a` for it. b is the record of the
+// content; `known` is false if the content has no record yet. `old` is the reference that is replaced,
+// or nil. addReference does not validate the command; the caller has done that.
 //
-//nolint:revive // the parts of one decision; a struct of them would have no other use
+//nolint:revive // many parameters, but a struct to group them would have no other use
 func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *refRecord, next refRecord, e Entry) {
 	t.charge(a, e)
 	if !id.cid.Inline() {
@@ -265,7 +267,7 @@ func (t *tx) dropRef(id refID, r refRecord) {
 	b.References--
 	b.Deleted = t.uncount(id, r, b.References == 0)
 	t.dropFilenames(id.holder, stored.Filenames)
-	if b.References == 0 && b.Unreferenced == 0 { // a takedown has set Unreferenced earlier
+	if b.References == 0 && b.Unreferenced == 0 { // if a takedown has already set Unreferenced, keep that time
 		b.Unreferenced = t.now.Running
 		if r.Graceless {
 			b.Unreferenced = erasableAtOnce

@@ -15,14 +15,14 @@ const (
 	endOfLink       byte = 'l' // a short link expires
 	endOfClicks     byte = 'c' // the counters of a deleted short link are removed
 	endOfKeyRequest byte = 'k' // a key request expires
-	endOfDay        byte = 'd' // the salt and visitors of a day are erased
+	endOfDay        byte = 'd' // a day's hashes of link visitors, and their salt, are erased
 	endOfVersions   byte = 'v' // deleted versions of a bin are removed
 	endOfCollection byte = 'b' // the bins of a deleted collection move to the list of bins without one
 	endOfNote       byte = 'n' // the record of an expired note is removed
 	endOfSession    byte = 's' // a session expires
 	endOfUpload     byte = 'u' // the parts of an ended multipart upload are removed
 	endOfBucket     byte = 'm' // the unfinished uploads of a deleted bucket end
-	endOfCall       byte = 'r' // the stored answer to an S3 request (see Call) is dropped
+	endOfCall       byte = 'r' // the answer that was stored for retries of an S3 request is dropped
 	endOfEvents     byte = 'e' // the events of a removed event target are removed
 	endOfActivity   byte = 'a' // an entry of the cluster's activity log is removed
 	endOfFilenames  byte = 'f' // the filenames of an upload that is gone are removed
@@ -69,9 +69,8 @@ func splitDueKey(k []byte) (at int64, end byte, id []byte) {
 	return int64(binary.BigEndian.Uint64(k[1:])), k[1+8], k[1+8+1:]
 }
 
-// sweep removes records whose time is over: first references, then all others, the
-// oldest first. The removed records also leave the schedule, so the next sweep needs no
-// cursor.
+// sweep removes expired records: first references, then all others, the oldest first. It also deletes
+// their rows from the expiry indexes, so the next sweep needs no cursor.
 func (t *tx) sweep(_ Header, c Sweep) SweepResult {
 	limit := min(max(c.Limit, 1), sweepMax)
 	removed := t.sweepReferences(limit)

@@ -29,7 +29,7 @@ func (t *tx) blockContent(_ Header, c BlockContent) BlockResult {
 			b.CondemnedAt = t.now.Running
 		}
 	case !known:
-		b.Unreferenced = t.now.Running // content that was never stored: its record is dropped like that of deleted content
+		b.Unreferenced = t.now.Running // never stored: mark it as deleted, so that its record is dropped later
 	}
 	t.putBlob(c.CID, b)
 	record := takedown{Block: c.Block, Reason: c.Reason, Time: t.now.Date, Name: shortened(c.Name)}

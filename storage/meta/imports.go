@@ -32,8 +32,9 @@ func checkImporter(h Header, account string, imported bool) {
 	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, "not_authorized")
 }
 
-// identify returns the id and the creation time of a new bin, collection or schema doc. `from` is nil
-// unless the record is imported. identify changes the account record `has`, which the caller must store.
+// identify returns the id and the creation time of a new bin, collection or schema doc. An imported
+// record keeps those in `from`; for other records `from` is nil. identify changes `has`, the account's
+// JSONBin record, which the caller must then store.
 func (t *tx) identify(h Header, account string, has *binAccount, random RandomID, from *Origin) (id string, created int64) {
 	if from == nil {
 		return has.newID(t.now.Date, random)
@@ -49,7 +50,7 @@ func (t *tx) identify(h Header, account string, has *binAccount, random RandomID
 // a slash, so it cannot collide with the id of a paste, link or note.
 func retiredBin(id string) string { return "b/" + id }
 
-// retireBin keeps imports from giving the id of a deleted bin to another account.
+// retireBin marks the id of a deleted bin as used, so that no import can give that id to another account.
 func (t *tx) retireBin(id string) {
 	if t.level() >= LevelDates {
 		t.issue(retiredBin(id))

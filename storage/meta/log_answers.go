@@ -15,8 +15,8 @@ import (
 
 // How long answers are stored, in milliseconds of running time.
 const (
-	requestKept = 15 * 60 * 1000          // longer than necessary: a command expires after 60 s
-	idemKept    = 7 * 24 * 60 * 60 * 1000 // 7 days, as the APIs promise
+	requestKept = 15 * 60 * 1000          // under a request id; ample, since a command expires after 60 s
+	idemKept    = 7 * 24 * 60 * 60 * 1000 // under an Idempotency-Key; 7 days, as the APIs promise
 	forgetMin   = 8                       // each log entry drops at least this many expired answers, if there are so many
 )
 
@@ -46,7 +46,7 @@ func (t *tx) answered(id RequestID) (storedResult, bool) {
 	return storedResult{}, false
 }
 
-// answeredAt is like answered, for requests of earlier entries.
+// answeredAt returns the stored answer to a request that an earlier log entry has carried out.
 func answeredAt(r table.Reader, id RequestID) (storedResult, bool) {
 	b, ok := table.Value(r, requestKey(id))
 	if !ok {
@@ -60,10 +60,9 @@ func answeredAt(r table.Reader, id RequestID) (storedResult, bool) {
 	return parseResult(table.ReplyAt(row, p, id)), true
 }
 
-// remember stores an answer under the request id. A success is also stored under the
-// client's Idempotency-Key, if the client sent one. An answer that was itself found
-// under that key is not stored there again. So it is dropped a fixed time after the
-// first success.
+// remember stores a command's answer under its request id. A success is also stored under the client's
+// Idempotency-Key, if there is one. A replayed answer is not stored under that key again, so retries
+// do not extend its lifetime.
 func (t *tx) remember(d decoded, r Result) {
 	s := storeResult(d.spec.typ, r)
 	b, err := table.Marshal(s)
@@ -85,8 +84,8 @@ func (t *tx) remember(d decoded, r Result) {
 	t.Add(key(tableIdemAge).time(s.Forget).str(idem.Scope).raw(idem.Key[:]), counted)
 }
 
-// scopeOfAge returns the scope of the Idempotency-Key to which a row of tableIdemAge
-// belongs.
+// scopeOfAge extracts the scope of an Idempotency-Key (an account id, or "operator") from a key of
+// tableIdemAge.
 func scopeOfAge(k []byte) string { return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)]) }
 
 // uncountAnswer subtracts a stored answer from its account's counters. k and v are the answer's row
@@ -97,7 +96,7 @@ func (t *tx) uncountAnswer(k, v []byte) {
 	}
 }
 
-// putAnswers writes the answers of an entry.
+// putAnswers stores the answers to all commands of the current log entry, in one row.
 func (t *tx) putAnswers() {
 	if len(t.answers) == 0 {
 		return
@@ -107,8 +106,8 @@ func (t *tx) putAnswers() {
 	t.Add(answersKey(t.index), table.PackReplies(forget, t.answers))
 }
 
-// forgetIdem removes the row of tableIdemAge for an expired answer that is about to be
-// replaced.
+// forgetIdem prepares the reuse of an expired Idempotency-Key: it removes the old answer's row from
+// the expiry index, tableIdemAge.
 func (t *tx) forgetIdem(scope string, k [32]byte) {
 	old, ok := table.Get[storedResult](t, idemKey(scope, k))
 	if !ok {
@@ -123,9 +122,9 @@ func (t *tx) forgetIdem(scope string, k [32]byte) {
 // answerQueues caches the position of the oldest row in tableAnswers and in tableIdemAge.
 type answerQueues struct{ answers, idem table.Queue }
 
-// forget drops stored answers that are old enough: n of each table, or a few more to
-// finish an entry. It runs with each entry, and n grows with the entry's commands. So
-// the tables do not grow without limit under any load, and no single call takes long.
+// forget drops expired answers: n stored by request id and n stored by Idempotency-Key. It may drop a few more,
+// because the answers of one log entry go together. It runs for each log entry, and n grows with the entry's
+// number of commands. So the tables stay bounded under any load, and no single call takes long.
 func (t *tx) forget(n int) {
 	t.Expire(tableAnswers, &t.queues.answers, t.now.Running, n, func(k, v []byte) (int64, int) {
 		forget, answers := table.UnpackReplies(v)

@@ -31,9 +31,9 @@ type applied struct {
 	result Result
 }
 
-// endEntry writes the running time and the numbers of records, which many commands change.
-// It does so one time for each log entry, not for each database batch. So the state
-// after an entry does not depend on how entries were batched.
+// endEntry stores the cluster's running time and the record counts, which many commands change. It
+// runs once for each log entry, not once for each database batch. So the state after an entry does not
+// depend on how entries were batched.
 func (t *tx) endEntry() {
 	table.Put(t, single(singleTime), t.now.Running)
 	if t.counts != t.stored {
@@ -59,7 +59,7 @@ func (t *tx) applyCommand(b []byte) applied {
 	return applied{d.header.ID, r}
 }
 
-// carryOut applies one command. A refusal is a Result.
+// carryOut applies one command. If the command is refused, the error is returned in Result.Err.
 func (t *tx) carryOut(d decoded) Result {
 	var known Result
 	var replay bool
@@ -86,7 +86,7 @@ func (t *tx) carryOut(d decoded) Result {
 	if !ok {
 		table.Ensure(fmt.Errorf("%s: %w", d.spec.name, err))
 	}
-	if replay { // with BugNoRequestIDs injected, a test must detect the repeated command; a refusal would hide it
+	if replay { // only with the injected bug: the command ran twice, and a refusal would hide that from the test
 		return known
 	}
 	return Result{Err: as(d.spec.name, refused)}

@@ -92,7 +92,7 @@ func decode(b []byte) (decoded, error) {
 // decode the value of its answer.
 type spec struct {
 	typ         commandType
-	name        string // of its Go type
+	name        string // name of the command's Go type
 	command     reflect.Type
 	level       Level // lowest feature level of the cluster at which it may be proposed
 	decode      func([]byte) (Command, error)
@@ -111,7 +111,7 @@ func define[C, V any](typ commandType, apply func(*tx, Header, C) V) *spec {
 			err := table.Unmarshal(b, &c)
 			return c, err
 		},
-		apply: func(t *tx, h Header, c Command) any { return apply(t, h, c.(C)) }, //nolint:forcetypeassert,errcheck // decode has made it
+		apply: func(t *tx, h Header, c Command) any { return apply(t, h, c.(C)) }, //nolint:forcetypeassert,errcheck // decode returns a C
 		decodeValue: func(b []byte) (any, error) {
 			var v V
 			err := table.Unmarshal(b, &v)

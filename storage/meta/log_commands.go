@@ -108,7 +108,7 @@ type RevokeKey struct {
 	ID      string `cbor:"2,keyasint"`
 }
 
-// RenameKey names a key of any API that is not revoked; applying it returns a [Key].
+// RenameKey changes the name of an unrevoked key of any API; applying it returns a [Key].
 type RenameKey struct {
 	Account string `cbor:"1,keyasint"`
 	ID      string `cbor:"2,keyasint"`
@@ -253,11 +253,10 @@ type AbortRing struct {
 	Version uint64 `cbor:"1,keyasint"`
 }
 
-// PartitionsSynced reports partitions that the next ring assigns to a node, and that
-// the node has copied completely. The copy must contain everything that was committed
-// before the SetRing command of that ring. When enough new owners have reported a
-// partition, it is handed over to them. With the last partition the next ring becomes
-// current. Applying it returns a [Handover].
+// PartitionsSynced reports that a node has finished copying partitions that the next ring assigns to
+// it. The node must have all their content that was committed before that ring's SetRing command. When
+// enough new owners have reported a partition, it is handed over to them. After the last hand-over,
+// the next ring becomes current. Applying it returns a [Handover].
 type PartitionsSynced struct {
 	Node        storage.NodeID `cbor:"1,keyasint"`
 	Incarnation uint64         `cbor:"2,keyasint"`
@@ -309,9 +308,9 @@ type CondemnResult struct {
 	More      bool `cbor:"3,keyasint"` // some of the CIDs still have references: repeat the command for them
 }
 
-// DropCondemned deletes the records of up to Limit CIDs that were erased after a Condemn. Such a
-// record serves to refuse receipts from before the Condemn, so it is dropped only after those have
-// expired. Applying it returns a [DropResult].
+// DropCondemned deletes the records of up to Limit CIDs whose erasure a Condemn command has allowed. Apply needs
+// such a record to refuse receipts (confirmations of stored copies) that are older than the Condemn. So the
+// record is dropped only after those receipts have expired. Applying it returns a [DropResult].
 type DropCondemned struct {
 	Limit int `cbor:"1,keyasint"`
 }

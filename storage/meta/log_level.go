@@ -106,7 +106,7 @@ func (s *spec) needs(c Command) Level {
 	return s.level
 }
 
-// needs returns the lowest level at which the address book may store all fields
+// needs returns the lowest feature level that the cluster must have before it may store all fields
 // that are set in n.
 func (n Node) needs() Level {
 	if n.Level != 0 {

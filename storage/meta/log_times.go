@@ -10,7 +10,8 @@ import (
 // The state has the three times of package clock: running time, date and settled date. Below the
 // level [LevelDates] all three are the largest timestamp in the log.
 
-// setTimes sets the times of an entry from the times that its leader wrote into it.
+// setTimes updates the cluster's running time, date and settled date from the timestamp that the
+// leader wrote into the log entry.
 func (t *tx) setTimes(s clock.Stamp) {
 	s.Running = max(t.now.Running, s.Running)
 	was := t.clocks
@@ -24,12 +25,12 @@ func (t *tx) setTimes(s clock.Stamp) {
 	table.Put(t, single(singleClocks), t.clocks)
 }
 
-// clockProofDefault is the length of a proof period if the setting is 0. It covers a
-// weekend.
+// clockProofDefault is the default of Settings.ClockProofSeconds: how long the clocks must agree on a
+// date before expired records are removed. It covers a weekend.
 const clockProofDefault = 3 * 24 * 60 * 60 // seconds
 
-// ClockProofMillis returns the length of a proof period in milliseconds. When the clocks jump, the
-// settled date follows only after one to two such periods.
+// ClockProofMillis returns the proof period in milliseconds: how long the clocks must agree on a date before it is
+// trusted. After a clock jump, the settled date (which decides removals) follows only after one to two such periods.
 func (s Settings) ClockProofMillis() int64 {
 	return 1000 * cmp.Or(s.ClockProofSeconds, clockProofDefault)
 }
@@ -45,7 +46,7 @@ func (s *state) dateOf(running int64) int64 {
 // Times returns the times of the newest log entry that this node has applied.
 func (f *FSM) Times() clock.Times { return f.state.Load().now }
 
-// timesIn returns the times of a state.
+// timesIn reads the cluster's running time, date and settled date from the database.
 func timesIn(r table.Reader) clock.Times {
 	running, _ := table.Get[int64](r, single(singleTime))
 	c, _ := table.Get[clock.Record](r, single(singleClocks))

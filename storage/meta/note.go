@@ -34,7 +34,7 @@ type Note struct {
 	PasswordRevision uint64 `cbor:"9,keyasint,omitempty"` // grows each time that the password changes
 
 	CID    storage.CID `cbor:"10,keyasint"`           // zero once the content is gone; content is never empty
-	Sealed []byte      `cbor:"11,keyasint,omitempty"` // encrypted key of the content, while a note that burns has content
+	Sealed []byte      `cbor:"11,keyasint,omitempty"` // encrypted content key, while a burn-after-read note has content
 
 	Created  int64     `cbor:"12,keyasint"`
 	Expires  int64     `cbor:"13,keyasint,omitempty"` // 0: never
@@ -61,8 +61,8 @@ func (n Note) Forgotten(now, keepDays int64) bool {
 
 func (n Note) keptUntil(keepDays int64) int64 { return n.Expires + keepDays*dayMillis }
 
-// redacted returns the note with those fields cleared that burning erases. Commands return notes
-// only in this form, because their results are stored for a while and would outlast the burning.
+// redacted returns the note without title, password, CID and content key. Commands return only this form: their
+// results are stored for retries, and would keep these fields after a burn-after-read note has been erased.
 func (n Note) redacted() Note {
 	n.Title, n.Password, n.CID, n.Sealed = "", "", storage.CID{}, nil
 	return n
@@ -108,7 +108,7 @@ func noteKey(hash string) []byte { return key(tableNotes).str(hash) }
 
 func noteCodeKey(code string) []byte { return key(tableNoteCodes).str(code) }
 
-// ref returns the id of the note's reference to its content. The method record returns that reference's stored form.
+// ref returns the id of the reference that keeps the note's content stored.
 func (n Note) ref() refID { return refID{cid: n.CID, kind: refNote, holder: n.Hash} }
 
 func (n Note) record() refRecord {

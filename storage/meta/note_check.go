@@ -19,8 +19,8 @@ func (c *check) notes() {
 	c.rowsAre(tableNoteCodes, c.rows[tableNotes], "the index of notes by code")
 }
 
-// content checks that a note with content has its reference. noteHolderOf checks
-// the reverse.
+// content checks that a note with content has the reference that keeps this content stored. The method
+// noteHolderOf checks the other direction, from reference to note.
 func (c *check) content(n Note) {
 	if n.HasContent() {
 		c.mustRef(n.ref(), new(n.record()), "the reference of note %s", n.Hash)
@@ -43,7 +43,7 @@ func (c *check) ended(n Note) {
 	c.mustEnd(n.Ends, endOfNote, []byte(n.Hash), "note "+n.Hash)
 }
 
-// noteHolderOf checks that a note has the content that its reference names.
+// noteHolderOf checks that the note which holds the reference `id` exists and has the referenced content.
 func (c *check) noteHolderOf(id refID) {
 	n, ok := table.Get[Note](c.r, noteKey(id.holder))
 	if !ok || n.CID != id.cid || n.CID == (storage.CID{}) {

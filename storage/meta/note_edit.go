@@ -23,7 +23,7 @@ type EditNote struct {
 // NoteContent is new content of a note.
 type NoteContent struct {
 	CID      storage.CID       `cbor:"1,keyasint"`
-	Sealed   []byte            `cbor:"2,keyasint,omitempty"` // encrypted key of the content, for a note that burns
+	Sealed   []byte            `cbor:"2,keyasint,omitempty"` // encrypted key of the content, for a burn-after-read note
 	Receipts []storage.Receipt `cbor:"3,keyasint,omitempty"` // empty if the CID itself contains the content
 }
 

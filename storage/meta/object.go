@@ -25,8 +25,8 @@ type Object struct {
 	// Taken means that the operator took the content down, and that its bytes are erased. In a
 	// multipart object the flag is set on the affected Part instead.
 	Taken bool `cbor:"9,keyasint,omitempty"`
-	// References is how many extra references the object counts as in its account's quota, because of a
-	// long name and headers. It is 0 for objects written below the feature level LevelDates.
+	// References is the extra quota cost of a long name and long headers, measured in references. It is 0
+	// for objects written below the feature level LevelDates.
 	References int64 `cbor:"10,keyasint,omitempty"`
 
 	Traits ObjectTraits `cbor:"11,keyasint,omitzero"`
@@ -193,19 +193,19 @@ func (b Bucket) written(o Object) ObjectWritten {
 	return ObjectWritten{Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: o.Parts, Checksum: o.Checksum, Version: b.VersionID(o)}
 }
 
-// Kinds of holders of refObject. The name of a holder begins with this byte.
+// Kinds of S3 records that can hold a reference to content. The holder's name (refID.holder) begins with this byte.
 const (
-	holderObject   = 'o' // an object without a Sequence
+	holderObject   = 'o' // an object written before its bucket had versioning
 	holderNumbered = 'v'
 	holderPart     = 'p'
 )
 
-// numberBase is the base of the numbers in names of holders. Names are text, so that
-// they can be part of stored records.
+// numberBase is the radix in which bucket and version numbers are written in the name of a reference's
+// holder. These names must be text, because they are stored as strings in records.
 const numberBase = 36
 
-// content returns the content of an object without parts. The object itself is the holder of the
-// reference.
+// content describes the reference that an object without parts holds to its content. The holder's name
+// is built from the bucket's number, the version's Sequence if any, and the object's name.
 func (b Bucket) content(name string, o Object) heldContent {
 	holder := string(holderObject) + strconv.FormatInt(b.Number, numberBase)
 	if o.Sequence != 0 {
@@ -286,7 +286,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	content, known := t.admitContent(c.CID, c.Receipts)
 	if t.mustKeep(h, seen) {
 		refuseIf(old.Upload != "" || old.CID != c.CID || old.Taken, storage.KindForbidden, codeAppendOnly)
-		return b.written(*old) // a client that got no answer repeats its request
+		return b.written(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
 	o := Object{
 		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
@@ -300,10 +300,10 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	})
 }
 
-// writeObject makes o the current version of its name. `old` is the current version so far, and
-// `replaced` is the version that o overwrites, see newVersion. Both may be nil. The callback
-// `refer` must add the references of o, and remove `was`: the reference of the replaced version, or
-// nil.
+// writeObject makes o the current version of its name. `old` is the current version so far. `replaced`
+// is the version that o overwrites; it is nil if versioning keeps them all. `old` may be nil, too. The
+// callback `refer` must add o's references to content. It must also remove `was`, the reference of the
+// replaced version, unless that is nil.
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
 	var was *heldContent
 	if replaced != nil && replaced.Upload == "" && !replaced.Marker {
@@ -396,7 +396,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 			if d.Version != "" && o != nil {
 				t.mayErase(h, *o, c.Bypass)
 			}
-			if versions != nil && d.Version == "" && o == nil { // the marker would hide nothing and stay for ever
+			if versions != nil && d.Version == "" && o == nil { // such a delete marker hides nothing and stays for ever
 				t.withinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
 			}
 		})
@@ -428,7 +428,8 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	return ObjectsDeleted{Versions: versions}
 }
 
-// furtherReferences returns how many extra references an object counts as because of its name, headers and tags.
+// furtherReferences returns the extra quota cost of an object's name, headers and tags, measured in
+// references: one for each started KiB after the first.
 func (t *tx) furtherReferences(o Object) int64 {
 	if t.level() < LevelDates {
 		return 0
@@ -458,9 +459,9 @@ func (t *tx) roomForObject(b Bucket, size int64, o, old *Object) {
 // ObjectState is an object and its bucket, read from one consistent view of the metadata.
 type ObjectState struct {
 	Bucket  Bucket        // zero if there is no such bucket
-	Object  Object        // a marker if the name was deleted in a bucket with versions; Found is false then
+	Object  Object        // a delete marker if the name was deleted in a versioned bucket; Found is then false
 	Found   bool          // the bucket has the object
-	Blocked bool          // its content was taken down. [FSM.Object] does not look at parts
+	Blocked bool          // its content was taken down; only [FSM.ObjectParts] checks the parts for this
 	Parts   []storage.CID // only from [FSM.ObjectParts], and not to be changed; empty if the object is one content
 }
 

@@ -31,7 +31,7 @@ type Bucket struct {
 
 	Versioning Versioning `cbor:"11,keyasint,omitempty"`
 	Sequence   int64      `cbor:"12,keyasint,omitempty"` // the last Sequence that was given to a version
-	Versions   int64      `cbor:"13,keyasint,omitempty"` // old versions and markers
+	Versions   int64      `cbor:"13,keyasint,omitempty"` // number of old versions and delete markers
 	OldBytes   int64      `cbor:"14,keyasint,omitempty"` // sizes of all old versions, each in full
 	Lock       BucketLock `cbor:"15,keyasint,omitzero"`
 
@@ -55,8 +55,8 @@ type CreateBucket struct {
 
 func (c CreateBucket) needs() Level { return levelIf(c.Lock || len(c.Tags) > 0) }
 
-// UpdateBucket changes the fields of a bucket that are not nil. Keys that only read or
-// add objects can't do so. Applying it returns nothing.
+// UpdateBucket changes the fields of a bucket that are not nil. It is refused for API keys that may
+// only read or add objects. Applying it returns nothing.
 type UpdateBucket struct {
 	Name   string        `cbor:"1,keyasint"`
 	Public *bool         `cbor:"2,keyasint,omitempty"`
@@ -236,7 +236,7 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	return b
 }
 
-// bucketID identifies a deleted bucket in the schedule of tableDue.
+// bucketID encodes a bucket's number as the id under which tableDue schedules the cleanup after its deletion.
 func bucketID(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }
 
 // endBucket ends up to limit unfinished uploads of a deleted bucket, and returns their number.

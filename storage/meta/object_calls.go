@@ -10,7 +10,7 @@ import (
 // because of its first write. The zero value is no Call. Answers are stored for 10 minutes.
 type Call [32]byte
 
-// callRecord is the stored answer to a call.
+// callRecord is the answer to an S3 request, stored for the client's retries.
 type callRecord struct {
 	Written ObjectWritten `cbor:"1,keyasint"`
 	Ends    int64         `cbor:"2,keyasint"`
@@ -18,7 +18,7 @@ type callRecord struct {
 
 func callKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
 
-// answeredCall returns the stored answer to a call.
+// answeredCall returns the answer that was stored for an earlier attempt of the same S3 request, unless it has expired.
 func (t *tx) answeredCall(c Call) (w ObjectWritten, found bool) {
 	if c == (Call{}) {
 		return w, false
@@ -27,7 +27,7 @@ func (t *tx) answeredCall(c Call) (w ObjectWritten, found bool) {
 	return r.Written, ok && r.Ends > t.now.Settled
 }
 
-// rememberCall stores the answer to a call.
+// rememberCall stores the answer to an S3 request, so that a retry of the request gets the same answer.
 func (t *tx) rememberCall(c Call, w ObjectWritten) {
 	if c == (Call{}) {
 		return
@@ -39,7 +39,7 @@ func (t *tx) rememberCall(c Call, w ObjectWritten) {
 	table.Put(t, callKey(c), r)
 }
 
-// AnsweredCall reports whether the answer to a call is stored.
+// AnsweredCall reports whether an earlier attempt of the S3 request c has a stored answer that has not expired.
 func (f *FSM) AnsweredCall(c Call) (found bool, err error) {
 	if c == (Call{}) {
 		return false, nil

@@ -63,7 +63,8 @@ func (c *check) objectsOf() {
 	}
 }
 
-// contentOf checks the reference of a version to its content, or counts it as a user of its upload.
+// contentOf checks that an object version has its reference to its content. A multipart object has no
+// such reference, so contentOf counts it as a user of its upload's parts instead.
 func (c *check) contentOf(b *bucketCheck, name string, o Object) {
 	if o.Upload != "" {
 		c.objects.users[o.Upload]++
@@ -107,8 +108,8 @@ func (c *check) objectVersions() {
 	c.rowsAre(tableNulls, nulls, "the index of null versions")
 }
 
-// uploads checks that each multipart upload has the right count of objects or is scheduled for
-// removal, and that each part has its reference. objectsOf must run first.
+// uploads checks each multipart upload's count of the objects that use its parts. An upload that no object uses
+// must be scheduled for removal, and each part must have its reference. The method objectsOf must run first.
 func (c *check) uploads() {
 	now := timesIn(c.r)
 	each(c, tableUploads, func(_ []byte, u Upload) {
@@ -141,7 +142,7 @@ func (c *check) uploads() {
 	})
 }
 
-// calls checks that each stored answer to a call will be dropped.
+// calls checks that each answer stored for retries of an S3 request is scheduled for removal.
 func (c *check) calls() {
 	each(c, tableCalls, func(k []byte, r callRecord) { c.mustEnd(r.Ends, endOfCall, k[1:], "an answer to a call") })
 }
@@ -165,7 +166,7 @@ func (c *check) objectHolderOf(id refID) {
 	}
 }
 
-// objects adds to each account's usage the extra references that its objects count as for long names and headers.
+// objects adds the extra quota cost of objects with long names and headers (Object.References) to each account's usage.
 func (a *audit) objects(r table.Reader) {
 	owners := map[int64]string{} // by the number of the bucket
 	table.Scan(r, []byte{tableBuckets}, func(k, v []byte) bool {

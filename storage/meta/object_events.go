@@ -50,7 +50,7 @@ const (
 	EventCopy                            // copied from another object
 	EventComplete                        // uploaded in parts
 	EventDelete                          // deleted for good
-	EventMarker                          // hidden behind a marker
+	EventMarker                          // hidden behind a delete marker
 )
 
 func (c EventChange) removes() bool { return c == EventDelete || c == EventMarker }
@@ -94,7 +94,7 @@ const (
 	EventsMax         = 1_000_000 // events queued for one target; beyond that, the oldest are dropped
 	EventsPassedMax   = 1000      // events that one command removes
 	eventTargetMax    = 64        // bytes of a name
-	eventTypeMax      = 100       // bytes of [Event].ContentType: all nodes keep events in their metadata
+	eventTypeMax      = 100       // bytes of [Event].ContentType; small, because every node stores each event
 )
 
 // SetEventTarget creates or updates the target of this name, and keeps its queued events. Applying it returns nothing.
@@ -113,13 +113,14 @@ type RemoveEventTarget struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-// PassEvents removes the oldest events of a target, up to Through and at most EventsPassedMax. Applying it returns nothing.
+// PassEvents removes the oldest queued events of a target, up to the position Through. It removes at
+// most EventsPassedMax events. Applying it returns nothing.
 type PassEvents struct {
 	Target  string     `cbor:"1,keyasint"`
 	Number  int64      `cbor:"2,keyasint"` // of the target; the command has no effect on another one of the same name
 	Through EventPlace `cbor:"3,keyasint"`
-	Lost    bool       `cbor:"4,keyasint,omitempty"` // the target has not accepted them
-	Told    int64      `cbor:"5,keyasint,omitempty"` // see [EventTarget]
+	Lost    bool       `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the target never accepted them
+	Told    int64      `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the target
 }
 
 // IsEventTargetName reports whether a target can have a name: 1 to 64 of a-z, A-Z, 0-9, hyphens and underscores.
@@ -139,7 +140,7 @@ func eventsOf(target int64) keyBuilder { return key(tableEvents).u64(uint64(targ
 
 func eventKey(target int64, p EventPlace) []byte { return eventsOf(target).raw(table.Place(p).Bytes()) }
 
-// placeIn returns the place in a key of tableEvents.
+// placeIn extracts an event's position in the Raft log from a key of tableEvents.
 func placeIn(k []byte) EventPlace { return EventPlace(table.ParsePlace(k[1+8:])) }
 
 func (t *tx) setEventTarget(_ Header, c SetEventTarget) none {

@@ -57,12 +57,12 @@ type ExpireObjects struct {
 	Bucket  string   `cbor:"1,keyasint"`
 	Keys    []string `cbor:"2,keyasint,omitempty"`
 	Uploads []string `cbor:"3,keyasint,omitempty"`
-	// Search is the value of [Bucket].Search when the search began, and Began is the time when it
-	// began. Only the last command of a search sets them, and so schedules the next search.
+	// Search is the value that [Bucket].Search had when the leader began to scan the bucket for expired objects.
+	// Began is the time when that scan began. Only the scan's last command sets them, which schedules the next scan.
 	Search int64 `cbor:"4,keyasint,omitempty"`
 	Began  int64 `cbor:"5,keyasint,omitempty"`
 
-	Versions []OldVersion `cbor:"6,keyasint,omitempty"` // that are deleted for good
+	Versions []OldVersion `cbor:"6,keyasint,omitempty"` // old versions and delete markers to delete for good
 }
 
 // OldVersion names a version that is not current, or a marker.
@@ -130,7 +130,8 @@ func (t *tx) visible(b Bucket, o *Object) *Object {
 	return o
 }
 
-// oldExpired reports whether a rule deletes a version in tableVersions. A locked version stays until its lock ends.
+// oldExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked
+// version does not expire until its lock ends.
 func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
 	if o.Traits.Lock.keeps(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
@@ -265,7 +266,8 @@ func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due b
 	return c, due, err
 }
 
-// page returns the next page of a search in a bucket, and moves s on.
+// page scans the next page of a bucket for expired objects and uploads, and advances s. It returns the
+// command that removes them.
 func (s *ExpirySearch) page(r table.Reader, b Bucket, now int64) ExpireObjects {
 	c, text := ExpireObjects{Bucket: b.Name}, 0
 	full := func() bool {
@@ -286,7 +288,7 @@ func (s *ExpirySearch) page(r table.Reader, b Bucket, now int64) ExpireObjects {
 			return !full()
 		})
 		if full() {
-			return c // the next call begins again, without these uploads
+			return c // the next call rescans the uploads; by then c has removed these
 		}
 	}
 	names := objectsOf(b.Number)
@@ -325,7 +327,7 @@ func (s *ExpirySearch) end(c *ExpireObjects) {
 	*s = ExpirySearch{}
 }
 
-// oldPage adds a page of old versions and markers that have expired to c, and moves s on.
+// oldPage scans the next page of old versions and delete markers, adds the expired ones to c, and advances s.
 func (s *ExpirySearch) oldPage(r table.Reader, b Bucket, now int64, c *ExpireObjects, text *int, full func() bool) {
 	rows, more := 0, false
 	table.ScanRange(r, []byte(s.old+"\x00"), table.Past(oldVersionsOf(b.Number)), func(k, v []byte) bool {

@@ -12,8 +12,8 @@ import (
 // ObjectList is a request for one page of the object names in a bucket.
 type ObjectList struct {
 	Bucket, Prefix string
-	Delimiter      string // names that contain it behind Prefix are folded into a common prefix, which ends with it; empty: none
-	After          string // begin behind this name or common prefix
+	Delimiter      string // as in S3: names are grouped up to the first Delimiter after Prefix; empty: no grouping
+	After          string // begin after this name or common prefix
 	Limit          int    // number of names and common prefixes together
 	Now            int64  // in Unix milliseconds; objects that have expired by then are left out
 }
@@ -77,7 +77,8 @@ func (p *ObjectPage) fill(it *pebble.Iterator, l ObjectList) {
 	}
 }
 
-// foldName returns the common prefix into which a name is folded, or "".
+// foldName returns the S3 common prefix under which a name is listed: the name up to and including the
+// first delimiter after l.Prefix. It returns "" if there is no such delimiter.
 func foldName(name string, l ObjectList) string {
 	if l.Delimiter == "" {
 		return ""
@@ -92,7 +93,7 @@ func foldName(name string, l ObjectList) string {
 // UploadList is a request for one page of a bucket's unfinished multipart uploads.
 type UploadList struct {
 	Bucket, Prefix string
-	AfterKey       string // begin behind all uploads with this key, or behind AfterID if that is set
+	AfterKey       string // begin after all uploads with this key, or after AfterID if that is set
 	AfterID        string
 	Limit          int
 }

@@ -22,12 +22,13 @@ const lockDaysDefault = 3650
 // LockDays returns for how many days a version can be locked at most.
 func (s Settings) LockDays() int64 { return cmp.Or(s.S3.LockDays, lockDaysDefault) }
 
-// keeps reports whether the lock is in force at a settled date.
+// keeps reports whether the lock is in force. `settled` is the cluster's settled date, which ignores brief clock jumps.
 func (l ObjectLock) keeps(settled int64) bool {
 	return l.Hold || l.Mode != LockNone && l.Until > settled
 }
 
-// checkRetention refuses a mode without a date, and a date in the past or more than LockDays ahead.
+// checkRetention refuses a lock that has only one of mode and retention date. It also refuses a date
+// in the past, or more than LockDays days ahead.
 func (t *tx) checkRetention(l ObjectLock) {
 	invalidIf(l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Until == 0), "lock", "a mode with a date")
 	if l.Until == 0 {

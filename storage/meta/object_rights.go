@@ -17,23 +17,23 @@ const (
 	ActAdd                            // create objects and buckets
 	ActReplace                        // replace objects
 	ActDelete                         // delete objects
-	ActLocks                          // replace and delete objects in folders called locks
+	ActLocks                          // replace and delete backup programs' lock files, in folders named "locks"
 	ActManage                         // delete buckets, and change their settings
 	ActBypass                         // bypass object locks in governance mode
 
-	// Only policies of buckets use the acts below. A key needs ActGet, ActDelete, ActList or
-	// ActAdd for the same requests.
+	// The actions below appear only in bucket policies. In an API key's scopes, ActGet, ActDelete, ActList
+	// or ActAdd cover the same requests.
 
 	ActGetVersions    // read versions by their ids
 	ActDeleteVersions // delete versions by their ids
 	ActListVersions   // list versions
 	ActListUploads    // list unfinished uploads
-	ActListParts      // list the parts of uploads that another key began
-	ActAbort          // end uploads that another key began
+	ActListParts      // list the parts of uploads that another API key began
+	ActAbort          // abort uploads that another API key began
 	ActLocate         // ask whether the bucket exists. Every other grant includes it
 
-	// ActsOnObjects are the acts with a single object that a policy can allow. The others are about
-	// the bucket.
+	// ActsOnObjects are the actions that a bucket policy can allow on a single object. All other actions
+	// of a policy apply to the bucket as a whole.
 	ActsOnObjects = ActGet | ActAdd | ActReplace | ActDelete | ActGetVersions | ActDeleteVersions | ActListParts | ActAbort
 )
 
@@ -163,15 +163,15 @@ const (
 // onlyAdds reports whether the client's key lacks ActManage, the right to change the settings of buckets.
 func (t *tx) onlyAdds(h Header) bool { return !t.objectRights(h).Allow(ActManage) }
 
-// isLock reports whether a name is in a folder called locks. Backup programs keep their
-// locks there. Keys with the scope append may replace and delete such objects.
+// isLock reports whether an object name is directly in a folder named "locks", where backup programs
+// keep their lock files. Even append-only API keys may replace and delete such objects.
 func isLock(name string) bool {
 	folder := name[:strings.LastIndexByte(name, '/')+1]
 	return folder == "locks/" || strings.HasSuffix(folder, "/locks/")
 }
 
-// mustKeep reports whether the client's key may not replace an object. o is nil if there
-// is none.
+// mustKeep reports whether the object o exists and the client's API key lacks the right to replace it.
+// o is nil if there is no such object.
 func (t *tx) mustKeep(h Header, o *Object) bool {
 	return o != nil && !t.objectRights(h).change(ActReplace, o.Key)
 }

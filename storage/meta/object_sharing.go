@@ -17,8 +17,8 @@ import (
 // Reads check [Bucket.Allows] and [Bucket.Shows], and so does Apply for each write. A command is
 // therefore refused if its right was revoked before it is applied.
 
-// Grant lets an account do something with the objects whose names begin with Prefix. A list needs a
-// grant for the prefix that the client asks for.
+// Grant is one permission of a bucket policy: it allows Account the actions Acts on objects whose names begin
+// with Prefix. To list objects, a client needs a grant that covers the prefix in its request.
 type Grant struct {
 	Account string     `cbor:"1,keyasint,omitempty"` // empty: everybody, with or without a key
 	Acts    ObjectActs `cbor:"2,keyasint"`
@@ -86,8 +86,8 @@ func (b Bucket) Shows(account string, o Object, version string) bool {
 	return b.IsPublic(o) && !b.refusesPublic(true) || b.Allows(account, ActGet, o.Key)
 }
 
-// AllowsUpload reports whether a client may do one of the acts with an unfinished upload. The key that began
-// the upload may list its parts and end it for as long as it may add the object.
+// AllowsUpload reports whether a client may do one of `acts` on an unfinished multipart upload. The API key that
+// began the upload may also list its parts and abort it, as long as it has the right to add the object.
 func (b Bucket) AllowsUpload(a Actor, acts ObjectActs, u Upload) bool {
 	return b.Allows(a.Account, acts, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActAdd, u.Key)
 }

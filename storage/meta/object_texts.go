@@ -26,8 +26,8 @@ const (
 // bucketTextMax is the longest BucketText in bytes.
 const bucketTextMax = 20 << 10
 
-// SetBucketText writes a configuration of a bucket, or removes it if the text is empty. Keys that only read or add
-// objects can't do so. Applying it returns nothing.
+// SetBucketText writes a configuration of a bucket, or removes it if the text is empty. It is refused
+// for API keys that may only read or add objects. Applying it returns nothing.
 type SetBucketText struct {
 	Bucket string `cbor:"1,keyasint"`
 	Kind   string `cbor:"2,keyasint"`

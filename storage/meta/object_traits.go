@@ -29,7 +29,7 @@ func (s ObjectTraits) checkTags() {
 	invalidIf(s.tagBytes() > objectTagsMax, "tags", "at most 16384 bytes")
 }
 
-// needs returns the lowest level at which a command may have the traits.
+// needs returns the lowest feature level of the cluster at which a command may set this lock, these tags and this ACL.
 func (s ObjectTraits) needs() Level {
 	if s.IsZero() {
 		return LevelReleased

@@ -25,7 +25,7 @@ type Upload struct {
 	// objects use the upload.
 	Ends     int64        `cbor:"7,keyasint,omitempty"`
 	Revision uint64       `cbor:"8,keyasint,omitempty"` // grows with each change of its parts
-	Header   ObjectHeader `cbor:"9,keyasint,omitzero"`  // for the object; empty once that is written
+	Header   ObjectHeader `cbor:"9,keyasint,omitzero"`  // header of the future object; cleared on completion
 
 	Size    int64 `cbor:"10,keyasint,omitempty"` // of all parts, once it is complete
 	Objects int64 `cbor:"11,keyasint,omitempty"` // number of objects that have its parts
@@ -33,11 +33,11 @@ type Upload struct {
 	// By is the id of the API key that began the upload. It is empty for uploads begun below the
 	// feature level LevelDates, and once the upload is complete.
 	By string `cbor:"12,keyasint,omitempty"`
-	// References is how many references the upload counts as in its account's quota, while its bucket
-	// lists it as unfinished. It is 0 for uploads begun below the feature level LevelDates.
+	// References is the quota cost of the upload while it is unfinished, measured in references. It is 0
+	// for uploads begun below the feature level LevelDates.
 	References int64 `cbor:"13,keyasint,omitempty"`
 
-	Traits ObjectTraits `cbor:"14,keyasint,omitzero"` // of the object, until the upload is complete
+	Traits ObjectTraits `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
 
 	// LockedUntil is the latest retention date that any object using these parts has had. Holds is how
 	// many of those objects have a legal hold.
@@ -152,23 +152,24 @@ func uploadOfRow(k []byte) string {
 	return string(k[bytes.LastIndexByte(k, 0)+1:])
 }
 
-// content returns the content of a part, with the name of its holder.
+// content describes the reference that a part holds to its content. The holder's name is built from
+// the upload's id and the part's number.
 func (u Upload) content(p Part) heldContent {
 	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, taken: p.Taken}
 }
 
 func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
 
-// unfinished returns an upload that is not completed, with its bucket. The client must have the right
-// to one of the acts.
+// unfinished returns a multipart upload in progress, with its bucket. It refuses the command unless
+// the client is allowed at least one of the actions in `acts`.
 func (t *tx) unfinished(h Header, id string, acts ObjectActs) (Upload, Bucket) {
 	u, b := t.openUpload(h, id, acts)
 	refuseIf(u.Ends == 0, storage.KindNotFound, "no_such_upload")
 	return u, b
 }
 
-// openUpload returns an upload that has not ended, with its bucket. The client must have the right
-// to one of the acts.
+// openUpload returns a multipart upload that is in progress or completed, with its bucket. It refuses
+// the command unless the client is allowed at least one of the actions in `acts`.
 func (t *tx) openUpload(h Header, id string, acts ObjectActs) (Upload, Bucket) {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	refuseIf(!ok || u.Ends != 0 && u.Ends <= t.now.Date, storage.KindNotFound, "no_such_upload")
@@ -180,8 +181,9 @@ func (t *tx) openUpload(h Header, id string, acts ObjectActs) (Upload, Bucket) {
 	return u, b
 }
 
-// OpenTo reports whether an append-only key may change the upload. It may if it began the upload,
-// or could replace the object anyway. Other keys may change all uploads of their account.
+// OpenTo reports whether the append-only API key with this id may change the upload. It may if it
+// began the upload, if no key is recorded, or if the object is in a "locks" folder, where it may
+// replace objects anyway. Keys that are not append-only may change all uploads of their account.
 func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || isLock(u.Key) }
 
 // completed returns a completed upload, whose parts at least one object must use.
@@ -304,7 +306,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
 	}
-	o.References = t.furtherReferences(o) // no quota check: the upload counted as more references than this
+	o.References = t.furtherReferences(o) // no quota check: the unfinished upload already cost more than this
 	replaced := t.newVersion(b, old, &o)
 	for _, n := range c.Drop {
 		t.dropPart(u, n)

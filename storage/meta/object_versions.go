@@ -35,7 +35,7 @@ const (
 // VersionNull is the id of a version that was written before versioning was enabled, or while it was suspended.
 const VersionNull = "null"
 
-// sequenceDigits is the length of a Sequence in the id of a version.
+// sequenceDigits is the number of base-36 digits that Object.Sequence takes at the end of a version id.
 const sequenceDigits = 13
 
 // VersionID returns the id of a version, or "" if the bucket never had versions.
@@ -83,7 +83,7 @@ func oldVersion(k, v []byte) *Object {
 // nameIn returns the name in a key of tableVersions.
 func nameIn(k []byte) string { return string(k[1+8 : len(k)-8-1]) }
 
-// currentVersion returns the object of a name, or nil.
+// currentVersion returns the current version of the object with this name, or nil.
 func currentVersion(r table.Reader, b Bucket, name string) *Object {
 	o, ok := table.Get[Object](r, b.objectKey(name))
 	if !ok {
@@ -93,7 +93,7 @@ func currentVersion(r table.Reader, b Bucket, name string) *Object {
 	return &o
 }
 
-// versionRow returns the key of the row that has a version.
+// versionRow returns the database key of an object version: in tableObjects if it is current, else in tableVersions.
 func versionRow(r table.Reader, bucket int64, name string, sequence int64) []byte {
 	current := objectsOf(bucket).str(name)
 	if o, ok := table.Get[Object](r, current); ok && o.Sequence == sequence {
@@ -102,7 +102,7 @@ func versionRow(r table.Reader, bucket int64, name string, sequence int64) []byt
 	return versionKey(bucket, name, sequence)
 }
 
-// versionAt returns the version of a name with an id, or the current one if the id is "". It
+// versionAt returns the version `id` of the named object, or its current version if id is "". It
 // returns nil if there is none.
 func versionAt(r table.Reader, b Bucket, name, id string) *Object {
 	current := currentVersion(r, b, name)
@@ -173,7 +173,8 @@ func (t *tx) newVersion(b Bucket, current, o *Object) (replaced *Object) {
 	return nullVersion(t, b, o.Key, current)
 }
 
-// putCurrent writes the current version of a name that has none. The caller writes the bucket.
+// putCurrent stores o as the current version of its name, which must have no current version. It
+// updates the counters in b; the caller must store b.
 func (t *tx) putCurrent(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Objects++
@@ -189,7 +190,7 @@ func (t *tx) takeCurrent(b *Bucket, o Object) {
 	t.counts.Objects--
 }
 
-// putOld writes a version that is not current, or a marker. The caller writes the bucket.
+// putOld stores an old version or a delete marker. It updates the counters in b; the caller must store b.
 func (t *tx) putOld(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Versions++
@@ -282,7 +283,7 @@ func (t *tx) release(b Bucket, o Object) {
 type VersionList struct {
 	Bucket, Prefix string
 	Delimiter      string // as in [ObjectList]
-	AfterKey       string // begin behind all versions of this name, or behind AfterVersion if that is set
+	AfterKey       string // begin after all versions of this name, or after AfterVersion if that is set
 	AfterVersion   string
 	Limit          int   // number of versions and common prefixes together
 	Now            int64 // in Unix milliseconds; as in [ObjectList]
@@ -307,7 +308,8 @@ type ListedVersion struct {
 	Latest bool // it is the newest one of its name
 }
 
-// ObjectVersions returns a page of the versions in a bucket. A common prefix is skipped with one seek in each table.
+// ObjectVersions returns a page of the versions in a bucket. A common prefix costs only two seeks,
+// however many names begin with it.
 func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 	err = f.viewAtOnce("ObjectVersions", func(r table.Reader) {
 		b, ok := buckets.Get(r, l.Bucket)
@@ -348,7 +350,7 @@ func (w *versionWalk) start(r table.Reader, l VersionList) {
 		w.its[1].SeekGE(table.Past(versions.str(l.AfterKey)))
 		return
 	}
-	// If the version was deleted since, one that was older may be current now.
+	// The version l.AfterVersion may have been deleted since the previous page, so an older one may be current now.
 	after, ok := w.bucket.sequenceOf(l.AfterVersion)
 	if l.AfterVersion == VersionNull {
 		var null *Object

@@ -62,8 +62,7 @@ func (p Paste) ownedKey() []byte {
 	return key(tablePastesOf).str(p.Account).timeDesc(p.Created).str(p.ID)
 }
 
-// ref returns the id of the paste's reference to its content. record returns the stored
-// form of that reference.
+// ref returns the id of the reference that keeps the paste's content stored.
 func (p Paste) ref() refID { return refID{cid: p.CID, kind: refPaste, holder: p.ID} }
 
 func (p Paste) record() refRecord {

@@ -13,7 +13,7 @@ import (
 // which nodes have counted in memory. Apply skips pastes, notes, links and keys that no
 // longer exist. Applying it returns nothing.
 type AddCounts struct {
-	Views  []ViewCount  `cbor:"1,keyasint,omitempty"` // each list of at most [CountsMax]
+	Views  []ViewCount  `cbor:"1,keyasint,omitempty"` // this and each other list has at most [CountsMax] items
 	Clicks []ClickCount `cbor:"2,keyasint,omitempty"`
 	Uses   []KeyUse     `cbor:"3,keyasint,omitempty"`
 	Notes  []ViewCount  `cbor:"4,keyasint,omitempty"`
@@ -46,8 +46,8 @@ type SetSalt struct {
 	Salt [32]byte `cbor:"2,keyasint"`
 }
 
-// Salt is the key under which the visitors of a day are hashed. It is erased
-// together with their hashes.
+// Salt is the secret with which one day's visitors of short links are hashed. It is erased together
+// with their hashes.
 type Salt struct {
 	Day  int32    `cbor:"1,keyasint"`
 	Salt [32]byte `cbor:"2,keyasint"`
@@ -65,7 +65,7 @@ const (
 	nameMax     = 255     // bytes in the name of a referrer, country or browser
 )
 
-// Kinds of names. Clicks are counted for each referrer, country and browser.
+// Kinds of names by which the clicks on a short link are broken down: referrer, country and browser.
 const (
 	nameReferrer byte = 'r'
 	nameCountry  byte = 'c'

@@ -32,7 +32,7 @@ func (c *check) clicks() {
 	c.salts()
 }
 
-// daysOf checks the days of a link and returns the number of their rows.
+// daysOf checks the daily click counters of a short link, and returns how many rows they take in tableClicks.
 func (c *check) daysOf(l Link, now int64) (rows int64) {
 	var days []countedDay
 	if err := table.Try(func() { days = countedDays(c.r, l.ID, 0, math.MaxInt32) }); err != nil {

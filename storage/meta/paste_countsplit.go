@@ -44,15 +44,15 @@ const (
 	splitName = 16 // for each name or visitor in an item
 )
 
-// room reserves `size` more bytes in the last command. If the command would become too large, or
-// its list of `listed` items is full, room begins a new command and returns true.
+// room reserves `size` more bytes in the command that is being filled. `listed` is the length of the list that
+// gets the new item. If the command or that list is full, room begins a new command and returns true.
 func (s *splitter) room(size, listed int) (fresh bool) {
 	s.size += size
 	if s.size <= splitBytes && listed < CountsMax {
 		return false
 	}
 	s.full = append(s.full, s.last)
-	s.last, s.size = AddCounts{}, splitRow+size // the rest of an item repeats its id and day
+	s.last, s.size = AddCounts{}, splitRow+size // splitRow: a ClickCount that continues here repeats its id and day
 	return true
 }
 

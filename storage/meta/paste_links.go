@@ -17,7 +17,7 @@ type Link struct {
 	Clicks    int64    `cbor:"8,keyasint,omitempty"`
 	LastClick int64    `cbor:"9,keyasint,omitempty"`  // 0: none yet
 	Index     uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below LevelBuckets
-	// References is how many references the link counts as in its account's quota. It is 0 for links
+	// References is the link's cost in its account's quota, measured in references. It is 0 for links
 	// created below the feature level LevelDates.
 	References int64 `cbor:"11,keyasint,omitempty"`
 }
@@ -31,7 +31,7 @@ type CreateLink struct {
 	Created   int64    `cbor:"5,keyasint"`
 	Expires   int64    `cbor:"6,keyasint"` // 0: never
 	DeleteKey [32]byte `cbor:"7,keyasint"`
-	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; older programs would not find it
+	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; older ringbin versions would not find it
 	Imported  bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
 }
 

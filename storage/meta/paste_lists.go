@@ -61,8 +61,8 @@ func listRow(letter byte, record []byte) (k, v []byte) {
 	return nil, nil
 }
 
-// listValue returns the value of a row. content identifies what a takedown would take down: the CID of
-// a paste, or the hash of a short link's target.
+// listValue encodes the value of a row of the list index. `content` is the key by which the item can
+// be taken down: the CID of a paste or note, or the hash of a short link's target.
 func listValue(expires, size, uses int64, content []byte, filename string) []byte {
 	expires = cmp.Or(expires, never)
 	v := make([]byte, 0, listedBytes+len(filename))
@@ -156,7 +156,7 @@ func (c *check) lists() {
 			}
 		})
 	}
-	got := -1 // the row of the prefix itself
+	got := -1 // do not count the one row whose key is the bare prefix
 	table.Scan(c.r, table.DerivedPrefix, func(_, _ []byte) bool {
 		got++
 		return true

@@ -34,7 +34,7 @@ type Report struct {
 // with not_found. Applying it returns nothing.
 type AddReport struct {
 	Item    Item     `cbor:"1,keyasint"`
-	From    [16]byte `cbor:"2,keyasint"` // keyed hash of item and address: the same if one person reports an item again
+	From    [16]byte `cbor:"2,keyasint"` // keyed hash of the item and the client's address; detects repeated reports
 	Reason  string   `cbor:"3,keyasint"`
 	Contact string   `cbor:"4,keyasint,omitempty"`
 }
@@ -144,9 +144,9 @@ type Waiting struct {
 	Shown Shown
 }
 
-// Reports lists the items that wait for the operator and still show something at the
-// time now, in Unix milliseconds. cursor is what the call for the previous page
-// returned as next, or "" for the first page.
+// Reports lists the items reported as abuse that await the operator's decision. It omits items that
+// are gone or taken down at the time `now`, in Unix milliseconds. cursor is what the call for the
+// previous page returned as next, or "" for the first page.
 func (f *FSM) Reports(cursor string, limit int, now int64) (page []Waiting, next string, err error) {
 	err = f.viewAtOnce("Reports", func(r table.Reader) {
 		page, next = list(r, []byte{tableReports}, cursor, limit, isReportRow, func(k, v []byte) (w Waiting, ok bool) {
@@ -180,8 +180,8 @@ func (f *FSM) Hidden(i Item) (bool, error) {
 	return s.settings.hides(r), err
 }
 
-// GoneReports returns up to [DismissMax] reported items that no longer show anything at
-// the time now, in Unix milliseconds. The leader removes their reports.
+// GoneReports returns up to [DismissMax] reported items that are deleted, expired or taken down at the
+// time `now`, in Unix milliseconds. The leader removes their reports.
 func (f *FSM) GoneReports(now int64) (gone []Item, err error) {
 	err = f.viewAtOnce("GoneReports", func(r table.Reader) {
 		table.Scan(r, []byte{tableReports}, func(k, v []byte) bool {

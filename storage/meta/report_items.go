@@ -87,10 +87,10 @@ func (s Shown) Title() string {
 	return cmp.Or(s.Name, s.Target, s.Item.ID)
 }
 
-// Show returns what an item shows at the time now, in Unix milliseconds. i may identify
-// a note by its short code, and the newest version of a bin by [Latest]. The answer
-// contains the item's real id. found is false if the item has expired, was burned or
-// deleted, or if its bytes were erased after a takedown.
+// Show describes the content or link target of the item i at the time `now`, in Unix milliseconds. i
+// may identify a note by its short code, and the newest version of a bin by [Latest]. The answer
+// contains the item's real id. found is false if the item has expired, was burned or deleted, or if
+// its bytes were erased after a takedown.
 func (f *FSM) Show(i Item, now int64) (s Shown, found bool, err error) {
 	err = f.viewAtOnce("Show", func(r table.Reader) {
 		s, found = shownAt(r, i, now)
@@ -178,6 +178,6 @@ func binShown(r table.Reader, i *Item) (Shown, bool) {
 	}
 	*i = v.Item()
 	blocked := blockedAt(r, v.CID)
-	erased := v.Blocked && !blocked // it was taken down for good, and its content is allowed again
+	erased := v.Blocked && !blocked // a takedown erased this version, though its CID was allowed again later
 	return Shown{CID: v.CID, Name: v.Bin.Name, Account: v.Bin.Account, Created: v.Bin.Created, Private: v.Bin.Private}, !erased
 }

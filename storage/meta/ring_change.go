@@ -92,8 +92,8 @@ type partitionsRecord struct {
 	Partitions  PartitionSet `cbor:"3,keyasint"`
 }
 
-// putRingStatus stores that the ring changed now. change, if not nil, edits the
-// rest of the status.
+// putRingStatus records the current time as the time of the last ring change. The callback `change`,
+// if not nil, edits the other fields of the status.
 func (t *tx) putRingStatus(change func(*ringStatus)) {
 	n := t.cache.ringStatus
 	n.Since = t.now.Running
@@ -226,9 +226,9 @@ func partitionReports(r table.Reader, version uint64) map[storage.NodeID]partiti
 	return reports
 }
 
-// enoughSynced reports whether a partition can be handed over. All its new owners
-// must hold it, and W of next's owners must hold each blob, whichever W of cur's
-// owners hold that blob. The proof is at the top of this file.
+// enoughSynced reports whether partition p can be handed over from the ring `cur` to the ring `next`. Every new
+// owner must have reported that it has copied p. Each blob must also be on a write quorum of the owners in
+// `next`, whichever write quorum in `cur` stored it. The proof is at the top of this file.
 func enoughSynced(cur, next *storage.Ring, p int, reports map[storage.NodeID]partitionsRecord) bool {
 	reported, silent := 0, 0
 	for _, o := range next.PartitionOwners(p) {
@@ -248,8 +248,8 @@ func enoughSynced(cur, next *storage.Ring, p int, reports map[storage.NodeID]par
 	return certain >= storage.QuorumFor(have)
 }
 
-// mixed returns a copy of cur in which the partitions in flip have the owners from
-// next.
+// mixed returns a copy of the ring `cur` in which the partitions in the set `flip` have their owners
+// from the ring `next`.
 func mixed(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 	out := storage.Ring{Version: cur.Version, R: cur.R, W: cur.W, Owners: make([][]uint16, storage.Partitions)}
 	order := func(a, b storage.RingNode) int {
@@ -324,8 +324,8 @@ func (t *tx) holdRing(_ Header, c HoldRing) none {
 	return none{}
 }
 
-// releaseRing allows ring changes again after the members have changed: the operator
-// blocked them for the former members only.
+// releaseRing lifts the operator's block on ring changes. It is called when the members change,
+// because the block was meant for the former set of members only.
 func (t *tx) releaseRing() {
 	if !t.cache.ringStatus.Held {
 		return

@@ -16,10 +16,10 @@ type counters struct {
 	since [storage.Partitions]uint64         // log index that appointed the member, or at which this node loaded its state
 }
 
-// appoint chooses the members that count requests, after a change of ring or members. For each
-// partition it takes the first owner that is a member and not leaving. If there is none, it takes
-// the member with the lowest id that is not leaving. If nothing changes, it returns the former
-// choice `was`.
+// appoint chooses, for each partition, the member that counts requests against rate limits. It runs
+// after a change of ring or members. It takes the partition's first owner that is a member and not
+// leaving, or else the member with the lowest id that is not leaving. If nothing changes, it returns
+// the former choice `was`.
 func (c *cached) appoint(was *counters, index uint64) *counters {
 	stays := func(id storage.NodeID) bool {
 		_, known := c.nodes[id]

@@ -59,10 +59,9 @@ func (t *tx) drainNode(_ Header, c DrainNode) none {
 	return none{}
 }
 
-// replaceNode records the replacement of a dead member. The command may be applied
-// before the new node becomes a member, so that no ring ever contains both. The dead
-// node stays a member until the leader removes it. No ring places content on it until
-// then.
+// replaceNode records the replacement of a dead member. The command may be applied before the new node
+// joins, so that no ring ever contains both the dead and the new node. The dead node stays a member
+// until the leader removes it, but new rings place no content on it.
 func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 	if c.Cancel {
 		if by, noted := t.cache.replaced[c.Old]; !noted || by != c.New {

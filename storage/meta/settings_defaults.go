@@ -97,8 +97,8 @@ func ReleasedPasteWizard() PasteWizardSettings {
 	return PasteWizardSettings{ContentMaxBytes: 10 << 20, RateLimitDefault: 60, ExpiredKeepDays: 30, LogRetentionDays: 30, CORS: true}
 }
 
-// Quotas of a new cluster. They reserve most of the disk space for content that is paid
-// for.
+// Default quotas of a new cluster. They limit unpaid content, so that most disk space is left for paid
+// content.
 const (
 	unpaidShare     = 10        // 1/unpaidShare of the disk: quota of all anonymous uploads together, and of each account's unpaid content
 	freeQuotaMax    = 10 << 30  // bytes

@@ -32,8 +32,8 @@ type Paste69Settings struct {
 
 	Rates Paste69Rates `cbor:"20,keyasint" json:"rates"`
 
-	// PlainLinks makes POST / answer multipart uploads with the link alone, as 0x0.st does.
-	// It is stored from the feature level LevelBuckets on.
+	// PlainLinks makes the endpoint "POST /" reply to a multipart form upload with only the paste's URL,
+	// as 0x0.st does. It is stored from the feature level LevelBuckets on.
 	PlainLinks bool `cbor:"21,keyasint,omitempty" json:"plain_links"`
 }
 

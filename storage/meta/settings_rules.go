@@ -115,7 +115,8 @@ var settingRules = []settingRule{
 	{name: "paste69.retention_never", wrong: func(s *Settings) string { return oneOf(s.Paste69.RetentionNever, "key", "nobody", "anyone") }, text: "Who may make pastes that never expire."},
 	{name: "paste69.keys_mode", wrong: func(s *Settings) string { return oneOf(s.Paste69.KeysMode, "closed", "log", "open") }, text: "What POST /keys/request does without a mail server: closed refuses it, log writes the link to the key into the node's log, open answers with the key."},
 	{name: "paste69.fetch_deny", wrong: func(s *Settings) string {
-		// The proposing node has parsed the prefixes; Apply must not depend on a library.
+		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
+		// library's parser.
 		bad := slices.ContainsFunc(s.Paste69.FetchDeny, func(p string) bool { return p == "" || len(p) > prefixMax })
 		return orElse(!bad, "prefixes of addresses, as 192.0.2.0/24")
 	}},
@@ -174,7 +175,8 @@ func oneOf(v string, all ...string) string {
 	return orElse(slices.Contains(all, v), strings.Join(all[:last], ", ")+" or "+all[last])
 }
 
-// burst checks the size of a token bucket. One of size 0 would let no request through.
+// burst returns "" if r.Burst is valid, and otherwise the valid range. While the limit is on, a burst
+// of 0 is invalid, because it would let no request through.
 func (r Rate) burst() string { return between(r.Burst, min(r.PerSecond, 1), rateMax) }
 
 // eachSetting calls `each` with the name and value of every setting in a [Settings], or of every
@@ -223,7 +225,7 @@ func checkSettings(s *Settings) error {
 // patch can be stored.
 func (p SettingsPatch) needs() (level Level) {
 	if p.HashBin != nil || p.S3 != nil {
-		level = LevelBuckets // even an empty group is a field that former versions lack
+		level = LevelBuckets // older versions lack the fields HashBin and S3, even if they are empty
 	}
 	set := map[string]bool{}
 	eachSetting("", reflect.ValueOf(p), func(name string, _ reflect.Value) { set[name] = true })
@@ -271,7 +273,7 @@ func DescribeSettings() (all []SettingInfo) {
 func rangeOf(s *Settings, name string, v reflect.Value) string {
 	was := reflect.ValueOf(v.Interface())
 	defer v.Set(was)
-	switch v.Kind() { //nolint:exhaustive // the other kinds have ranges that no type tells
+	switch v.Kind() { //nolint:exhaustive // the default case covers lists, the only other kind of setting
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Int, reflect.Int64:

@@ -29,8 +29,8 @@ func CheckEntry(data []byte) error {
 	return nil
 }
 
-// checkProblemsMax is the number of problems that one Check reports. If there are more,
-// the whole database is damaged, not single records.
+// checkProblemsMax is the most problems that one Check reports. More problems mean that the whole
+// database is damaged, so listing single records would not help.
 const checkProblemsMax = 1000
 
 var errTooManyProblems = errors.New("too many problems")
@@ -174,7 +174,7 @@ func (c *check) references() {
 		}
 		id := b.Only.id(cid)
 		c.refs[cid]++
-		c.rows[tableRefs]++ // counted like a row, since Counts.References includes both
+		c.rows[tableRefs]++ // not a row of tableRefs, but Counts.References includes it
 		must(id, id.indexes(b.Only.Ref))
 		c.holderOf(id)
 	})
@@ -266,7 +266,8 @@ func (c *check) blobs() {
 	c.rowsAre(tableCondemned, condemned, "the queue of condemned blobs")
 }
 
-// entries checks the ledger by the rules of Audit, and its index by account.
+// entries checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must
+// match their records, and debits must equal credits.
 func (c *check) entries() {
 	var sides, deposits int64
 	each(c, tableEntries, func(_ []byte, e Entry) {

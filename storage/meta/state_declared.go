@@ -33,7 +33,8 @@ type declared interface {
 // declaredRecords lists all declarations.
 var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, eventTargets, activities}
 
-// endingWith returns the declaration whose records are removed with the given kind of removal in tableDue, or nil.
+// endingWith returns the declaration of the record type that expires under `end`, an endOf constant.
+// It returns nil if there is none.
 func endingWith(end byte) declared {
 	for _, d := range declaredRecords {
 		if d.ending() == end {

@@ -38,8 +38,8 @@ type Options struct {
 	// called with nil, because this may apply to any CID. It must not block. It may be
 	// nil.
 	OnCondemned func([]storage.CID)
-	// OnDiskSlow is called when a disk operation takes long, like the option of the
-	// same name in storage.StoreOptions.
+	// OnDiskSlow is called when a disk operation is slow, with its duration. It works like OnDiskSlow in
+	// storage.StoreOptions.
 	OnDiskSlow func(took time.Duration)
 	// ReadOnly opens existing metadata for inspection. The FSM then applies nothing.
 	ReadOnly bool
@@ -83,9 +83,9 @@ type state struct {
 	check  Checkpoint
 }
 
-// Checkpoint is the state hash at an index where every node records one. So nodes that
-// have applied different indexes can still compare their states. Index is 0 if this
-// node has recorded no hash since it started.
+// Checkpoint is the state hash at a log index that is a multiple of hashEvery. All nodes record a hash
+// at these indexes, so they can compare their states even if some have applied more entries. Index is
+// 0 if this node has recorded no hash since it started.
 type Checkpoint struct {
 	Index uint64
 	Hash  [32]byte
@@ -138,7 +138,7 @@ func (f *FSM) newTx(s *state) *tx {
 // lock see the former state until load is complete.
 func (f *FSM) load(r table.Reader, at table.Position, hash [32]byte) error {
 	f.queues = answerQueues{}
-	f.records.clear() // before the new index is published
+	f.records.clear() // first, so that no reader sees the new log index with old cached records
 	f.parts.clear()
 	return table.Try(func() {
 		s := &state{cached: *cachedIn(r, nil, at.Index), at: at, now: timesIn(r), hash: hash}

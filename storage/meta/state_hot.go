@@ -16,9 +16,9 @@ type recordCache struct {
 	shown    table.Recent[storage.CID, shown]
 }
 
-// shown is the cached metadata of content that has an unexpired upload. It is valid in the interval
-// [from, until): in that time, none of the uploads that determine Blob.Uploaded and Blob.Expires
-// expires.
+// shown is the cached metadata of content that has an unexpired upload. It is valid in the time
+// interval [from, until). `until` is when the oldest such upload expires, which would change
+// Blob.Uploaded.
 type shown struct {
 	Blob
 	from, until int64

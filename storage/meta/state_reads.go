@@ -420,5 +420,5 @@ func (f *FSM) Settings() Settings { return f.state.Load().settings }
 // node uses its program's defaults for the others.
 func (f *FSM) SettingsStored() bool { return f.state.Load().whole }
 
-// Counts returns the numbers of records in the state.
+// Counts returns how many records of each type the state contains.
 func (f *FSM) Counts() Counts { return f.state.Load().counts }

@@ -34,9 +34,8 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	// DepositedCents is the sum of all deposits. DepositedCents minus BalanceCents is what
 	// the account has spent. It is stored from the feature level LevelBuckets on.
 	DepositedCents int64 `cbor:"17,keyasint,omitempty"`
-	// LastUpload is the time of the account's newest upload, as stored in the reference.
-	// It keeps the uploads of one second in order. It is stored from the feature level
-	// LevelBuckets on.
+	// LastUpload is the timestamp of the account's newest upload (refRecord.Uploaded). It is used to keep
+	// uploads made within the same second in order. It is stored from the feature level LevelBuckets on.
 	LastUpload int64 `cbor:"18,keyasint,omitempty"`
 	// Strangers counts what requests without a key have written to the account's public bins. It is
 	// stored from the feature level LevelDates on.
@@ -58,7 +57,8 @@ type Key struct {
 	Scopes        []string `cbor:"10,keyasint,omitempty"`
 	RatePerMinute int64    `cbor:"11,keyasint,omitempty"` // 0: [Settings].RateKeyPerMinute applies; for a token of PasteWizard: no limit
 
-	Sealed []byte `cbor:"12,keyasint,omitempty"` // encrypted secret of a JSONBin access key, for its owner to display, or of an S3 key, for signatures
+	// Sealed is the encrypted secret, kept to show a JSONBin access key to its owner, or to verify S3 signatures.
+	Sealed []byte `cbor:"12,keyasint,omitempty"`
 
 	Number int64 `cbor:"13,keyasint,omitempty"` // id of a token in PasteWizard, from 1, never reused
 

@@ -118,8 +118,8 @@ const (
 	singleTargetNumber  = "target-number"  // the last number that was given to a target of events
 	singleFilenameSet   = "filename-set"   // the last number that was given to a set of filenames
 
-	singleActivityNumber = "activity-number" // the number of the last Activity; the name plus "-" and a kind holds the count of that kind
-	singleObserved       = "observed"        // what the leader has last reported
+	singleActivityNumber = "activity-number" // number of the last Activity; "activity-number-KIND" counts one kind
+	singleObserved       = "observed"        // the leader and the cluster's problems, as the leader last reported them
 	singleBackup         = "backup"          // the last backup
 )
 
@@ -175,15 +175,15 @@ func cutCID(b []byte) (cid storage.CID, rest []byte) {
 type blobRecord struct {
 	ContentType string `cbor:"1,keyasint,omitempty"`
 	References  int64  `cbor:"2,keyasint,omitempty"` // including expired ones that are not removed yet
-	// Unreferenced is the running time when the last reference was removed or the content was
-	// taken down. It is 0 for all other content, and again after the Condemn that
-	// allows nodes to erase the content.
+	// Unreferenced is the running time when the last reference was removed or the content was taken down.
+	// It is 0 for all other content. A Condemn command, which allows nodes to erase the content, resets it
+	// to 0.
 	Unreferenced int64  `cbor:"3,keyasint,omitempty"`
 	Blocked      bool   `cbor:"4,keyasint,omitempty"`
 	Condemned    uint64 `cbor:"5,keyasint,omitempty"` // log index of the last Condemn
-	// CondemnedAt is the running time of the Condemn, if the record is kept only to remember the
-	// Condemn. DropCondemned removes such records later. CondemnedAt is 0 in all other
-	// records.
+	// CondemnedAt is the running time of the Condemn command that allowed nodes to erase the content. It
+	// is set only if the record remains as a tombstone, which DropCondemned removes later. Otherwise it is
+	// 0.
 	CondemnedAt int64 `cbor:"6,keyasint,omitempty"`
 	// Only is the reference of content that has just one. After a second reference was
 	// added, Only stays empty until all references are gone.

@@ -21,16 +21,17 @@ type tx struct {
 	queues  answerQueues
 }
 
-// outcome is the in-memory state that commands change in addition to the rows. A refusal restores it.
+// outcome is the in-memory state that commands change in addition to the database rows. If a command
+// is refused, this state is rolled back.
 type outcome struct {
 	ordinal uint32 // number of ledger entries that this log entry has written
-	events  uint32 // number of events that it has written
+	events  uint32 // number of S3 events that this log entry has queued
 
 	counts       Counts
 	cache        *cached // settings, rings and members at this log index; replaced, never changed
 	cacheChanged bool    // the batch has replaced cache
 
-	committed []storage.CID // stored content that got a new or longer reference
+	committed []storage.CID // stored content whose reference is new or was extended
 	condemned []storage.CID // stored content that nodes may erase since this batch
 }
 

@@ -35,8 +35,8 @@ const (
 	walLengthAt  = 4
 	walFormatAt  = 6
 	walHeadMin   = 7
-	walSearchMin = 1 << 10 // the search in a shorter chunk takes less than a millisecond
-	walInvalid   = 0xff    // Pebble's search for a flipped bit takes less than a millisecond in a shorter chunk
+	walSearchMin = 1 << 10 // in a shorter chunk, Pebble's search for a flipped bit takes under 1 ms
+	walInvalid   = 0xff    // a format byte that Pebble rejects
 )
 
 // walHeads maps a chunk's format byte to the length of its header in bytes. Format 0 has no content.

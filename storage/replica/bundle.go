@@ -14,7 +14,7 @@ import (
 const (
 	bundleWaitingMax   = 1024                   // blobs that wait for one owner
 	bundlesInFlightMax = 4                      // bundles that are being sent to one owner
-	bundlePatience     = 100 * time.Millisecond // wait for a reply before the next bundle is sent
+	bundlePatience     = 100 * time.Millisecond // longest wait for a reply before the next bundle is sent anyway
 	bundleTimeout      = 10 * time.Second       // a bundle without a reply fails after this time
 )
 
@@ -42,9 +42,9 @@ func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]
 	return r.conclude(ctx, sendCtx, stop, p, nil)
 }
 
-// bundles groups the small blobs that wait for the same owner, which may be this node. A blob that
-// does not have to wait is sent at once. Blobs that arrive while a bundle is being sent go into the
-// next one.
+// bundles batches small blobs by the node that will store them, which may be this node. If no bundle
+// is being sent to that node, a blob is sent at once. Otherwise it waits and goes into the next
+// bundle.
 type bundles struct {
 	ctx     context.Context //nolint:containedctx // the lifetime of the Replicator, because a bundle serves several requests
 	wg      *sync.WaitGroup
@@ -171,7 +171,7 @@ func (b *bundles) watch(l *ownerQueue) (answered func()) {
 	patience := time.AfterFunc(bundlePatience, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if !done { // the sender still runs, so b.wg may start another one
+		if !done { // the sending goroutine still counts in b.wg, so adding another one is safe
 			late = true
 			l.late++
 			b.start(l)

@@ -19,10 +19,10 @@ const (
 	settleFirst = 100 * time.Millisecond
 )
 
-// Committed queues content for which this node has just applied a reference. After settleFor the
-// node fetches the copies that it should have but lacks. They are missing if the upload did not
-// wait for this node, or if the node was away at the time of the commit. If cids is nil or the
-// queue is full, Committed schedules a pass over all live content instead. It does not block.
+// Committed queues CIDs for which this node has just applied a commit that adds a reference. After the
+// delay settleFor, the node fetches the copies that it should have but lacks. A copy is missing if the
+// upload did not wait for this node, or if the node was away at the time. If cids is nil or the queue
+// is full, Committed schedules a repair pass over all live content instead. It does not block.
 func (r *Replicator) Committed(cids []storage.CID) {
 	if cids == nil || !r.commits.add(cids) {
 		r.ScheduleReconcile()
@@ -43,8 +43,8 @@ func (r *Replicator) look(_ context.Context, batch []queued) {
 	}
 }
 
-// has reports whether nothing is left to do for a commit: this node does not own the content, or it
-// has a good copy.
+// has reports whether this node can skip fetching a CID: either it is not one of the CID's owners, or
+// it already has a good copy.
 func (r *Replicator) has(cid storage.CID) bool {
 	if !r.owns(cid) {
 		return true
@@ -76,8 +76,8 @@ func (r *Replicator) owns(cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// fetchFailed counts a copy that could not be fetched, and requests a pass over all live content.
-// The pass starts only after the pause between retries.
+// fetchFailed counts a copy that could not be fetched, and requests a repair pass over all live
+// content. That pass starts after the retry backoff, not at once.
 func (r *Replicator) fetchFailed() {
 	r.mu.Lock()
 	r.status.Missing++

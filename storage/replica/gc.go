@@ -33,9 +33,9 @@ type Erased struct {
 
 // collector erases the copies that this node does not need to keep any more.
 type collector struct {
-	// running is read-locked by each goroutine that erases a copy, before it reads the copy's metadata.
-	// This node waits for these goroutines before it reports its copies for a ring change; see
-	// awaitErasing.
+	// running is read-locked by each goroutine that erases a copy, from before it reads the copy's
+	// metadata. awaitErasing takes the write lock to wait for them, before this node reports its copies
+	// for a ring change.
 	running sync.RWMutex
 
 	kick      chan struct{} // a full collection is requested
@@ -72,13 +72,13 @@ func (r *Replicator) Condemned(cids []storage.CID) {
 // ScheduleCollect schedules a full collection and returns at once.
 func (r *Replicator) ScheduleCollect() { notify(r.collector.kick) }
 
-// Erased returns how much was erased for the reason f since the start.
+// Erased returns how many copies and bytes this node has erased for the reason f since it started.
 func (r *Replicator) Erased(f storage.Fate) Erased {
 	return Erased{Blobs: r.collector.blobs[f].Load(), Bytes: r.collector.bytes[f].Load()}
 }
 
-// awaitErasing waits for all erasures that were decided with older metadata than the caller's.
-// Later erasures are decided with metadata that is at least as new.
+// awaitErasing waits until the erasures in progress have finished, because they may rest on outdated
+// metadata. Any later erasure sees metadata that is at least as new as what the caller has read.
 func (r *Replicator) awaitErasing() {
 	r.collector.running.Lock()
 	defer r.collector.running.Unlock()
@@ -112,8 +112,8 @@ func (r *Replicator) RunCollect(ctx context.Context) {
 	}
 }
 
-// collectCondemned checks copies of condemned content, and erases those that are not needed according
-// to the metadata.
+// collectCondemned handles a batch of CIDs that a Condemn command has marked for erasure. It erases
+// this node's copies, unless the metadata shows that they are still needed.
 func (r *Replicator) collectCondemned(ctx context.Context, batch []queued) {
 	if len(batch) == 0 {
 		r.reclaim(ctx)
@@ -235,8 +235,8 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 	return nil
 }
 
-// ownersShow asks every owner, and reports whether all of them have a good copy. A copy in a
-// database that is being replaced does not count.
+// ownersShow asks every owner of a CID, and reports whether all of them have a good copy. A copy does
+// not count if it is in an old database that its owner is replacing (BlobInfo.Old).
 func (r *Replicator) ownersShow(ctx context.Context, cid storage.CID, owners []storage.NodeID) bool {
 	for _, id := range owners {
 		if err := r.collector.asks.Wait(ctx); err != nil {

@@ -13,8 +13,8 @@ import (
 
 // Timeouts after which a read moves on from one holder of a copy to the next.
 const (
-	// othersAfter is the timeout for a holder's first answer while other holders are left to ask. A
-	// holder that timed out is asked again if no other one has a good copy.
+	// othersAfter is how long a read waits for a node's first answer before it tries another node that may
+	// have a copy. A node that timed out is asked again if no other one has a good copy.
 	othersAfter      = 250 * time.Millisecond
 	firstByteTimeout = 2 * time.Second
 	nextByteTimeout  = 5 * time.Second
@@ -55,8 +55,8 @@ func (r *Replicator) holders(cid storage.CID) []storage.NodeID {
 	return append([]storage.NodeID{r.o.Owner.id}, r.others(cid)...)
 }
 
-// others returns the other nodes to ask for a blob. Owners that seem alive come first, then the
-// other owners. Nodes that timed out during the last lateAgain come last.
+// others returns the other nodes to ask for a blob. Owners that seem alive come first, then the other
+// owners. Nodes that timed out recently (within lateAgain) come last.
 func (r *Replicator) others(cid storage.CID) []storage.NodeID {
 	cur, next := r.o.Placement.Rings()
 	var ids []storage.NodeID
@@ -92,7 +92,8 @@ type get struct {
 	errs     []error
 }
 
-// advance opens the copy of the next holder that has one. `why` is the error of the previous holder.
+// advance moves the read on to the next node that has a copy, and opens that copy. `why` is the error
+// of the previous node.
 func (g *get) advance(why error) error {
 	const op = "replica.Open"
 	g.leave(why)
@@ -110,8 +111,8 @@ func (g *get) advance(why error) error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(g.errs...)}
 }
 
-// choose selects the next node to ask: first this node, then the others, then those that were
-// skipped after othersAfter.
+// choose selects the next node to ask for the blob: first this node, then the other owners. Last, it
+// retries those that were skipped because they answered too slowly. It returns false if none is left.
 func (g *get) choose() bool {
 	switch self := g.r.o.Owner.id; g.from {
 	case "":

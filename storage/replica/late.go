@@ -8,7 +8,7 @@ import (
 	"ringbin/storage"
 )
 
-// lateAgain is how long an owner that did not reply in time is asked only after the others.
+// lateAgain is how long a node stays at the end of the list of nodes to ask after it has timed out.
 const lateAgain = 10 * time.Second
 
 // lateOwners remembers the owners that did not reply in time, for example because they were frozen
@@ -40,15 +40,15 @@ func (l *lateOwners) answered(id storage.NodeID) {
 	delete(l.seen, id)
 }
 
-// forUploads reports whether an owner was late for an upload, and has not completed a large upload
-// since. Late reads do not count: they are more frequent, and would make uploads skip a good owner.
+// forUploads reports whether a node was too slow for an upload, and has not completed a large upload
+// since. Slow reads do not count: they are more frequent, and would make uploads skip a healthy node.
 func (l *lateOwners) forUploads(id storage.NodeID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.seen[id].upload
 }
 
-// last moves owners that were late during the last lateAgain to the end of the list.
+// last moves the nodes that timed out recently (within lateAgain) to the end of ids.
 func (l *lateOwners) last(ids []storage.NodeID) []storage.NodeID {
 	l.mu.Lock()
 	defer l.mu.Unlock()

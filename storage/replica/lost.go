@@ -7,8 +7,8 @@ import (
 	"ringbin/storage"
 )
 
-// Progress counts the copies that the current pass has restored so far, or the last pass if none is
-// running.
+// Progress counts the copies that the running repair pass has restored so far. If no pass is running,
+// it describes the last one.
 type Progress struct {
 	ToRestore     int64 // copies found missing or corrupt so far
 	Restored      int64 // the part of ToRestore that is restored
@@ -33,9 +33,9 @@ func (p *pass) countLost(cid storage.CID) {
 	p.r.o.Logger.Error("lost: no owner has a good copy", "blob", cid)
 }
 
-// setLost records the lost blobs that a pass over the live content has found, and puts their number
-// into st. `whole` is true if the pass finished and its result is certain. Otherwise setLost never
-// lowers the number.
+// setLost records the blobs for which a repair pass found no good copy on any node, and puts their
+// number into st. `whole` is true if the pass finished and its result is certain. Otherwise setLost
+// never lowers the number.
 func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,8 +65,8 @@ func (r *Replicator) regained(cid storage.CID) {
 	}
 }
 
-// Lost returns up to 1000 blobs for which the last pass found no good copy on any node. [Status]
-// has the number of all such blobs.
+// Lost returns up to 1000 blobs for which the last repair pass found no good copy on any node.
+// [Status] has the number of all such blobs.
 func (r *Replicator) Lost() []storage.CID {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -22,8 +22,8 @@ const (
 	reportEvery = time.Second
 )
 
-// RingChanges connects a Replicator to ring changes. It returns the partitions that this node must
-// fetch, and takes the reports about complete ones.
+// RingChanges is a Replicator's interface to the metadata during a ring change. It lists the
+// partitions that this node must fetch, and records which of them are complete.
 type RingChanges interface {
 	// PartitionsToFetch returns the version of the next ring, and the partitions that this node
 	// owns there but has not reported yet, in order. There are no partitions if the ring is not
@@ -92,10 +92,9 @@ func (r *Replicator) moving(ctx context.Context) {
 	}
 }
 
-// move fetches the missing copies of the partitions that this node must report, and reports each
-// partition when it is complete. All nodes fetch partitions in the same order. The list of live
-// content is read after the ring that names the partitions. So it has everything that was committed
-// before that ring.
+// move fetches the copies that the next ring assigns to this node, and reports each partition when it
+// is complete. All nodes fetch partitions in the same order. move reads the ring first and lists the
+// live content afterwards. So the list includes everything that was committed before that ring.
 func (r *Replicator) move(ctx context.Context) error {
 	defer r.left.clear()
 	for {

@@ -36,9 +36,9 @@ const (
 	newestFor = 10 * time.Second
 )
 
-// renewAfter is a duration in milliseconds of running time. If receiving a body takes longer, the copy
-// is confirmed again at the end. Otherwise the receipt for the sender would be too old to count,
-// and the copy would look as if it had not been touched since the upload began.
+// renewAfter is how long receiving a blob may take before its receipt is renewed at the end, in
+// milliseconds of running time. A receipt carries the time when the transfer began. Without renewal it
+// could be too old to be accepted, and the copy would look unused since that time.
 const renewAfter = 5000
 
 // NewOwner returns the Owner for a node and its store. The callback vouch returns the node's
@@ -69,9 +69,9 @@ func (o *Owner) receiveVerified(ctx context.Context, cid storage.CID, body io.Re
 	return o.receive(ctx, cid, body, o.store.PutVerified)
 }
 
-// receive stores a body with the function `put`. It reads the node's state before it writes the
-// bytes, so that the receipt's generation (the applied Raft index) is never newer than the bytes.
-// While receive runs, the copy is not erased as unreferenced.
+// receive stores a body with the function `put`, and returns a receipt for the copy. It reads the
+// applied Raft index before it writes, so the receipt never claims that the bytes were stored at a
+// later index than they were. While receive runs, the copy is not erased as unreferenced.
 func (o *Owner) receive(
 	ctx context.Context, cid storage.CID, body io.Reader,
 	put func(context.Context, storage.CID, io.Reader, storage.Mark) (storage.BlobInfo, error),
@@ -92,7 +92,7 @@ func (o *Owner) receive(
 	return o.receipt(v, info), nil
 }
 
-// count adds n to the number of bodies of a blob that are being received.
+// count adds n to the number of transfers of this blob that the node is receiving.
 func (o *Owner) count(cid storage.CID, n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -101,7 +101,7 @@ func (o *Owner) count(cid storage.CID, n int) {
 	}
 }
 
-// receives reports whether a body of the blob is being received.
+// receives reports whether this node is receiving the blob right now.
 func (o *Owner) receives(cid storage.CID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -134,8 +134,8 @@ func (o *Owner) hasNew(cid storage.CID) bool {
 	return ok && time.Since(at) < newestFor
 }
 
-// ReceiveAll stores a bundle. The replies are in the order of blobs. ReceiveAll reads the node's
-// state before it writes the blobs, so that no receipt's generation is newer than the bytes.
+// ReceiveAll stores several small blobs together. The replies are in the order of blobs. It reads the applied
+// Raft index before it writes, so no receipt claims that the bytes were stored at a later index than they were.
 func (o *Owner) ReceiveAll(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply {
 	v := o.vouch()
 	verdicts := make([]storage.PutReply, len(blobs))

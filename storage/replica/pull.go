@@ -16,7 +16,7 @@ import (
 // the sender would assume that this node is dead.
 const RateMin = 64 << 10
 
-// fetchesMax bounds the concurrent calls of Fetch, which uploads need.
+// fetchesMax bounds the concurrent calls of Fetch, which serves uploads that overlap a ring change.
 const fetchesMax = 16
 
 // Pulled counts what this node has fetched from other nodes since it started, for ring changes and
@@ -107,8 +107,8 @@ func (r *pacedReader) Read(b []byte) (int, error) {
 }
 
 // Fetch fetches a copy that this node owns but does not have, and reports whether the copy is here
-// now. An upload that began before a ring change needs the copy, to get a receipt (a confirmation
-// of the stored copy) from this node.
+// now. It serves uploads that began before a ring change made this node an owner. Such an upload can
+// commit only after enough new owners confirm that they store the blob.
 func (r *Replicator) Fetch(ctx context.Context, cid storage.CID) bool {
 	if cid.Inline() || !r.owns(cid) {
 		return false

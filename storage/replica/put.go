@@ -142,8 +142,8 @@ func newPut(cid storage.CID, rings []*storage.Ring) *put {
 	return p
 }
 
-// stream prepares the put for feed, which sends a large body in pieces. Small bodies are sent in
-// bundles instead.
+// stream sets up the hasher and the per-owner queues with which the method feed sends a large body in
+// pieces. Small bodies are sent in bundles instead.
 func (p *put) stream() {
 	p.hash, p.framer = storage.NewHasher(), storage.NewFramer(p.cid, 0)
 	for _, s := range p.sends {
@@ -151,8 +151,8 @@ func (p *put) stream() {
 	}
 }
 
-// feed reads the body and passes each piece to every owner that is not dropped. It returns nil if
-// the body has ended and matches the CID.
+// feed reads the body and passes each piece to every owner, except those dropped as slow or failed. It
+// returns nil if the body has ended and matches the CID.
 func (p *put) feed(ctx context.Context, body io.Reader) error {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -171,9 +171,9 @@ func (p *put) feed(ctx context.Context, body io.Reader) error {
 	}
 }
 
-// feedPiece reads one piece and passes it to the owners. It computes the checksum before the hash.
-// So a bit that flips before the checksum is computed makes the hash wrong, and one that flips
-// later makes the checksum wrong.
+// feedPiece reads one piece of the body and passes it to the owners. It computes the piece's checksum
+// first and adds the piece to the content hash afterwards. So a bit flip in memory is always caught:
+// an early one makes the hash wrong, and a later one makes the checksum wrong.
 func (p *put) feedPiece(ctx context.Context, body io.Reader) (last bool, err error) {
 	left := p.cid.Size() - p.hash.Size()
 	piece := storage.NewPiece(min(storage.PieceBytes, left+1)) // one byte more, to notice a body that is too long
@@ -206,8 +206,8 @@ func fill(body io.Reader, b []byte) (n int, err error) {
 
 var errTooFew = errors.New("too few owners are left")
 
-// verdict compares the hash with the CID. If they match, verdict ends the body for all owners.
-// Otherwise the caller must call abort.
+// verdict compares the body's hash with the CID. If they match, it sends the end of the stream to all
+// owners. Otherwise the caller must call abort.
 func (p *put) verdict() error {
 	got, err := p.hash.CID()
 	switch {
@@ -225,7 +225,7 @@ func (p *put) verdict() error {
 	return nil
 }
 
-// offer passes a piece to every owner that is not dropped.
+// offer queues a piece of the body for every owner, except those dropped as slow or failed.
 func (p *put) offer(ctx context.Context, piece *storage.Piece) {
 	began := time.Now()
 	for _, s := range p.sends {
@@ -421,7 +421,7 @@ func (p *put) await(ctx context.Context, places chan struct{}, stop context.Canc
 type send struct {
 	to      storage.NodeID
 	pieces  chan *storage.Piece
-	end     []byte      // of the framed stream; set before pieces is closed
+	end     []byte      // trailer of the framed stream; set before the channel `pieces` is closed
 	begun   atomic.Bool // the owner has accepted a piece
 	dropped chan struct{}
 	why     error // set before dropped is closed
@@ -430,8 +430,8 @@ type send struct {
 	err     error
 }
 
-// next waits for the next piece, which the caller must release. It returns io.EOF only after
-// verdict has found that the hash matches. If the owner was dropped, next returns the reason.
+// next waits for the next piece, which the caller must release. It returns io.EOF only after the whole
+// body's hash has matched the CID. If the put has dropped this owner, next returns the reason.
 func (s *send) next() (*storage.Piece, error) {
 	select {
 	case <-s.dropped:
