@@ -34,11 +34,10 @@ type Workload struct {
 	c *Cluster
 }
 
-// StartWorkload starts clients. Of these, `spenders` clients upload and extend content and deposit
-// money. Half as many, at least one, repeatedly upload and delete the same few contents. One client
-// creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read.
-// StartWorkload turns off the rate limits per address and per key. The seed determines the clients'
-// random choices.
+// StartWorkload starts clients. The argument `spenders` is the number of clients that upload content, extend its
+// retention and deposit money. Half as many clients, at least one, repeatedly upload and delete the same few
+// contents. One client creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read.
+// StartWorkload turns off the rate limits per address and per key. The seed determines the clients' random choices.
 func (c *Cluster) StartWorkload(spenders int, seed uint64) *Workload {
 	c.tb.Helper()
 	c.clients.Configure(c.anyRunning(), `{"rate_limit_ip_per_minute":0,"rate_limit_key_per_minute":0}`)
@@ -48,7 +47,7 @@ func (c *Cluster) StartWorkload(spenders int, seed uint64) *Workload {
 // Audit is the result of the audits at the end of a run. Each violation also
 // fails the test.
 type Audit struct {
-	Journalled    int   `json:"journalled"`    // lines of the journal
+	Journalled    int   `json:"journalled"`    // operations in the clients' journal
 	Blobs         int   `json:"blobs"`         // acknowledged and not deleted
 	Lost          int   `json:"lost"`          // of those blobs, unreadable through some node
 	LostWithout   int   `json:"lost_without"`  // of those blobs, unreadable while one node is stopped
@@ -59,7 +58,7 @@ type Audit struct {
 	LostCharges   int   `json:"lost_charges"` // acknowledged, but not in the ledger
 	Copies        int   `json:"copies"`
 	Garbage       int   `json:"garbage"`      // copies of content that nothing refers to
-	GarbageLate   int   `json:"garbage_late"` // of these copies, those that should be erased by now
+	GarbageLate   int   `json:"garbage_late"` // garbage copies that should be erased by now
 	GarbageBytes  int64 `json:"garbage_bytes"`
 }
 
@@ -94,10 +93,9 @@ func (w *Workload) durable(lines []client.Acknowledged) []storage.CID {
 	return cids
 }
 
-// auditDurability reads each content completely from each node and checks its hash (invariants I1,
-// I2). Then it repeats these reads while R-W nodes are stopped (invariant I17). R is the number of
-// copies of each content, and W the number of copies after which an upload is acknowledged. R-W is
-// one, so each node is stopped in turn.
+// auditDurability reads each content completely from each node and checks its hash (invariants I1, I2). Then
+// it stops each node in turn and repeats the reads. Content must survive the loss of R-W nodes, here one
+// (invariant I17). R is the number of copies wanted, and W the number stored before an upload is acknowledged.
 func (w *Workload) auditDurability(a *Audit, lines []client.Acknowledged) {
 	w.c.tb.Helper()
 	cids := w.durable(lines)
@@ -159,7 +157,8 @@ func (w *Workload) auditBuckets(a *Audit, how string) {
 	a.ObjectsWrong += int(wrong.Load())
 }
 
-// answered calls ask until a node answers, for up to 30 seconds. It does not retry after a wrong answer.
+// answered calls the function `ask` until a node answers, for up to 30 seconds. It does not retry
+// after a wrong answer.
 func answered(ask func() error) (err error) {
 	_ = persist(func() error { // the outcome is in err
 		if err = ask(); errors.Is(err, workload.ErrNoAnswer) {
@@ -170,8 +169,8 @@ func answered(ask func() error) (err error) {
 	return err
 }
 
-// withoutMax is how many contents are read again while a node is stopped. From a longer list, the
-// audit takes an even sample.
+// withoutMax limits how many blobs the audit reads again while one node is stopped. If there are
+// more, it reads an evenly spaced sample.
 const withoutMax = 1500
 
 func sample(cids []storage.CID, n int) []storage.CID {
@@ -197,7 +196,7 @@ func (w *Workload) readAll(cids []storage.CID, how string) (lost int) {
 		for j, cid := range cids {
 			g.Go(func() error {
 				if err := persist(func() error { _, err := w.c.Client(i, "").Get(cid); return err }); err != nil {
-					bad[j] = true // g.Wait below separates the nodes, so no two goroutines write the same element
+					bad[j] = true // no race: g.Wait below ends one node's reads before the next node's start
 					return fmt.Errorf("I1: acknowledged %s through node %d%s: %w", cid, i, how, err)
 				}
 				return nil
@@ -215,7 +214,7 @@ func (w *Workload) readAll(cids []storage.CID, how string) (lost int) {
 	return lost
 }
 
-// persist calls ask until it succeeds, for up to 30 seconds, because an election may be running.
+// persist retries the function `ask` until it succeeds, for up to 30 seconds, because an election may be running.
 func persist(ask func() error) error {
 	err := ask()
 	for until := time.Now().Add(persistMax); err != nil && time.Now().Before(until); err = ask() {
@@ -233,8 +232,7 @@ type entry struct {
 	CID    string `json:"cid"`
 }
 
-// historyOf returns all ledger entries of a key's account through one node, the
-// oldest first.
+// historyOf asks node i for all ledger entries of the account that owns the API key. The oldest comes first.
 func (c *Cluster) historyOf(i int, key string) ([]entry, error) {
 	var all []entry
 	for cursor := ""; ; {
@@ -258,7 +256,7 @@ func (c *Cluster) historyOf(i int, key string) ([]entry, error) {
 	}
 }
 
-// entryOf maps an operation of the journal to the type of its ledger entry.
+// entryOf maps an operation's name in the clients' journal to the type of the ledger entry that it creates.
 var entryOf = map[string]string{"upload": "upload_payment", "extend": "cid_extension", "deposit": "deposit"}
 
 // auditLedger compares the ledger with the journal (invariants I5-I8). Each acknowledged operation
@@ -302,7 +300,7 @@ func (w *Workload) auditLedger(a *Audit, lines []client.Acknowledged) {
 	}
 }
 
-// bill is the key by which ledger entries are counted: their type and their content.
+// bill is the map key for counting ledger entries: the entry's type and the CID that was paid for.
 type bill struct{ kind, cid string }
 
 // join compares one account's ledger entries with the operations that its client recorded.

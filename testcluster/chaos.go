@@ -28,12 +28,11 @@ type Chaos struct {
 	Kinds int
 	// Only, when not empty, lists the names of the faults that may happen.
 	Only []string
-	// RetriedLeast is the number of operations that must have had an unknown outcome on one node
-	// and an answer from another. With fewer such operations, the run proves nothing about retries.
+	// RetriedLeast is the minimum number of operations that must be retried on another node after
+	// an unknown outcome. With fewer, the run proves nothing about retries.
 	RetriedLeast int
-	// RefillBytes, when above 0, is the amount of content that one node has to
-	// fetch again at the end, after its blobs were deleted. The report has the
-	// time that it took.
+	// RefillBytes, if above 0, adds a final step: it uploads this many bytes and wipes one node's
+	// blobs. The report has the time that the node needs to fetch them again.
 	RefillBytes int64
 }
 
@@ -64,8 +63,8 @@ type Report struct {
 	Replayed     Replay         `json:"replay"`
 }
 
-// Gap is the longest time without an acknowledged write around the moment at which the cluster lost
-// a leader. Seconds leaves out the time in which the test kept all machines off.
+// Gap is the write outage after the loss of one leader: the longest time without an acknowledged
+// write. The field Seconds excludes the time in which the test kept all machines off.
 type Gap struct {
 	Fault   string  `json:"fault"`
 	Seconds float64 `json:"seconds"`
@@ -75,12 +74,12 @@ type Gap struct {
 // gapsShown is the number of longest gaps that Print lists.
 const gapsShown = 5
 
-// gapAfter is how soon after the loss of a leader a gap in writes must begin to be attributed to
-// that loss. Later gaps have another cause.
+// gapAfter is the window after the loss of a leader in which a new gap in writes is attributed to
+// that loss. Gaps that begin later have another cause.
 const gapAfter = 3 * time.Second
 
-// RunChaos causes faults one after the other while clients work, and mends each of them. Then it
-// checks the cluster's promises.
+// RunChaos injects and heals faults, one after the other, while clients work. Then it checks the
+// cluster's invariants.
 func (c *Cluster) RunChaos(o Chaos) Report {
 	c.tb.Helper()
 	r := rand.New(rand.NewPCG(o.Seed, 0))
@@ -123,10 +122,10 @@ type chaosRun struct {
 	r         *rand.Rand
 	rep       *Report
 	losses    []loss
-	pauses    []workload.Span // in which clients were paused
-	outages   []workload.Span // in which no node was up
-	copyTimes []workload.Span // in which disks were copied for simulated power losses; real disks need no copy
-	off       []workload.Span // in which the test kept all machines off, including copyTimes
+	pauses    []workload.Span // periods in which clients were paused
+	outages   []workload.Span // periods in which no node was up
+	copyTimes []workload.Span // periods spent copying disks, which only a simulated power loss needs
+	off       []workload.Span // periods in which the test kept all machines off, including copyTimes
 }
 
 // loss is the loss of a leader.
@@ -135,8 +134,8 @@ type loss struct {
 	fault string
 }
 
-// RunFaults causes several faults at the same time, each on its own target, and mends them. Then it
-// checks the cluster's promises. Tests use it for each of [Faults] alone, and for pairs of them.
+// RunFaults injects several faults at the same time, each on its own target, and heals them. Then it
+// checks the cluster's invariants. Tests use it for each of [Faults] alone, and for pairs of them.
 func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	c.tb.Helper()
 	r := rand.New(rand.NewPCG(o.Seed, 0))
@@ -149,7 +148,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	}
 	sites := make([]*faultSite, len(faults))
 	for i := range faults {
-		sites[i] = c.site(w, targets[i], r) // first, because a fault may leave no node that knows the leader
+		sites[i] = c.site(w, targets[i], r) // pick all targets first: after a fault, the leader may be unknown
 	}
 	var mends []func()
 	for i, f := range faults {
@@ -157,7 +156,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 		mends = append(mends, f.do(sites[i]))
 		sites[i].moment()
 	}
-	time.Sleep(time.Duration(500+r.IntN(1500)) * time.Millisecond) // random on purpose, as in chaosRun.fault
+	time.Sleep(time.Duration(500+r.IntN(1500)) * time.Millisecond) // random, so that some faults outlast an election
 	for _, mend := range mends {
 		mend()
 	}
@@ -168,7 +167,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	return rep
 }
 
-// fault causes one fault, mends it, and returns once writes succeed again.
+// fault injects one fault, heals it, and returns once writes succeed again.
 func (run *chaosRun) fault(f Fault, t Target) {
 	run.c.tb.Helper()
 	if f.Whole {
@@ -334,7 +333,7 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 		return ""
 	})
 	rep.Refill = time.Since(start).Seconds()
-	rep.RefillBytes = c.copyBytes(i) // less than before: the node fetches no garbage
+	rep.RefillBytes = c.copyBytes(i) // less than before the wipe: unreferenced blobs are not fetched
 	if rep.RefillBytes < o.RefillBytes {
 		c.tb.Errorf("%d bytes came back of %d", rep.RefillBytes, o.RefillBytes)
 	}

@@ -42,15 +42,15 @@ type Options struct {
 	Log io.Writer
 	// Configure, when not nil, changes a node's configuration before it opens.
 	Configure func(i int, c *node.Config)
-	// Joining is the number of nodes that start after the founders and join them.
+	// Joining is the number of nodes that start after the founding nodes and join their cluster.
 	Joining int
 	// Later is the number of further nodes that do not start until the test calls
 	// [Cluster.Join].
 	Later int
 	// Disks gives each node a disk in memory that can fail; see [Cluster.Disk].
 	Disks bool
-	// Journal writes acknowledged operations to a synced file outside the
-	// cluster. The audits at the end read it.
+	// Journal makes clients record acknowledged operations in an fsynced file outside the cluster.
+	// The audits at the end of the test read that file.
 	Journal bool
 }
 
@@ -82,8 +82,8 @@ type member struct {
 	ahead atomic.Int64 // how far the node's clock is ahead, in nanoseconds
 }
 
-// Start starts a cluster of n founders and opts.Joining further nodes. It returns once all of them
-// are ready. When the test ends, [Cluster.Check] checks the cluster's promises.
+// Start starts a cluster of n founding nodes and opts.Joining further nodes. It returns once all of them
+// are ready. When the test ends, [Cluster.Check] checks the cluster's invariants.
 func Start(tb testing.TB, n int, opts Options) *Cluster {
 	tb.Helper()
 	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: []byte(cluster.NewSecret()), log: opts.Log}
@@ -281,7 +281,7 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 		default:
 		}
 	}
-	if err := n.Close(ctx); err != nil && (c.Sim() == nil || ctx.Err() == nil) { // a node whose machine is gone can't close cleanly
+	if err := n.Close(ctx); err != nil && (c.Sim() == nil || ctx.Err() == nil) { // may fail after a simulated crash
 		c.tb.Errorf("closing node %d: %v", i, err)
 	}
 }
@@ -304,9 +304,9 @@ func (c *Cluster) latestClock() time.Time {
 	return time.Now().Add(time.Duration(ahead))
 }
 
-// LosePower ends nodes at the same moment. The given percentage of a node's unsynced data reaches
-// its disk, and the rest is lost. Raft logs lose nothing, because they are not on the
-// simulated disks. The cluster needs Options.Disks.
+// LosePower cuts the power of the given nodes at the same moment. The given percentage of a node's
+// unsynced data reaches its disk, and the rest is lost. Raft logs lose nothing, because they are
+// not on the simulated disks. The cluster needs Options.Disks.
 func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 	c.tb.Helper()
 	seeds := make(map[int]uint64, len(nodes))
@@ -370,8 +370,8 @@ func (c *Cluster) restartAll() {
 	}
 }
 
-// Remove removes a node that is down from the cluster, through another node.
-// Restart does not start it again.
+// Remove removes node i, which is down, from the cluster. It sends the request to node number
+// `through`. Restart does not start node i again.
 func (c *Cluster) Remove(i, through int) {
 	c.tb.Helper()
 	c.mu.Lock()
@@ -410,7 +410,7 @@ func (c *Cluster) WaitReady() {
 	}
 }
 
-// WaitLeader returns the index of the running node that leads.
+// WaitLeader waits for a running node to be the Raft leader, and returns its index.
 func (c *Cluster) WaitLeader() int {
 	c.tb.Helper()
 	leader := -1

@@ -7,10 +7,10 @@
 // memory, where power can be lost. [StartProcesses] starts real processes.
 //
 // The checks, also called oracles, run when the test ends. They heal the network,
-// restart the nodes that are down, and then verify the cluster's promises:
+// restart the nodes that are down, and then verify the cluster's invariants:
 //
 //   - Every acknowledged blob is readable, byte for byte, from every node (invariants I1, I2, I17).
-//   - Equal indexes have equal state hashes (invariant I10).
+//   - Nodes at the same log index have the same state hash (invariant I10).
 //   - The ledger adds up and agrees with the clients' journal (invariants I5-I8).
 //   - No goroutine is left.
 //

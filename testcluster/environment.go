@@ -18,7 +18,7 @@ type environment interface {
 	move(i int, c *node.Config)
 	// beforeOpen is called each time before node i is opened.
 	beforeOpen(i int, c *node.Config)
-	// down crashes node i: its machine or process ends, and the node has no time to stop.
+	// down crashes node i: its machine or process ends without a clean shutdown.
 	down(i int, how ending)
 	// set defines which kinds of traffic are cut from one node to another. It replaces earlier cuts
 	// in that direction.
@@ -36,11 +36,11 @@ type ending int
 
 const (
 	stopped   ending = iota // clean shutdown
-	killed                  // kill -9: all writes so far are kept, nothing runs on closing
-	powerLost               // unsynced writes may be lost, and peers get no reset
+	killed                  // kill -9: all writes so far are kept, but no shutdown code takes effect
+	powerLost               // unsynced writes may be lost, and peers get no TCP reset
 )
 
-// loopback is the environment of this process's own network and files.
+// loopback is the environment that uses real loopback connections and real files.
 type loopback struct {
 	tb    testing.TB
 	dir   string

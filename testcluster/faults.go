@@ -24,23 +24,23 @@ const (
 	Everyone Target = "all"   // any node, or all nodes; the fault decides
 )
 
-// Fault is a failure of a node and the way to mend it. All invariants hold during every fault.
+// Fault is a failure that a test can inject and then heal. The cluster's invariants must hold during every fault.
 type Fault struct {
 	Name string
 	// Losing is set for faults that make their node unreachable, so that the cluster can lose its
-	// leader. After each of these faults, the run measures the time without writes.
+	// leader. If such a fault hits the leader, RunChaos measures the time without writes.
 	Losing bool
-	// Single is set for faults that choose their nodes themselves. The target does not matter.
+	// Single is set for faults that choose their nodes themselves and ignore the [Target].
 	Single bool
-	// All is set for faults that leave no node running until they are mended.
+	// All is set for faults that leave no node running until they are healed.
 	All bool
-	// Whole is set for faults that destroy copies. They need a cluster in which no copy is
-	// missing, and the node has to fetch its copies again afterwards.
+	// Whole is set for faults that destroy a node's blobs. Such a fault may start only when all
+	// content is fully replicated. Afterwards the node has to fetch its copies again.
 	Whole bool
 	do    func(f *faultSite) (mend func())
 }
 
-// faultSite is the place of a fault: the cluster, its workload and the node.
+// faultSite is what a fault acts on: the cluster, its workload and the node that is hit.
 type faultSite struct {
 	c *Cluster
 	w *Workload
@@ -288,8 +288,8 @@ func (c *Cluster) leaderNow(r *rand.Rand) int {
 	return leader
 }
 
-// ownerOfLast returns the index of the first owner, in the ring, of recently uploaded content. If
-// the owners are not known, it returns fallback, the index of a running node.
+// ownerOfLast returns the index of the node that the ring lists first for a recent upload. If the
+// ring's owners are not known, it returns the argument `fallback`, the index of a running node.
 func (c *Cluster) ownerOfLast(w *Workload, fallback int) int {
 	n := c.Running(fallback)
 	if n == nil {

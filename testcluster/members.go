@@ -16,7 +16,7 @@ import (
 	"ringbin/testcluster/wait"
 )
 
-// Join starts one of the nodes that do not start with the cluster (Options.Later).
+// Join starts node i, one of the nodes that Options.Later held back, so that it joins the cluster.
 func (c *Cluster) Join(i int) {
 	c.tb.Helper()
 	c.mu.Lock()
@@ -56,7 +56,8 @@ func (c *Cluster) WaitLeft(i int) {
 	c.Gone(i)
 }
 
-// Gone closes a node that has ended on purpose. [Cluster.Restart] does not start it again.
+// Gone closes a node that has stopped as the test intended, such as after leaving the cluster.
+// [Cluster.Restart] does not start it again.
 func (c *Cluster) Gone(i int) {
 	c.tb.Helper()
 	c.mu.Lock()
@@ -65,9 +66,8 @@ func (c *Cluster) Gone(i int) {
 	c.Stop(i)
 }
 
-// Readdress gives all nodes new addresses, as a new subnet does, and updates
-// their --join lists. Nodes that were not in a list are not added to it. All
-// nodes must be down.
+// Readdress gives all nodes new addresses, as a move to another subnet does. It replaces the old
+// addresses in their --join lists, and adds no others. All nodes must be down.
 func (c *Cluster) Readdress() {
 	c.tb.Helper()
 	is := map[string]string{} // new addresses by old ones
@@ -88,8 +88,8 @@ func (c *Cluster) Readdress() {
 	}
 }
 
-// joinAddr returns the address by which --join names a node. It contains the
-// node's host name if it has one.
+// joinAddr returns the address that other nodes pass to --join to reach this node. It uses the
+// node's advertised host name, if there is one.
 func joinAddr(c *node.Config) string {
 	_, port, err := net.SplitHostPort(c.RPC)
 	if c.AdvertiseHost == "" || err != nil {
@@ -98,7 +98,7 @@ func joinAddr(c *node.Config) string {
 	return net.JoinHostPort(c.AdvertiseHost, port)
 }
 
-// HoldMoves pauses or resumes ring changes. If hold is true, it cancels the current change and
+// HoldMoves pauses or resumes ring changes. If the argument `hold` is true, it cancels the current change and
 // prevents new ones, so content stays on its nodes.
 func (c *Cluster) HoldMoves(through int, hold bool) {
 	c.tb.Helper()

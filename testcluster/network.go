@@ -34,7 +34,7 @@ func (c *Cluster) SetLinkFaults(from, to int, f LinkFaults) {
 	c.environment.network().SetFaults(from, to, f)
 }
 
-// SetLinkFaultsOf sets the delay, loss and bandwidth of all directions to and from a node.
+// SetLinkFaultsOf sets the delay, loss and bandwidth of all links to and from node i.
 func (c *Cluster) SetLinkFaultsOf(i int, f LinkFaults) {
 	for j := range c.nodes {
 		if j != i {

@@ -23,7 +23,7 @@ func (c *Cluster) Lose(i int) {
 	c.nodes[i].gone = true
 }
 
-// Resurrect starts a lost node on its old disk. The caller must close the node.
+// Resurrect starts a node that [Cluster.Lose] killed, on its old disk. The caller must close the node.
 func (c *Cluster) Resurrect(i int) *node.Node {
 	c.tb.Helper()
 	c.environment.beforeOpen(i, &c.nodes[i].cfg)
@@ -34,8 +34,8 @@ func (c *Cluster) Resurrect(i int) *node.Node {
 	return n
 }
 
-// JoinThrough starts one more node, which joins through another one, and returns
-// its index. If dir is not empty, it is the node's data directory.
+// JoinThrough starts a new node and returns its index. The node joins the cluster by contacting
+// node number `through`. If dir is not empty, it is the new node's data directory.
 func (c *Cluster) JoinThrough(through int, dir string) int {
 	c.tb.Helper()
 	i := len(c.nodes)

@@ -7,7 +7,7 @@ import "context"
 func (c *Cluster) ForgetAccount(key string) { c.clients.Journal.ForgetAccount(key) }
 
 // Check runs the checks that also run at the end of the test. It heals the network, restarts the
-// nodes that are down, and checks the cluster's promises.
+// nodes that are down, and checks the cluster's invariants.
 func (c *Cluster) Check() {
 	c.tb.Helper()
 	c.Heal()
@@ -36,7 +36,7 @@ func (c *Cluster) checkContent() {
 }
 
 // checkLedger audits every node's ledger and compares it with the journal
-// (invariants I5-I8). Each balance must be the opening balance less the cost of the
+// (invariants I5-I8). Each balance must be the opening balance minus the cost of the
 // acknowledged uploads. Uploads whose outcome the client never learnt may or may
 // not have been charged.
 func (c *Cluster) checkLedger() {

@@ -69,7 +69,7 @@ type Disk = simdisk.Disk
 // Trouble is the set of faults that a simulated disk has.
 type Trouble = simdisk.Trouble
 
-// History is a list of operations of clients and their answers, with real times.
+// History records client operations with their answers and their start and end times.
 type History = history.History
 
 // Operation is one operation of a client on an object.
@@ -82,7 +82,7 @@ type Object = history.Object
 // Verdict is the result of checking a history.
 type Verdict = history.Verdict
 
-// The kinds of objects.
+// The kinds of [Object] in a history.
 const (
 	ObjectAccount   = history.ObjectAccount
 	ObjectKey       = history.ObjectKey
@@ -110,8 +110,7 @@ func ReferenceObject(account string, cid storage.CID) Object {
 // Replay is the result of applying a run's Raft log again to fresh metadata.
 type Replay = replay.Result
 
-// OpenBurn is a burn-after-read paste of PasteWizard, with the answers that its
-// readers got.
+// OpenBurn tracks a burn-after-read paste of the PasteWizard API, and the answers that its readers got.
 type OpenBurn = workload.OpenBurn
 
 // BurnRace configures a race of several readers for one paste.

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// rotProbe is how many leading bytes of a content RotBlobs searches for in a node's files.
+// rotProbe is the length of the prefix by which RotBlobs finds a blob in a node's files.
 const rotProbe = 48
 
-// RotBlobs simulates bit rot: it flips one bit of each of the contents in a node's sstables. The
+// RotBlobs simulates bit rot: it finds each of the given blobs in node i's sstables and flips one of its bits. The
 // node must be down. It returns the number of flipped bits.
 func (c *Cluster) RotBlobs(i int, contents ...[]byte) (places int) {
 	c.tb.Helper()

@@ -73,7 +73,7 @@ func metricsOf(addr string) ([]byte, error) {
 	return io.ReadAll(resp.Body)
 }
 
-// walk calls each with every file below a directory.
+// walk calls the function `each` for every file below a directory.
 func walk(fsys vfs.FS, dir string, each func(path string, b []byte)) error {
 	names, err := fsys.List(dir)
 	if err != nil {

@@ -51,8 +51,8 @@ func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 	return report
 }
 
-// simEnding is how much virtual time passes after a test, for goroutines that end only by their
-// own timeouts. Virtual time stops when the test returns.
+// simEnding is how much virtual time a test sleeps at its end, so that goroutines that wait for a
+// timeout can exit. They could not do so later, because virtual time stops when the test returns.
 const simEnding = 5 * time.Minute
 
 // SimReport summarizes a simulation.
@@ -108,8 +108,8 @@ type machine struct {
 	clock atomic.Int64 // how far the machine's clock is ahead, in nanoseconds
 }
 
-// Size of a simulated disk, which no test fills, and the free space below which a
-// node refuses uploads.
+// simDiskBytes is the size of a simulated disk; no test fills it. A node refuses uploads when less
+// than simFloorBytes is free.
 const (
 	simDiskBytes  = 1 << 40
 	simFloorBytes = 1 << 20
@@ -170,7 +170,7 @@ func (s *Sim) SlowDisk(i int, d time.Duration) {
 }
 
 // FullDisk makes a node's disk report no free space. Writes of incoming uploads then fail with
-// ENOSPC. If full is false, FullDisk ends the fault.
+// ENOSPC. If the argument `full` is false, FullDisk ends the fault.
 func (s *Sim) FullDisk(i int, full bool) {
 	if full {
 		s.history.fault("full disk", i)
@@ -246,7 +246,7 @@ func (s *Sim) beforeOpen(i int, c *node.Config) {
 	s.mu.Unlock()
 }
 
-// down crashes node i, and fixes the disk contents that it finds at its next start. Later writes of
+// down crashes node i, and freezes the disk contents that the node will find at its next start. Later writes of
 // the old process do not reach that disk, not even those that it makes while closing.
 func (s *Sim) down(i int, how ending) {
 	m := s.machine(i)
@@ -288,17 +288,17 @@ func (s *Sim) finish(failed bool) {
 	}
 }
 
-// slowPaths are the folders in which a slow disk delays syncs. No goroutine holds a contended mutex
-// while it syncs these files. Other files are excluded, because Pebble holds a mutex while it
-// rotates its log file. Virtual time would stop if another goroutine waited for that mutex.
+// slowPaths are the folders in which a slow disk delays syncs. Virtual time stops while any
+// goroutine waits for a mutex, so a delayed sync must not hold a contended one. Syncs in these
+// folders hold none. Elsewhere, Pebble holds a mutex while it rotates its log file.
 var (
 	slowPaths = []string{"/raft/", "/staging/"}
 	slowOps   = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 )
 
 // roomPaths are the folders in which a full disk fails every write. Writes to other folders never
-// fail, because Pebble does not survive a full disk. The node stops writers earlier, when its free
-// space falls below a limit.
+// fail, because Pebble does not survive a full disk. A node avoids that case by refusing writes
+// once its free space falls below a limit.
 var (
 	roomPaths = []string{"/spool/", "/staging/"}
 	roomOps   = []errorfs.OpKind{errorfs.OpFileWrite, errorfs.OpCreate}
@@ -325,9 +325,8 @@ func (m *machine) disk() vfs.FS {
 	}))
 }
 
-// PowerLoss cuts the power of a node's machine in a simulation. Any part of its
-// unsynced data is lost, and its peers get no reset. Outside a simulation it is
-// the same as Kill.
+// PowerLoss cuts the power of a node's machine in a simulation. A random share of its unsynced data
+// is lost, and its peers get no TCP reset. Outside a simulation it is the same as Kill.
 func (c *Cluster) PowerLoss(i int) {
 	c.tb.Helper()
 	c.end(i, powerLost)

@@ -8,13 +8,13 @@ import (
 	"ringbin/storage"
 )
 
-// Limits of a queue. If more than queueMax CIDs wait, a Reconcile pass over all content runs instead.
+// Limits of a queue. If more than queueMax CIDs would wait, the node checks all content with Reconcile instead.
 const (
 	queueMax   = 1 << 16
 	queueBatch = 256
 )
 
-// queue holds the CIDs of content that must be checked, the oldest first.
+// queue is a delay queue of CIDs whose copies on this node must be checked, the oldest first.
 type queue struct {
 	after time.Duration // how long each CID waits in this queue
 
@@ -42,7 +42,7 @@ func (q *queue) add(cids []storage.CID) bool {
 	if len(q.cids)+len(cids) > queueMax {
 		return false
 	}
-	if len(q.cids) == 0 { // otherwise run has a timer for the oldest one
+	if len(q.cids) == 0 { // otherwise q.run already has a timer for the oldest CID
 		notify(q.wake)
 	}
 	for _, cid := range cids {
@@ -51,7 +51,7 @@ func (q *queue) add(cids []storage.CID) bool {
 	return true
 }
 
-// due removes and returns the content that has waited long enough. If there is none, wait is the time
+// due removes and returns the CIDs that have waited long enough. If there are none, the result `wait` is the time
 // until the next CID is due, or negative if the queue is empty.
 func (q *queue) due() (batch []queued, wait time.Duration) {
 	q.mu.Lock()
@@ -80,8 +80,8 @@ func (q *queue) len() int {
 	return len(q.cids) + q.checking
 }
 
-// run calls check for the content that has waited long enough, until ctx ends. After the last batch
-// it calls check once more, with an empty batch.
+// run passes batches of due CIDs to the function `check`, until ctx ends. Whenever no more CIDs are
+// due, it calls `check` once with an empty batch.
 func (q *queue) run(ctx context.Context, check func(context.Context, []queued)) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -7,18 +7,18 @@ import (
 	"ringbin/storage"
 )
 
-// rebuildKeep is the minimum time for which a replaced blob database is kept, in running time. A
-// receipt, which confirms a copy in that database, is valid for 15 minutes. After that, no new
-// reference can rely on it. By then the list of live content includes all content that was
-// committed with such receipts. A pass over that list moves the content to the new database.
+// rebuildKeep is the minimum time for which a replaced blob database is kept, counted only while the
+// cluster runs. An upload commits with receipts, which confirm that its blob is stored and are valid
+// for 15 minutes. So after rebuildKeep, every upload with a receipt for the old database is in the
+// list of live content. A Reconcile pass over that list then moves those blobs to the new database.
 const rebuildKeep = 16 * time.Minute
 
 // Rebuilding reports whether this node is replacing a corrupt blob database.
 func (r *Replicator) Rebuilding() bool { return r.o.Owner.store.Rebuilding() }
 
-// endsRebuild reports whether the replaced database has been kept long enough. If so, the pass that
-// begins now may remove it, unless copies are still missing. The time counts from the first pass,
-// because this node gave all receipts for the old database before it started.
+// endsRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
+// pass that begins now may remove it, unless copies are still missing. The wait starts at this process's
+// first pass, because all receipts (confirmations of stored blobs) for the old database are older.
 func (r *Replicator) endsRebuild() bool {
 	keep := cmp.Or(r.o.RebuildKeep, rebuildKeep)
 	now := r.o.Owner.vouch().Time

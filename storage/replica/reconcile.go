@@ -24,16 +24,16 @@ const (
 
 // Status is the state of the copies that this node should hold.
 type Status struct {
-	Missing int64 // owned blobs without a good copy here after the last pass, except lost ones
+	Missing int64 // blobs that this node owns and still lacked after the last pass; excludes Lost
 	Corrupt int64 // copies here that failed a check
 	Checked int64 // owned blobs that the last pass has checked
-	// Unsettled counts newly committed content whose copy this node has not checked yet, and single
-	// copies that wait for repair.
+	// Unsettled counts the blobs that wait for this node: newly committed ones whose copy it has
+	// not checked yet, and those that are queued for repair.
 	Unsettled int64
 	Finished  time.Time // end of the last pass that did not fail; zero before the first
 	// Lost counts the blobs that this node owns and for which every owner reports that it has no
-	// good copy. LostFirst counts those among them whose first owner is this node. The sum of
-	// LostFirst over all nodes is the number of lost blobs in the cluster.
+	// good copy. LostFirst counts only those for which the ring lists this node as the first owner.
+	// So the sum of LostFirst over all nodes counts each lost blob once.
 	Lost, LostFirst int64
 	LostSince       time.Time // zero when nothing is lost
 	Progress        Progress
@@ -63,9 +63,9 @@ func (r *Replicator) SyncedFor() uint64 { return r.synced.Load() }
 // the ring changed or a peer came back. It does not block.
 func (r *Replicator) ScheduleReconcile() { notify(r.kick) }
 
-// Run keeps this node's copies complete until ctx ends. It runs Reconcile when the node's metadata
-// is current, after ScheduleReconcile, and every ten minutes. In between it checks each new commit.
-// If a pass leaves copies missing, or an old database in place, Run repeats it with growing pauses.
+// Run keeps this node's copies complete until ctx ends. It runs Reconcile when the node's metadata is current,
+// after ScheduleReconcile, and every ten minutes. In between it checks each new commit. If a pass leaves
+// copies missing, or a replaced blob database still exists, Run repeats the pass with exponential backoff.
 func (r *Replicator) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -113,8 +113,8 @@ func (r *Replicator) Run(ctx context.Context) {
 	}
 }
 
-// awaitStart returns once the node's metadata is current, or after startMax. The first pass looks
-// up nearly every copy, which would delay clients that wait for the node to start.
+// awaitStart returns once the node's metadata is current, or after startMax. It postpones the first
+// Reconcile pass, which looks up nearly every copy and would slow the node's start.
 func (r *Replicator) awaitStart(ctx context.Context) {
 	if r.o.CatchUp == nil {
 		return
@@ -130,7 +130,7 @@ func (r *Replicator) awaitStart(ctx context.Context) {
 // fetches missing and corrupt copies, and deletes nothing.
 func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
-	r.awaitErasing() // so that copies found now are not erased under older metadata
+	r.awaitErasing() // else an erasure based on older metadata could remove a copy that this pass finds
 	pass := &pass{r: r, ctx: ctx, cur: cur, places: make(chan struct{}, pullsMax)}
 	endsRebuild := r.endsRebuild()
 	r.progress(func(g *Progress) { *g = Progress{} })
@@ -166,13 +166,13 @@ type pass struct {
 	lastOf  *storage.CID       // the last CID that was listed
 	heldEnd bool
 
-	byStat bool // the store can't list its copies, so each is looked up
+	byStat bool // the store can't list its copies, so each is looked up with Stat
 
 	checked   int64
 	lost      int64
 	lostFirst int64
 	lostCIDs  []storage.CID
-	unsure    bool           // not known whether something is lost or unreferenced
+	unsure    bool           // the metadata may be stale, so a blob without copies may just be deleted
 	window    []*missingCopy // copies that are missing or corrupt here, and not fetched yet
 
 	missing atomic.Int64
@@ -206,14 +206,13 @@ func (p *pass) run() error {
 	}
 }
 
-// owns reports whether this node owns a CID in the ring of the pass. The next ring does not count,
-// because the pass reports its result for the current ring; see SyncedFor. [Replicator.moving]
-// fetches the blobs of the next ring.
+// owns reports whether this node owns a CID in the ring that was current when the pass began. It
+// ignores the next ring of a pending ring change, because the pass reports its result for the
+// current ring; see SyncedFor. [Replicator.moving] fetches the blobs of the next ring.
 func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, cid) }
 
-// check queues a copy for restoring if this node should have it and has no good one. While a
-// corrupt database is being replaced, check also queues that database's copies of blobs that this
-// node does not own. Such a copy may be the only one left.
+// check queues a copy for restoring if this node should have it and has no good one. While a corrupt blob database is
+// being replaced, check also queues copies in it that this node does not own. Such a copy may be the only one left.
 func (p *pass) check(cid storage.CID) error {
 	owned := p.owns(cid)
 	if !owned && !p.r.Rebuilding() {
@@ -271,8 +270,8 @@ func (p *pass) find(cid storage.CID) (storage.BlobInfo, bool, error) {
 	}
 }
 
-// pull fetches a copy from the other holders, one after the other, until the store has accepted and
-// verified it.
+// pull fetches a blob from its other owners. It tries them in turn, until the local store has
+// accepted and verified a copy.
 func (r *Replicator) pull(ctx context.Context, cid storage.CID) error {
 	return r.pullOf(ctx, cid, r.holders(cid))
 }

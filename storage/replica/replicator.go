@@ -18,14 +18,14 @@ type Options struct {
 	// Catalogue returns up to limit CIDs of live content that is stored as blobs, in the order of
 	// CID.Compare. It begins after the given CID, or with the first one for nil.
 	Catalogue func(after *storage.CID, limit int) ([]storage.CID, error)
-	// Standings returns the facts in the metadata that decide whether copies may be erased. The
-	// CIDs are sorted, and the result is in their order. Standings may be nil if neither RunCollect
-	// nor Collect is called.
+	// Standings returns, for each CID, the metadata that decides whether its copy may be erased.
+	// The caller passes sorted CIDs, and the result has the same order. Standings may be nil if
+	// neither RunCollect nor Collect is called.
 	Standings func(cids []storage.CID) ([]storage.Standing, error)
-	// CatchUp returns once this node's metadata is at least as new as that of any peer was at the
-	// time of the call. If CatchUp is nil, the Replicator assumes that the metadata is current.
+	// CatchUp returns once this node has applied every metadata change that any peer had applied
+	// before the call. If CatchUp is nil, the Replicator assumes that the metadata is current.
 	CatchUp      func(ctx context.Context) error
-	CollectEvery time.Duration // time between full collections; 0: ten minutes
+	CollectEvery time.Duration // time between full garbage collections; 0: ten minutes
 	Logger       *slog.Logger
 	Moves        RingChanges // nil: the ring never changes
 	// BytesPerSecond limits the rate of fetching copies for ring changes and repair. It must be at
@@ -34,8 +34,8 @@ type Options struct {
 	// ScrubEvery is the time within which every copy is read and verified once; 0: two weeks;
 	// <0: never.
 	ScrubEvery time.Duration
-	// RebuildKeep is the minimum time for which a replaced database is kept, in running time;
-	// 0: 16 minutes. Receipts, which confirm stored copies, count for slightly less than that.
+	// RebuildKeep is the minimum time for which a replaced blob database is kept, counted only while the cluster
+	// runs; 0: 16 minutes. That is slightly longer than a receipt, the confirmation of a stored copy, stays valid.
 	RebuildKeep time.Duration
 }
 
@@ -52,10 +52,10 @@ type Replicator struct {
 	late       lateOwners
 
 	kick      chan struct{}
-	again     chan struct{} // a fetch failed: run a pass after the pause between retries
+	again     chan struct{} // signals a failed fetch; Run then starts a pass after its retry delay
 	wants     wants
-	commits   queue // newly committed content; the method look checks for its copies
-	lacking   queue // committed content that is missing here; the method fetch gets it
+	commits   queue // newly committed content; r.look checks whether this node has it
+	lacking   queue // committed content that is missing here; r.fetch downloads it
 	collector *collector
 	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
 	pulls     *pulls
@@ -67,7 +67,8 @@ type Replicator struct {
 	status Status
 	lost   []storage.CID // blobs that the last pass found lost, sorted; up to lostListMax
 	scrubs ScrubStatus
-	// rebuildFrom is the running time, in Unix milliseconds, at which the first pass began.
+	// rebuildFrom is when the first Reconcile pass began, in Unix milliseconds of the cluster's
+	// running time. That clock stands still while the cluster is off.
 	rebuildFrom int64
 }
 

@@ -8,18 +8,18 @@ import (
 	"ringbin/storage"
 )
 
-// Limits and times of the scrub.
+// Limits and times of the scrub, the background job that reads and verifies all copies.
 const (
 	scrubEvery        = 14 * 24 * time.Hour
 	scrubPage         = 256
-	scrubBlobCost     = 4 << 10  // cost of a blob beyond its content, in bytes
+	scrubBlobCost     = 4 << 10  // bytes added to each blob's size when pacing the scrub
 	scrubBytesMax     = 64 << 20 // per second, even for a scrub that lags behind its plan
 	scrubSaveEvery    = 30 * time.Second
 	scrubRestMax      = time.Hour // pause when there is nothing to read
 	scrubRetry        = time.Minute
 	scrubLook         = 10 * time.Second
 	scrubNote         = "scrub"
-	scrubAheadPercent = 90 // share of ScrubEvery in which a round is planned to end
+	scrubAheadPercent = 90 // a round is planned to take this percentage of ScrubEvery
 )
 
 // ScrubStatus is the progress of the scrub, which reads and verifies all copies.
@@ -75,7 +75,7 @@ type scrubCursor struct {
 	Started  time.Time `json:"started"` // of the current round
 	Finished time.Time `json:"finished"`
 	After    string    `json:"after"` // the last CID that was read in this round; "" at its start
-	Done     int64     `json:"done"`  // cost of the copies that were read in this round
+	Done     int64     `json:"done"`  // bytes read in this round, plus scrubBlobCost per copy
 	Bytes    int64     `json:"bytes"`
 	Found    int64     `json:"found"`
 }

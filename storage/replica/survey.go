@@ -13,11 +13,11 @@ import (
 	"ringbin/storage"
 )
 
-// Limits of a survey.
+// Limits of a survey, which asks peers for the copies that this node lacks.
 const (
 	windowMax     = storage.CopyStatusMax // missing copies in one request to each peer
 	surveyPeers   = 8                     // peers that are asked at the same time
-	lostListMax   = 1000                  // lost CIDs that Lost returns; Status counts all
+	lostListMax   = 1000                  // most CIDs that Replicator.Lost returns; Status counts all
 	strayPeersMax = 64                    // non-owners that are asked for lost blobs
 )
 
@@ -33,9 +33,9 @@ type missingCopy struct {
 // the copy is missing, but not known to be lost.
 func (l *missingCopy) lost() bool { return len(l.good) == 0 && l.unanswered == 0 }
 
-// survey finds out which nodes have good copies of the blobs in window. It asks the other owners in
-// both rings. For blobs that none of them has, it asks the remaining ring members, because a former
-// owner may still have its copy.
+// survey finds out which nodes have good copies of the blobs in the batch `window`. It asks their
+// other owners, in the current and the next ring. For blobs that none of them has, it asks the
+// remaining ring members, because a former owner may still have its copy.
 func (r *Replicator) survey(ctx context.Context, window []*missingCopy) error {
 	cur, next := r.o.Placement.Rings()
 	owners := map[storage.NodeID][]*missingCopy{}
@@ -70,9 +70,8 @@ func (r *Replicator) survey(ctx context.Context, window []*missingCopy) error {
 	return nil
 }
 
-// ask queries each node in the map `of`, with one request, for the state of its copies of the
-// listed blobs. It records the replies in the missingCopy values. owners is true if these nodes own
-// the blobs.
+// ask queries each node in the map `of`, with one request, for the state of its copies of the listed blobs. It
+// records the replies in the missingCopy values. The argument `owners` is true if these nodes own the blobs.
 func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCopy, owners bool) {
 	var mu sync.Mutex // protects the missingCopy values in the map
 	var g errgroup.Group
@@ -132,9 +131,8 @@ func owns(cur, next *storage.Ring, id storage.NodeID, cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// restore fetches the missing copies in the window. It does nothing until the window is full,
-// unless end is true because the pass has checked all blobs. Blobs with the fewest good copies come
-// first.
+// restore fetches the batch of missing copies in p.window, first the blobs with the fewest good copies. It
+// does nothing until the batch is full or `end` is true, which means that the pass has checked all blobs.
 func (p *pass) restore(end bool) error {
 	window := p.window
 	if len(window) < windowMax && !end || len(window) == 0 {
@@ -172,10 +170,9 @@ func (p *pass) restore(end bool) error {
 	return nil
 }
 
-// current reports whether this node's metadata is at least as new as that of the nodes which
-// replied that they have no copy. If it is older, those nodes may have erased their copies after a
-// deletion that this node has not applied yet. A blob counts as lost only if a reference still
-// names it in current metadata.
+// current reports whether this node's metadata is new enough to declare blobs lost. It must have caught
+// up with the peers that reported no copy. Otherwise they may have erased their copies after a deletion
+// that this node has not applied yet. A blob is lost only if up-to-date metadata still refers to it.
 func (p *pass) current(window []*missingCopy) bool {
 	if p.r.o.CatchUp == nil || !slices.ContainsFunc(window, (*missingCopy).lost) {
 		return true

@@ -10,14 +10,14 @@ import (
 
 // Limits and times of repairing single copies.
 const (
-	wantsMax  = 4096 // copies that wait, are being fetched, or failed within wantPause
+	wantsMax  = 4096 // most copies tracked: queued, being fetched, or failed within the last wantPause
 	wantsWork = 4    // copies that are fetched at the same time
 	wantPause = time.Minute
 )
 
-// wants is the queue of copies to repair at once, without waiting for a Reconcile pass. They failed
-// a check, or a peer or a reader asked for them and they are missing here. Each copy is queued only
-// once, however often it is requested.
+// wants is the queue of copies to repair at once, without waiting for a Reconcile pass. A copy is
+// queued if it fails a checksum, or if it is missing when a peer or a reader asks for it. Each copy
+// is queued only once, however often it is requested.
 type wants struct {
 	mu    sync.Mutex                // protects until
 	until map[storage.CID]time.Time // when a CID may be requested again; zero while queued or being fetched
@@ -88,8 +88,8 @@ func (r *Replicator) RequestRepair(cid storage.CID) {
 	}
 }
 
-// OnCorrupt requests the repair of a copy that failed a check. The zero CID means that the copy is
-// not known; OnCorrupt then schedules a pass. It does not block.
+// OnCorrupt requests the repair of a copy that failed a check. If the caller does not know which
+// copy failed, it passes the zero CID, and OnCorrupt schedules a Reconcile pass. It does not block.
 func (r *Replicator) OnCorrupt(cid storage.CID) {
 	if cid.Inline() || !r.wants.add(cid) {
 		r.ScheduleReconcile()
@@ -111,7 +111,7 @@ func (r *Replicator) runWants(ctx context.Context) {
 				r.regained(cid)
 			} else {
 				r.o.Logger.Warn("requested copy not restored yet", "blob", cid, "err", err)
-				r.fetchFailed() // before done, so that the copy is always counted
+				r.fetchFailed() // before wants.done, so that Status never omits the missing copy
 			}
 			r.wants.done(cid, err == nil)
 		}
@@ -119,7 +119,7 @@ func (r *Replicator) runWants(ctx context.Context) {
 }
 
 // heal verifies one copy, and fetches another one if it is missing or corrupt. It does nothing if
-// this node does not own the blob or no reference names it.
+// this node does not own the blob, or if no metadata record refers to it.
 func (r *Replicator) heal(ctx context.Context, cid storage.CID) error {
 	if !r.owns(cid) || !r.referenced(cid) {
 		return nil

@@ -10,7 +10,7 @@ import (
 // Filter is a Bloom filter for keys that are never removed. It is safe for concurrent use.
 //
 // Writers call Add before they write a key to the database. At startup, a scan adds the existing
-// keys and then calls Complete. Until then the filter excludes nothing.
+// keys and then calls Complete. Until then Excludes always returns false.
 type Filter struct {
 	lines    []line
 	complete atomic.Bool
@@ -61,7 +61,8 @@ func (f *Filter) Excludes(hash [HashBytes]byte) bool {
 	return false
 }
 
-// find returns the line of a key, and a number whose lowest 54 bits choose six bits of the line.
+// find returns the cache line for a key, and the positions of the key's six bits in that line. The
+// positions are packed into the lowest 54 bits of the number, 9 bits each.
 func (f *Filter) find(hash [HashBytes]byte) (*line, uint64) {
 	i := binary.LittleEndian.Uint64(hash[:]) % uint64(len(f.lines))
 	return &f.lines[i], binary.LittleEndian.Uint64(hash[8:])

@@ -2,23 +2,21 @@ package table
 
 import "sync"
 
-// recentMax is the largest number of records in each of the two maps of a cache, young
-// and old.
+// recentMax is the largest number of records in each of a cache's two maps, Recent.young and Recent.old.
 const recentMax = 32 << 10
 
-// Recent is a cache of recently used values. Its zero value is empty. A cache from a
-// library could store an outdated value, which was read before a batch changed it; Put
-// prevents this.
+// Recent is a cache of recently used values. Its zero value is empty. Unlike a library's cache, it
+// rejects a stale value that was read just before a write changed it; see Put.
 type Recent[K comparable, V any] struct {
 	mu sync.RWMutex // protects the fields below
-	// New values go to young. When it is full, it becomes old, and the values in old
-	// that nobody has used since are dropped.
+	// New values go to the map `young`. When it is full, it replaces the map `old`, whose values
+	// are dropped. Get copies a value from `old` to `young`, so values in use survive.
 	young, old map[K]V
 	drops      uint64 // number of removals
 }
 
 // Get returns a cached value. After a miss, the caller reads the value from the database and passes it to
-// Put, together with drops. drops counts removals, so Put can detect one that happened in between.
+// Put, together with the result `drops`. That counter of removals lets Put detect an invalidation in between.
 func (r *Recent[K, V]) Get(k K) (v V, found bool, drops uint64) {
 	r.mu.RLock()
 	v, found = r.young[k]

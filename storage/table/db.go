@@ -27,7 +27,7 @@ type Options struct {
 	CacheBytes    int64                    // 0: 64 MiB
 	MemTableBytes uint64                   // 0: 16 MiB
 	OnHalt        func(error)              // called when the database can't go on, for example because a block is corrupt
-	OnDiskSlow    func(took time.Duration) // like the option of the same name in storage.StoreOptions
+	OnDiskSlow    func(took time.Duration) // called when a disk operation is slow, as in storage.StoreOptions
 	ReadOnly      bool                     // open an existing database for inspection
 
 	Derived *Derived // an index that each node computes from the records; nil: none
@@ -47,19 +47,19 @@ const (
 	defaultMemTableBytes = 16 << 20
 )
 
-// Local is the table with data of this node only. The hash of the state does not include it.
+// Local is the key prefix of the table for node-local data. The hash of the replicated state leaves it out.
 const Local byte = 0xf0
 
 // Keys in the table Local.
 var (
 	appliedKey = localKey("applied") // -> Position of the last applied entry
-	hashesKey  = localKey("hashes")  // -> stored form of hashes
-	historyKey = localKey("history") // followed by a log index -> hash of the state
+	hashesKey  = localKey("hashes")  // -> the encoded hashes of all tables
+	historyKey = localKey("history") // + log index -> hash of the state at that index
 )
 
 func localKey(name string) []byte { return append(append([]byte{Local}, name...), 0) }
 
-// Position is the place of a log entry.
+// Position identifies an entry of the Raft log.
 type Position struct{ Index, Term uint64 }
 
 func (p Position) bytes() []byte {
@@ -79,7 +79,7 @@ type DB struct {
 	opts Options
 	dir  string
 
-	// life guards db. Users of db hold the read lock, Restore and Close the write lock.
+	// The lock `life` keeps db open. Users of db hold it for reading; Restore and Close hold it for writing.
 	life sync.RWMutex
 	db   *pebble.DB
 	name string // name of the database's folder in dir
@@ -183,8 +183,8 @@ func (d *DB) Hold() (release func()) {
 	return d.life.RUnlock
 }
 
-// View calls the function look with the current state. If [Ensure] aborts look, View returns that
-// error. Log entries can be applied between two reads.
+// View calls the function `look` with the current state. If `look` aborts through [Ensure], View
+// returns that error. The reads are not isolated: log entries can be applied between two of them.
 func (d *DB) View(look func(Reader)) error {
 	defer d.Hold()()
 	return Try(func() { look(Of(d.db)) })
@@ -211,8 +211,8 @@ func (t *Tx) Checkpoint(index uint64) (hash [32]byte) {
 	return hash
 }
 
-// Commit writes a batch to the database, with the position of its last entry. It is not synced, because the log is
-// the durable copy. Commit returns the hash of the new state.
+// Commit writes a batch to the database, with the position of its last entry. It does not fsync,
+// because the Raft log is the durable copy. Commit returns the hash of the new state.
 func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 	if err := Try(t.write); err != nil {
 		return hash, err
@@ -240,7 +240,7 @@ func (d *DB) Verify(ctx context.Context) (same bool, err error) {
 }
 
 // Rehash reads a whole state. It returns the number of rows in each table, and the tables that do not match their
-// stored hash. It ends when stop returns an error.
+// stored hash. It aborts as soon as the function `stop` returns an error.
 func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 	rows = map[byte]int64{}
 	var kept, found hashes

@@ -28,7 +28,7 @@ var DerivedPrefix = localKey("lists")
 // batchBytes is the size of the batches in which a database is filled.
 const batchBytes = 4 << 20
 
-// follow updates the index after a change of a row.
+// follow updates the derived index, in the batch b, to match the changed row r.
 func (d *Derived) follow(b *pebble.Batch, r *row) error {
 	if d == nil || !slices.Contains(d.Tables, r.key[0]) {
 		return nil
@@ -56,7 +56,7 @@ func (d *Derived) complete(b *pebble.Batch, at Position) error {
 	return b.Set(DerivedPrefix, d.row(at.bytes()), nil) //nolint:wrapcheck // wrapped by its caller
 }
 
-// Complete reports whether a state has the whole index.
+// Complete reports whether the derived index in r is up to date and in the current format.
 func (d *Derived) Complete(r Reader) bool {
 	applied, _ := Value(r, appliedKey)
 	at, found := Value(r, DerivedPrefix)

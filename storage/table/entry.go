@@ -21,8 +21,8 @@ const (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// Pack encodes commands and the leader's timestamp as the data of one log entry. If the stamp has
-// no date, Pack uses the format that the first released version can read.
+// Pack encodes commands and the leader's timestamp as the data of one log entry. If s.Date is 0,
+// Pack uses the older format, which ringbin's first release can read.
 func Pack(s clock.Stamp, commands [][]byte) []byte {
 	size := datedHead
 	for _, c := range commands {

@@ -11,14 +11,14 @@ import (
 // hashes.
 type lanes [4]uint64
 
-// pairLanes returns the hash of one pair.
+// pairLanes returns the hash of one key-value pair.
 func pairLanes(key, value []byte) lanes {
 	_, l := appendLanes(make([]byte, 0, 4+len(key)+len(value)), string(key), value)
 	return l
 }
 
-// appendLanes is like pairLanes. It encodes the pair in the buffer room and returns the
-// buffer for reuse, which saves allocations.
+// appendLanes hashes a key-value pair, using `room` as a scratch buffer. It
+// returns that buffer for reuse, which saves allocations.
 func appendLanes(room []byte, key string, value []byte) ([]byte, lanes) {
 	room = binary.BigEndian.AppendUint32(room[:0], uint32(len(key)))
 	room = append(append(room, key...), value...)
@@ -45,10 +45,9 @@ func (l *lanes) sub(o lanes) {
 // hashes are the hashes of all tables. The hash of Local stays zero.
 type hashes [256]lanes
 
-const lanesRow = 1 + 4*8 // one table in the stored form
+const lanesRow = 1 + 4*8 // encoded bytes per table: its key prefix and its hash
 
-// bytes returns the hashes in their stored form: those of all tables with rows, in
-// order.
+// bytes encodes the hashes of all non-empty tables for storage, in table order.
 func (h *hashes) bytes() []byte {
 	var b []byte
 	for t := range h {
@@ -63,7 +62,7 @@ func (h *hashes) bytes() []byte {
 	return b
 }
 
-// parse reads hashes in the form that the method bytes returns.
+// parse decodes the output of h.bytes.
 func (h *hashes) parse(b []byte) {
 	if len(b)%lanesRow != 0 {
 		Damaged("hashes of tables of %d bytes", len(b))

@@ -6,8 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Reader is a state that can be read: that of a database, of a snapshot, or of a [Tx] with its
-// changes.
+// Reader gives read access to a database, a snapshot, or a [Tx] with its uncommitted changes.
 type Reader interface {
 	value(key []byte) (v []byte, found bool)
 	rows() pebble.Reader

@@ -33,8 +33,8 @@ func ParsePlace(b []byte) Place {
 	return Place{Index: binary.BigEndian.Uint64(b), N: binary.BigEndian.Uint32(b[8:])}
 }
 
-// PackReplies encodes the answers of a log entry as one row. The row begins with forget, the time
-// from which it may be dropped. Each request id follows with its answer.
+// PackReplies encodes the answers of a log entry as one row. The row begins with `forget`, the time
+// from which the row may be deleted. Each request id follows with its answer.
 func PackReplies(forget int64, all []Reply) []byte {
 	b := binary.BigEndian.AppendUint64(nil, uint64(forget))
 	for _, a := range all {
@@ -65,7 +65,7 @@ func UnpackReplies(b []byte) (forget int64, all []Reply) {
 	return forget, all
 }
 
-// ReplyAt returns the answer to a request, from the row of its entry.
+// ReplyAt returns the answer to the request `id`. The argument `row` holds all answers of the request's log entry.
 func ReplyAt(row []byte, p Place, id [16]byte) []byte {
 	_, all := UnpackReplies(row)
 	if uint64(p.N) >= uint64(len(all)) || all[p.N].ID != id {
@@ -80,13 +80,13 @@ type Queue struct {
 	from []byte // no row is before this key; nil: unknown
 	at   int64  // the first row must not be dropped before this time
 
-	inBatch int64 // earliest time to drop the first row that this batch wrote; 0: it wrote none
+	inBatch int64 // expiry time of the first row that this batch wrote; 0: it wrote none
 }
 
-// Next returns the queue for the next batch.
+// Next returns a copy of the queue for the next batch of log entries, without the current batch's state.
 func (q *Queue) Next() Queue { return Queue{from: q.from, at: q.at} }
 
-// Added records that a row was added. forget is the time from which the row may be dropped.
+// Added records that a row was added. The argument `forget` is the time from which the row may be dropped.
 func (q *Queue) Added(forget int64) {
 	q.at = min(q.at, forget)
 	if q.inBatch == 0 {
@@ -103,8 +103,8 @@ func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []by
 		q.from = []byte{letter}
 	}
 	for n > 0 && q.at <= now {
-		// Rows of this batch sort after all others. They can be due already only if the clock jumps
-		// within the batch.
+		// Rows that this batch wrote sort last. They can have expired already only if the clock
+		// jumped within the batch, so only then does the search include them.
 		k, v := t.first(q.from, q.inBatch != 0 && q.inBatch <= now)
 		if k == nil { // no row is left, except those that this batch wrote
 			if q.at = q.inBatch; q.at == 0 {
@@ -114,8 +114,8 @@ func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []by
 		}
 		forget, dropped := each(k, v)
 		if forget > now {
-			// Later entries can add rows of the same millisecond, which sort before
-			// this one.
+			// Keep only the key's table and timestamp. Later log entries can add rows with the same
+			// timestamp that sort before this row.
 			q.from, q.at = k[:1+8], forget
 			return
 		}

@@ -141,8 +141,8 @@ func (o *openSnapshots) add(db *pebble.DB) {
 	o.count[db]++
 }
 
-// retire records that a database was replaced. If free is true, nobody reads the
-// database, and the caller can close it now.
+// retire records that a database was replaced. It returns true if the database has no open
+// snapshot, so that the caller can close it now.
 func (o *openSnapshots) retire(db *pebble.DB, name string) (free bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -409,8 +409,8 @@ func readSnapshot(db *pebble.DB, from io.Reader) error {
 	return r.trailer(db, count)
 }
 
-// trailer checks hash, count and applied index, so that nothing of the snapshot
-// is missing or changed.
+// trailer reads the snapshot's trailer and verifies its checksum, pair count and applied index.
+// This detects missing or changed data.
 func (s sumReader) trailer(db *pebble.DB, count uint64) error {
 	b, err := s.take(16, 16)
 	if err != nil {
@@ -439,7 +439,7 @@ func (s sumReader) trailer(db *pebble.DB, count uint64) error {
 }
 
 // CopyTo writes the present state into another directory, which [Open] can open. Where
-// the file system allows it, it links sstables instead of copying them.
+// the file system allows it, it hard-links sstables instead of copying them.
 func (d *DB) CopyTo(dir string) error {
 	defer d.Hold()()
 	fs := d.opts.FS

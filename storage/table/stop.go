@@ -8,7 +8,7 @@ import (
 // ErrDamaged means that the state can't be read. A node that applies the log then halts.
 var ErrDamaged = errors.New("state can't be read")
 
-// stop is the value with which Ensure panics, and which only Try recovers.
+// stop is the panic value that Ensure raises. Only Try recovers it.
 type stop struct{ err error }
 
 // Try calls the function `do`. If [Ensure] aborts it, Try returns the error that was passed to Ensure.

@@ -8,13 +8,13 @@ import (
 // Table declares the keys of one type of record, and the index rows that point to these records.
 // Set and Delete keep records and index rows consistent.
 type Table[T any] struct {
-	Name   string // of one record, for messages, such as "short link"
+	Name   string // what error messages call one record, such as "short link"
 	Letter byte   // first byte of the keys of the records
 	Key    func(id string) []byte
 	ID     func(T) string
-	// Rows returns a record's secondary rows: its entries in indexes and in a schedule.
+	// Rows returns a record's secondary rows: its entries in indexes and in a time-ordered schedule.
 	Rows func(T) []Row
-	// Indexes names, by the first byte of their keys, the tables that hold only secondary rows of these records.
+	// Indexes lists the tables that hold only this table's secondary rows. It maps their first key byte to a name.
 	Indexes map[byte]string
 }
 

@@ -18,19 +18,19 @@ import (
 // are written in key order, which is the cheapest.
 type Tx struct {
 	db        *pebble.DB
-	b         *pebble.Batch    // filled by the method write; becomes an indexed batch for the first scan
+	b         *pebble.Batch    // filled by Tx.write; the first scan turns it into an indexed batch
 	was       *pebble.Iterator // iterates over the state before the batch; opened when needed
-	tables    *pebble.Iterator // like was, but reads only sstables; opened when needed
+	tables    *pebble.Iterator // like the field `was`, but reads only sstables; opened when needed
 	hashes    *hashes          // hashes of the tables, including the rows that are in b
 	memtables *memtableFilter  // shared with the DB
 	derived   *Derived
 
 	known map[string]*row
 	dirty []*row   // changed since the last write
-	undo  []former // what the present command has changed; nil outside of a command
+	undo  []former // undo log of the running command; nil between commands
 	slab  []row
-	room  []former        // memory for undo
-	names strings.Builder // memory for the keys of several rows
+	room  []former        // backing array that the undo log reuses
+	names strings.Builder // shared allocation for the keys of several rows
 	pair  []byte          // buffer for a key, or for a pair to be hashed
 }
 
@@ -38,7 +38,7 @@ type Tx struct {
 // nil if the key does not exist, and empty but not nil if the key has an empty value.
 type row struct {
 	key     string
-	was     []byte // value after the last write, or else before the batch
+	was     []byte // value at the last Tx.write, or else before the batch
 	now     []byte
 	record  any  // decoded form of `now`, for [Plain] records
 	loaded  bool // `was` has been read from the database
@@ -55,8 +55,8 @@ type former struct {
 	unread  bool // the row was not read yet, so `now` is unknown
 }
 
-// Plain marks record types whose copies share no memory that anybody modifies. A Tx caches such
-// records in decoded form, which saves decoding them again.
+// Plain marks record types that are safe to copy shallowly, because nobody modifies the memory that
+// copies share. A Tx caches such records in decoded form, which saves decoding them again.
 type Plain interface{ Plain() }
 
 // Rows and their keys are allocated in blocks of these sizes, which saves allocations.
@@ -86,7 +86,7 @@ func (t *Tx) Attempt(do func()) error {
 	return err
 }
 
-// row returns what the batch knows about a key. If the batch has not used the key
+// row returns the batch's cache entry for a key. If the batch has not used the key
 // before, it adds an empty row.
 func (t *Tx) row(key []byte) *row {
 	if r := t.known[string(key)]; r != nil {
@@ -105,7 +105,7 @@ func (t *Tx) row(key []byte) *row {
 // name returns a key as a string. Many keys share one allocation.
 func (t *Tx) name(key []byte) string {
 	if t.names.Cap()-t.names.Len() < len(key) {
-		t.names = strings.Builder{} // the rows still refer to the old text
+		t.names = strings.Builder{} // a new buffer, because earlier keys still point into the old one
 		t.names.Grow(max(slabNames, len(key)))
 	}
 	from := t.names.Len()
@@ -113,7 +113,7 @@ func (t *Tx) name(key []byte) string {
 	return t.names.String()[from:]
 }
 
-// load reads the value that a row had before the batch, unless it is known.
+// load reads the value that a row had before the batch, unless it is already cached.
 func (t *Tx) load(r *row) {
 	if r.loaded {
 		return
@@ -151,8 +151,7 @@ func (t *Tx) value(key []byte) ([]byte, bool) {
 
 // before returns the value that a key had before the batch, or nil. Most keys that a
 // batch looks up are new. Pebble's bloom filters show cheaply that such a key does not
-// exist. The iterator also uses the filters of the last level of the LSM tree, which
-// Get does not.
+// exist. The look-up uses an iterator, because Pebble's Get skips the filters of the last LSM level.
 func (t *Tx) before(key []byte) []byte {
 	it := t.source(key)
 	if !it.SeekPrefixGE(key) {
@@ -247,8 +246,7 @@ func (t *Tx) Del(key []byte) {
 	r.now = nil
 }
 
-// Drop is like Del, for an existing row whose value the caller knows. This saves a
-// read.
+// Drop deletes an existing row whose value the caller knows. Unlike Del, it need not read the old value.
 func (t *Tx) Drop(key, value []byte) {
 	if r := t.row(key); !r.loaded && !r.written {
 		r.was, r.loaded = append([]byte{}, value...), true
@@ -274,7 +272,7 @@ func Put[T any](tx interface{ tx() *Tx }, key []byte, v T) {
 // write writes all changed rows to the database batch and updates the hashes
 // of their tables.
 func (t *Tx) write() {
-	for i, f := range t.undo { // not empty only when a command scans rows after it has written some
+	for i, f := range t.undo { // empty, unless a command scans rows after it has written some
 		if f.unread {
 			t.load(f.row)
 			t.undo[i].now, t.undo[i].unread = f.row.was, false
@@ -334,7 +332,7 @@ func (t *Tx) rows() pebble.Reader {
 
 // first returns the first row at or after the key `from`, in the same table. It skips rows that
 // this batch has removed, and returns a nil key if no row is left. Rows that the batch has written
-// are included only if fresh is true, which is slower.
+// are included only if the argument `fresh` is true, which is slower.
 func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
 	it := t.iter()
 	if fresh {

@@ -21,13 +21,13 @@ import (
 type memtableFilter struct {
 	seed  maphash.Seed
 	ready bool
-	young keyFilter // keys that batches after index mid have changed
-	old   keyFilter // keys that batches after index floor, up to mid, have changed
+	young keyFilter // keys changed at log indexes above mid
+	old   keyFilter // keys changed at log indexes in (floor, mid]
 	mid   uint64
 	floor uint64
 
 	flushed  uint64 // sstables contain all batches up to this log index
-	youngMax int    // number of keys at which young becomes old, if old can be dropped
+	youngMax int    // number of keys in `young` at which the two filters may rotate
 }
 
 // Size of a Bloom filter, in bytes and in keys. With many more keys, it has more false positives.
@@ -36,7 +36,7 @@ const (
 	filterKeys  = 1 << 16
 )
 
-// keyFilter is a filter with the number of keys that were added.
+// keyFilter is a Bloom filter and a count of the keys that were added to it.
 type keyFilter struct {
 	*rowfilter.Filter
 
@@ -80,7 +80,7 @@ func (m *memtableFilter) mayContain(key []byte) bool {
 	return !m.young.Excludes(h) || !m.old.Excludes(h)
 }
 
-// needsUpdate reports whether the caller should call update, which costs a read.
+// needsUpdate reports whether the caller should refresh m.flushed with m.update, which costs a database read.
 func (m *memtableFilter) needsUpdate() bool {
 	return m.ready && (m.flushed < m.floor || m.young.keys >= m.youngMax)
 }
@@ -101,8 +101,8 @@ func (m *memtableFilter) update(it *pebble.Iterator) {
 // missing in sstables.
 func (m *memtableFilter) complete() bool { return m.ready && m.flushed >= m.floor }
 
-// committed must be called after the commit of each batch. When young is full and
-// sstables contain all keys in old, it drops old and starts a new young.
+// committed must be called after the commit of each batch. It rotates the filters once m.young is full and
+// all keys in m.old are flushed to sstables. Then m.young replaces m.old, and a new m.young starts empty.
 func (m *memtableFilter) committed(index uint64) {
 	if !m.ready || m.young.keys < m.youngMax || m.flushed < m.mid {
 		return

@@ -93,8 +93,8 @@ func (w *Answers[ID, A]) Resolve(id ID, a A) {
 	}
 }
 
-// Settle answers each waiting request for which the function `known` has an answer. It is used after a
-// snapshot is restored, because this node never applies the log entries that the snapshot covers.
+// Settle answers each waiting request for which the function `known` has an answer. It is needed after a snapshot
+// is restored: this node never applies the entries that the snapshot covers, so nothing else answers them.
 func (w *Answers[ID, A]) Settle(known func(ID) (A, bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,6 +1,6 @@
 // Package benchmark measures a cluster under load. In the same run it measures the limits of this
-// machine. [Run] does both. The package hides the load generator, the nodes that it can start
-// itself, and how it reads resource usage from the nodes' metrics.
+// machine. [Run] does both. The package contains a load generator, can start nodes itself, and
+// reads resource usage from the nodes' metrics.
 package benchmark
 
 import (
@@ -22,14 +22,14 @@ const (
 	mib = 1 << 20
 )
 
-// Workloads. Balance and memory do not depend on Options.Sizes.
+// Names of the workloads. The workloads "balance" and "memory" ignore Options.Sizes.
 const (
 	workPut     = "put"
 	workGet     = "get"
 	workMixed   = "mixed"
 	workS3      = "s3"      // S3 puts and gets; needs Options.Self, since only then is there an S3 key
 	workBalance = "balance" // linearizable reads through a follower
-	workMemory  = "memory"  // of idle nodes, and of nodes that receive large uploads
+	workMemory  = "memory"  // memory use of idle nodes, and of nodes that receive large uploads
 )
 
 // Workloads returns the names that Options.Workloads may have.
@@ -45,8 +45,8 @@ type Options struct {
 	// Progress gets a line for each workload; nil: none.
 	Progress io.Writer
 
-	// URLs, AdminURLs and Key belong to a running cluster. AdminURLs has the same order as URLs, or
-	// is empty. Without AdminURLs, the report lacks all values that come from the nodes' metrics.
+	// URLs, AdminURLs and Key give access to a cluster that is already running. AdminURLs has the same order
+	// as URLs, or is empty. Without AdminURLs, the report lacks all values that come from the nodes' metrics.
 	URLs, AdminURLs []string
 	Key             string
 	// Self makes Run start its own cluster on spare ports and measure that instead of a running
@@ -57,17 +57,17 @@ type Options struct {
 
 	Workloads   []string
 	Sizes       []string      // of content, such as 64KiB; 65 bytes to 1 GiB
-	Duration    time.Duration // of each workload of each size
+	Duration    time.Duration // how long each workload runs for each size
 	Rate        float64       // requests a second; 0: a closed loop, each request follows an answer
-	Concurrency int           // concurrent requests; 0: a number that is lower for larger sizes
+	Concurrency int           // concurrent requests; 0: a default that falls as the size grows
 	Reads       int           // percentage of gets in the mixed workload
 	Keys        string        // which content is read: uniform or zipf
 	// IdempotencyKeys adds an Idempotency-Key to each put.
 	IdempotencyKeys bool
 
-	s3 s3Key // set by Run with Self
+	s3 s3Key // set by Run if Self is true
 
-	Dir     string // where the fsync rate is measured and Self keeps its nodes
+	Dir     string // directory for the fsync measurement and, if Self is true, the nodes' data
 	Profile string // directory for profiles of each node in each workload; "": none
 }
 
@@ -192,7 +192,7 @@ func (b *bench) cluster(ctx context.Context) error {
 	return nil
 }
 
-// size measures the workloads of one size.
+// size runs and measures the workloads for one content size.
 func (b *bench) size(ctx context.Context, size int64, wanted func(string) bool) error {
 	c := &content{size: size, o: b.o, client: b.client, template: newTemplate(size)}
 	objects := &content{size: size, o: b.o, client: b.client, template: c.template}
@@ -329,7 +329,7 @@ func parseSizes(list []string) ([]int64, error) {
 	return sizes, nil
 }
 
-// sizeMax is the size of the largest content, because the benchmark keeps one copy in memory.
+// sizeMax limits the content size, because the benchmark keeps one whole content in memory.
 const sizeMax = 1 << 30
 
 func sizeText(n int64) string {

@@ -45,9 +45,8 @@ type content struct {
 	choose func(*rand.Rand) uint64
 }
 
-// template is the random beginning that all content of one size shares. Only the
-// last bytes differ, so a CID can be computed from the stored hash state of the
-// beginning.
+// template is the random prefix that all uploads of one size share. Only their last bytes differ,
+// so each CID is computed cheaply from the saved hash state of the prefix.
 type template struct {
 	size  int64
 	head  []byte
@@ -115,8 +114,8 @@ func (c *content) stored(cid storage.CID, err error) error {
 
 func (c *content) url(w *loadWorker) string { return c.o.URLs[w.turn%len(c.o.URLs)] }
 
-// freeze makes later reads choose from the content that was uploaded so far. keys is the
-// distribution, uniform or zipf. No load may be running.
+// freeze makes later reads choose from the content that was uploaded so far. The argument `keys`
+// names the distribution, uniform or zipf. No load may be running.
 func (c *content) freeze(keys string) {
 	n := uint64(len(c.cids))
 	c.choose = func(r *rand.Rand) uint64 { return r.Uint64N(n) }
@@ -125,7 +124,7 @@ func (c *content) freeze(keys string) {
 	}
 }
 
-// get prepares a read. It sends no key, because content is public.
+// get prepares a read. It sends no API key, because content is public.
 func (c *content) get(w *loadWorker) (send, error) {
 	cid := c.at(c.choose(w.rng))
 	url := c.url(w) + "/api/content/" + cid.String()
@@ -168,7 +167,7 @@ func newLoadClient() *loadClient {
 	}}}
 }
 
-// upload sends a body of two parts and drops the answer.
+// upload sends head followed by tail as one request body, and discards the response body.
 func (c *loadClient) upload(ctx context.Context, method, url string, header http.Header, head, tail []byte) error {
 	size := int64(len(head) + len(tail))
 	body := io.MultiReader(bytes.NewReader(head), bytes.NewReader(tail))
@@ -249,7 +248,7 @@ func (c *loadClient) blank(url string, size int64) func(*loadWorker) (send, erro
 	}
 }
 
-// sink prepares uploads to the floor server, which drops them.
+// sink prepares uploads to the bare HTTP server that is the benchmark's baseline. That server discards them.
 func (c *loadClient) sink(url string, size int64) func(*loadWorker) (send, error) {
 	t := newTemplate(size)
 	return func(*loadWorker) (send, error) {

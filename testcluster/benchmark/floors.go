@@ -32,7 +32,7 @@ const (
 	floorHeader     = 10 * time.Second
 )
 
-// Machine has the limits of this machine.
+// Machine holds the measured hardware limits of the machine that runs the benchmark.
 type Machine struct {
 	CPUs            int     `json:"cpus"`
 	FsyncsPerSecond float64 `json:"fsyncs_per_second"`
@@ -75,9 +75,8 @@ func hashSpeed() float64 {
 	return hashedBytes / mib / time.Since(start).Seconds()
 }
 
-// floors measures the floor server with the same client that measures the nodes. The floor server
-// is a separate process that answers from memory. The result is the cost of HTTP alone on this
-// machine.
+// floors measures the baseline, with the same client that measures the nodes. The baseline ("floor") is a bare HTTP
+// server in a separate process that answers from memory. The result is the cost of HTTP alone on this machine.
 func (b *bench) floors(ctx context.Context) ([]Row, error) {
 	url, stop, err := startFloorServer(ctx, b.o.Program)
 	if err != nil {

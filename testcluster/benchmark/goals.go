@@ -7,10 +7,9 @@ type Goal struct {
 	Name   string  `json:"name"`
 	Unit   string  `json:"unit"`
 	Figure float64 `json:"figure"`
-	Floor  float64 `json:"floor"` // Figure of the bare HTTP server in the same run; -1: none
+	Floor  float64 `json:"floor"` // baseline: the same measurement for a bare HTTP server; -1: none
 	Ratio  float64 `json:"ratio"` // Figure / Floor; -1: no floor
-	// Limit is the largest Figure that meets the goal. If Least is true, Limit is the smallest
-	// Figure that does.
+	// Limit is the upper bound for Figure, the measured value. If Least is true, it is the lower bound.
 	Limit float64 `json:"limit"`
 	Times float64 `json:"times_floor,omitempty"` // Limit / Floor, where the goal is relative
 	Least bool    `json:"least,omitempty"`
@@ -58,8 +57,9 @@ func goalsOf(r *Report) []Goal {
 		g.Name, g.Unit, g.Figure = fmt.Sprintf("CPU of %s %s", kind, sizeText(size)), unitMicros, cpuOf(r.Rows, kind, size)
 		add(g)
 	}
-	// Each Times is a product of two factors. The first is the cost of SeaweedFS, with three copies and fsync, as a
-	// multiple of the floor; see docs/performance.md. The second is the share of that cost that ringbin may use.
+	// Each limit, Goal.Times, is a product of two factors. The first is SeaweedFS's CPU cost, with
+	// three copies and fsync, relative to a bare HTTP server; see docs/performance.md. The second
+	// is the share of that cost that ringbin may use.
 	cpu(workPut, kib, Goal{Floor: putKiB, Times: 24 * 0.8})
 	cpu(workGet, kib, Goal{Floor: getKiB, Times: 2.6 * 0.9})
 	cpu(workPut, 64*kib, Goal{Floor: putKiB, Times: 45 * 1.0})
@@ -113,7 +113,7 @@ func (g Goal) text(v float64) string {
 // Value returns the measured value with its unit.
 func (g Goal) Value() string { return g.text(g.Figure) }
 
-// Want returns the values that meet the goal.
+// Want returns the goal's limit as text, such as "<= 60 MiB".
 func (g Goal) Want() string {
 	if g.Least {
 		return ">= " + g.text(g.Limit)

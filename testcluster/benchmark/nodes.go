@@ -31,8 +31,8 @@ const (
 
 // Intervals and timeouts of reading metrics.
 const (
-	scrapeWithin = 30 * time.Second // the machine is busy
-	metricsMax   = 4 << 20          // bytes of one page
+	scrapeWithin = 30 * time.Second // generous, because the machine is under load
+	metricsMax   = 4 << 20          // largest /metrics response, in bytes
 	watchEvery   = 200 * time.Millisecond
 	idleWatched  = 3 * time.Second
 	settleEvery  = 500 * time.Millisecond
@@ -40,7 +40,7 @@ const (
 	settleWithin = 2 * time.Minute
 )
 
-// nodes are the measured nodes, by the URLs of their admin ports.
+// nodes identifies the measured nodes by the URLs of their admin ports.
 type nodes struct {
 	urls  []string
 	floor bool // measures the bare HTTP server instead of nodes
@@ -65,7 +65,7 @@ func (n *nodes) sample(ctx context.Context) (sample, error) {
 	return s, nil
 }
 
-// sum returns the sum of a metric over all nodes. known is false if a node does not have the
+// sum returns the sum of a metric over all nodes. The result `known` is false if a node does not have the
 // metric.
 func (s sample) sum(name string) (total float64, known bool) {
 	for _, m := range s {
@@ -100,9 +100,8 @@ func (s sample) most(name string) float64 {
 	return most
 }
 
-// settle waits until the nodes have stored all copies, also those that uploads do not wait for, and
-// no compaction is running. It waits for two minutes at most. It returns the last metrics that it
-// read.
+// settle waits until the nodes have finished background replication and no compaction is running.
+// It waits for two minutes at most. It returns the last metrics that it read.
 func (n *nodes) settle(ctx context.Context) (sample, error) {
 	var last sample
 	same := 0
@@ -196,7 +195,7 @@ func (n *nodes) follower(ctx context.Context) (int, error) {
 	})), nil
 }
 
-// open returns the body of a node's page, which the caller closes.
+// open sends a GET request and returns the response body, which the caller must close.
 func open(ctx context.Context, url string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -212,8 +211,7 @@ func open(ctx context.Context, url string) (io.ReadCloser, error) {
 	return resp.Body, nil
 }
 
-// scrape reads a page of metrics in Prometheus's text format. Labels are part of
-// a metric's name.
+// scrape reads a page of metrics in Prometheus's text format. The keys of the result include the labels.
 func scrape(ctx context.Context, url string) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, scrapeWithin)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// profileKinds are the names of pprof's pages. All profiles are taken at the same
+// profileKinds are the pprof endpoints that a benchmark fetches. All profiles are taken at the same
 // time, so that they cover the same seconds.
 var profileKinds = []string{"profile", "allocs", "mutex", "block"}
 
@@ -21,7 +21,7 @@ var profileKinds = []string{"profile", "allocs", "mutex", "block"}
 const profileMax = 64 * mib
 
 // profile takes profiles of every node during a workload, and writes them to files named after the
-// workload. wait returns when the profiles are complete, which may be after the end of a short
+// workload. The returned function blocks until the profiles are complete, which may be after the end of a short
 // workload.
 func (b *bench) profile(ctx context.Context, workload string) (wait func() error) {
 	if b.o.Profile == "" || b.nodes.floor {

@@ -15,8 +15,8 @@ type Report struct {
 	// Floors are the results of a bare HTTP server that answers from memory.
 	Floors []Row `json:"floors"`
 	Rows   []Row `json:"rows"`
-	// IdleBytes and BusyBytes are the memory of the node that uses the most. IdleCPUs is the
-	// number of CPUs that all nodes together keep busy. 0: not measured.
+	// IdleBytes and BusyBytes are the highest memory use of any node, when idle and during large
+	// uploads. IdleCPUs is the number of CPUs that all idle nodes together keep busy. 0: not measured.
 	IdleBytes float64 `json:"memory_idle_bytes,omitempty"`
 	IdleCPUs  float64 `json:"cpus_idle,omitempty"`
 	BusyBytes float64 `json:"memory_large_uploads_bytes,omitempty"`
@@ -29,7 +29,7 @@ type Row struct {
 	Kind        string  `json:"kind"`
 	SizeBytes   int64   `json:"size_bytes"`
 	Concurrency int     `json:"concurrency"`
-	Rate        float64 `json:"rate_per_second,omitempty"` // only for an open loop
+	Rate        float64 `json:"rate_per_second,omitempty"` // set only if requests are sent at a fixed rate
 	Ops         int64   `json:"ops"`
 	Failed      int64   `json:"failed"`
 	FirstError  string  `json:"first_error,omitempty"`
@@ -39,9 +39,8 @@ type Row struct {
 	P99Millis   float64 `json:"p99_ms"`
 	P999Millis  float64 `json:"p999_ms"`
 	MaxMillis   float64 `json:"max_ms"`
-	// ServerCPUMicros is the CPU time of all nodes per request, up to the last answer.
-	// AfterCPUMicros is their CPU time per request from then until they are idle. This time is for
-	// copies that uploads do not wait for, for compactions, and for idling.
+	// ServerCPUMicros is the CPU time of all nodes per request, up to the last answer. AfterCPUMicros is their CPU
+	// time per request from then until they are idle. It covers background replication, compactions and idling.
 	ServerCPUMicros float64 `json:"server_cpu_us_per_op"`
 	AfterCPUMicros  float64 `json:"server_cpu_after_us_per_op"`
 	// WrittenPerByte is the write amplification: the bytes that the nodes wrote per stored byte.
@@ -73,7 +72,7 @@ func newRow(kind string, size int64, l load, r loadResult) Row {
 
 func millis(micros int64) float64 { return float64(micros) / 1000 }
 
-// use adds the resources that the nodes used during the requests.
+// use records in the row the resources that the nodes used between two samples of their metrics.
 func (r *Row) use(before, after sample) {
 	r.ServerCPUMicros = perOp(grown(before, after, metricCPU), r.Ops)
 	if rounds := grown(before, after, metricRounds); rounds > 0 {

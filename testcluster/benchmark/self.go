@@ -25,12 +25,12 @@ import (
 // NodesMax is the largest cluster that Run starts.
 const NodesMax = 9
 
-// Parameters of a cluster that Run starts.
+// Parameters of the cluster that Run starts if Options.Self is true.
 const (
 	selfReady   = 60 * time.Second
 	selfSettled = 2 * time.Minute
 	selfStop    = 30 * time.Second // as long as "ringbin serve" may take to stop
-	selfCopies  = 3                // of each blob; a cluster of fewer nodes has one on each
+	selfCopies  = 3                // copies of each blob; a smaller cluster has one per node
 	selfPoll    = 50 * time.Millisecond
 	selfBalance = 1 << 50 // cents: never used up
 	selfRate    = 1e9     // requests a minute: the limiter runs and never refuses
@@ -52,7 +52,7 @@ type ownCluster struct {
 type process struct {
 	cmd   *exec.Cmd
 	log   string        // path of the log file
-	ended chan struct{} // closed when cmd has ended; err is set before
+	ended chan struct{} // closed once cmd has exited and err is set
 	err   error
 }
 
@@ -169,8 +169,8 @@ func startProcess(ctx context.Context, logFile, dir, program string, args []stri
 		return nil, err
 	}
 	defer func() { _ = log.Close() }() // the process has its own descriptor
-	// Only stop may end the process, because it gives the process time to close. The end of a
-	// context would kill it.
+	// Only ownCluster.stop may end the process, because it allows a graceful shutdown. A cancelled
+	// context would kill the process at once.
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), program, args...)
 	cmd.Stderr, cmd.Env = log, nodeEnv(dir)
 	if err := cmd.Start(); err != nil {
@@ -203,8 +203,8 @@ func (c *ownCluster) ready(ctx context.Context) error {
 	return nil
 }
 
-// isSettled reports whether the given number of nodes all own partitions, the
-// right number of them vote, and no partition is about to move.
+// isSettled reports whether the cluster has its final layout with the given number of nodes. Every node
+// must own partitions, the number of Raft voters must be right, and no partition may be about to move.
 func isSettled(s *node.ClusterStatus, nodes int) bool {
 	voters := 0
 	for _, n := range s.Nodes {

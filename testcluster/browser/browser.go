@@ -16,11 +16,11 @@ import (
 // tests use the machine too.
 const Timeout = 3 * time.Minute
 
-// programs are the usual names of the browser's program.
+// programs are the usual names of the browser's executable.
 var programs = []string{"chromium", "chromium-browser", "google-chrome", "chrome-headless-shell"}
 
 // Start starts a browser that ends with the test. It skips the test if no browser is installed. The
-// environment variable CHROMIUM may name the browser's program.
+// environment variable CHROMIUM may name the browser's executable.
 func Start(t *testing.T) context.Context {
 	t.Helper()
 	program := find()

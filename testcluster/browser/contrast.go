@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Contrast is a rule for a style sheet. Each colour in Front must have at least the contrast
-// ratio Min on each colour in Back. Front and Back are names separated by spaces.
+// Contrast is a rule for a style sheet. Each foreground colour must have a contrast ratio of at least Min against
+// each background colour. Front and Back list the CSS variable names of these colours, separated by spaces.
 type Contrast struct {
 	Front, Back string
 	Min         float64
@@ -23,8 +23,8 @@ var (
 	colour = regexp.MustCompile(`--([\w-]+):\s*(#[0-9a-f]{6})`)
 )
 
-// FaultsOfStyle lists the places where a colour scheme breaks a rule. It also reports a style
-// sheet that loads any other resource, because none may.
+// FaultsOfStyle lists the places where a colour scheme breaks a contrast rule. It also reports a
+// style sheet that loads another resource, which is forbidden.
 func FaultsOfStyle(css []byte, rules []Contrast) (found []string) {
 	if loads := regexp.MustCompile(`url\(|@import|@font-face|http`).Find(css); loads != nil {
 		found = append(found, "it loads something: "+string(loads))

@@ -15,8 +15,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// AllScreens reports whether RINGBIN_SCREENS is set. Tests then use every screen
-// and take pictures of whole pages.
+// AllScreens reports whether the environment variable RINGBIN_SCREENS is set. If so, tests use
+// every entry of [Screens] and take full-page screenshots.
 func AllScreens() bool { return os.Getenv("RINGBIN_SCREENS") != "" }
 
 // Screen is a screen size and a colour scheme in which a page is tested.
@@ -27,8 +27,8 @@ type Screen struct {
 	scheme        string
 }
 
-// Screens are the screens in which pages are tested. The first and the fourth find
-// the most faults: the light desktop and the narrow dark phone.
+// Screens are the viewports and colour schemes in which pages are tested. "desktop-light" and
+// "narrow-dark" reveal the most bugs.
 var Screens = []Screen{
 	{"desktop-light", 1280, 800, false, "light"},
 	{"desktop-dark", 1280, 800, false, "dark"},
@@ -101,7 +101,7 @@ type Layout struct {
 	Barriers []string
 }
 
-// Open opens a page in a screen, inspects its layout and takes a picture of it.
+// Open loads a page on an emulated screen, inspects its layout and takes a screenshot.
 func Open(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
@@ -123,7 +123,7 @@ func Open(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
 	return seen, picture, err
 }
 
-// CollectComplaints collects the browser's complaints from now on.
+// CollectComplaints starts collecting the errors and warnings that the browser reports.
 func CollectComplaints(ctx context.Context) (*Complaints, error) {
 	said := &Complaints{}
 	if err := chromedp.Listen(ctx, said.hear); err != nil {

@@ -69,8 +69,8 @@ type Client struct {
 	KeyID string
 	// Patience is the timeout of one request; 0: 30 seconds.
 	Patience time.Duration
-	// HangUp, when above 0, is the time after which the client abandons a request
-	// that it has sent completely. The outcome is then unknown.
+	// HangUp, if above 0, makes the client cancel a request this long after it has sent the last
+	// byte. The outcome is then unknown.
 	HangUp time.Duration
 	// Transport sends the requests. It opens a connection for each of them, unless
 	// the caller replaces it.
@@ -215,7 +215,7 @@ func (cl *Client) Get(cid storage.CID) ([]byte, error) {
 	return a.Body, nil
 }
 
-// Delete deletes the account's reference to content. Whatever the outcome, the
+// Delete deletes the account's upload of the content with this CID. Whatever the outcome, the
 // journal no longer requires the content to be readable for this account.
 func (cl *Client) Delete(cid storage.CID) error {
 	cl.f.Journal.Forget(cl.Key, cid)

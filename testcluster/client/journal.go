@@ -65,7 +65,7 @@ func (j *Journal) acknowledged(key, idem string, u Upload) {
 }
 
 // Readable returns the distinct CIDs that every node must serve: the CIDs of acknowledged uploads
-// that expire after now. Content that was forgotten or excused is left out.
+// that expire after now. It leaves out content that was passed to [Journal.Forget] or [Journal.Excuse].
 func (j *Journal) Readable(now time.Time) []storage.CID {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -117,8 +117,8 @@ func (j *Journal) Accounts() []Account {
 	return all
 }
 
-// Forget stops requiring content to be readable for the account of a key. The cost of the upload
-// still counts.
+// Forget exempts one account's upload of cid from the check that content stays readable. The API
+// key identifies the account. The upload's cost still counts in the check of the balance.
 func (j *Journal) Forget(key string, cid storage.CID) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -131,7 +131,7 @@ func (j *Journal) Forget(key string, cid storage.CID) {
 	}
 }
 
-// ForgetAccount removes the account of a key from the journal.
+// ForgetAccount removes the account that owns an API key from the journal.
 func (j *Journal) ForgetAccount(key string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

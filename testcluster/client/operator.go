@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Account creates an account with a balance in cents and an API key, through one
-// node. It returns the account's id and the key.
+// Account asks node number `through` to create an account with a balance in cents and an API key.
+// It returns the account's id and the key.
 func (f *Factory) Account(through int, balanceCents int64) (account, key string) {
 	f.tb.Helper()
 	account = f.newAccount(through, balanceCents)
@@ -18,7 +18,7 @@ func (f *Factory) Account(through int, balanceCents int64) (account, key string)
 	return account, key
 }
 
-// Key creates an account without a balance, and a key for the account, through one node. It returns
+// Key asks node number `through` to create an account with no balance, and an API key for it. It returns
 // the key. The argument `request` is the JSON body of the request that creates the key.
 func (f *Factory) Key(through int, request string) string {
 	f.tb.Helper()
@@ -26,8 +26,8 @@ func (f *Factory) Key(through int, request string) string {
 	return key
 }
 
-// Token creates an account with a PasteWizard token, through one node, and
-// returns the token. perMinute is its rate limit; 0: not limited.
+// Token asks node number `through` to create an account with a PasteWizard token, and returns the
+// token. perMinute is its rate limit; 0: not limited.
 func (f *Factory) Token(through int, perMinute int64, scopes ...string) string {
 	f.tb.Helper()
 	id, key := f.newKey(through, f.newAccount(through, 0), TokenRequest(perMinute, scopes...))
@@ -44,8 +44,8 @@ func TokenRequest(perMinute int64, scopes ...string) string {
 	return string(b)
 }
 
-// Configure changes the cluster's settings, through one node. The request is the
-// JSON object with the new values.
+// Configure asks node number `through` to change the cluster's settings. The argument `request` is
+// a JSON object with the new values.
 func (f *Factory) Configure(through int, request string) {
 	f.tb.Helper()
 	f.do(through, http.MethodPatch, "/api/admin/settings", request, http.StatusOK, &struct{}{})

@@ -11,8 +11,8 @@ import (
 	"ringbin/cluster"
 )
 
-// Secrets are the values that must never appear in plain text (invariant I20): not in a log line, a
-// metric or a file, and in no answer except the one that gives a key to its creator.
+// Secrets are the values that must never appear in plain text in a log line, a metric, a file or a
+// response (invariant I20). The only exception is the response that returns a new key to its creator.
 type Secrets struct {
 	mu    sync.Mutex // protects known
 	known map[string][]byte

@@ -40,10 +40,9 @@ func (d *Dialect) Contract(t *testing.T) *openapi3.T {
 	return c.doc
 }
 
-// CheckDocument fails the test if the OpenAPI description is invalid or describes answers
-// incompletely. An object schema must forbid members that it does not name. It must require all its
-// members, except those that the argument `optional` lists as SCHEMA.member. Schemas of requests,
-// whose names contain Wish or end in Patch, are exempt.
+// CheckDocument fails the test if the OpenAPI description is invalid or describes answers incompletely. An object
+// schema must forbid additional properties. It must require all its properties, except those that the argument
+// `optional` lists as SCHEMA.member. Request schemas are exempt; their names contain "Wish" or end in "Patch".
 func (d *Dialect) CheckDocument(t *testing.T, optional ...string) {
 	t.Helper()
 	doc := d.Contract(t)
@@ -241,10 +240,10 @@ func (d *Dialect) note(a Answer) {
 	}
 }
 
-// braces converts a router's pattern into a path of the OpenAPI description.
+// braces converts a router pattern such as /a/:id into the OpenAPI path /a/{id}.
 func braces(pattern string) string { return colon.ReplaceAllString(pattern, "{$1}") }
 
-// colons converts a path of the OpenAPI description into a router's pattern.
+// colons converts an OpenAPI path such as /a/{id} into the router pattern /a/:id.
 func colons(pattern string) string { return strings.NewReplacer("{", ":", "}", "").Replace(pattern) }
 
 var colon = regexp.MustCompile(`:([a-z]+)`)

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// Correction is a place in the dialogues of an older release where this version answers
-// differently, because the old answer was wrong.
+// Correction patches a dialogue (a file of requests and expected answers) from an older release. It
+// is needed where this version answers differently, because the old answer was wrong.
 type Correction struct {
 	File   string // API/NAME.txtar
-	Old    string // text to replace; occurs once in a release's dialogue, or not at all if that is already right
+	Old    string // text to replace; occurs at most once, and not in releases that are already right
 	New    string // text that replaces it
 	Reason string // what was wrong for clients; required
 }
@@ -234,13 +234,13 @@ var Corrections = []Correction{
 	{"s3/uploads.txtar", "\nX-Amz-Checksum-Crc32: AAAAAA==\nX-Amz-Mp-Object-Size: 5242885\n", "\nX-Amz-Mp-Object-Size: 5242885\n", "a wrong checksum of the whole object was accepted"},
 }
 
-// noRange is the reason for corrections of answers to a Range that is malformed or in another unit.
+// noRange is the Correction.Reason for answers to a Range header that is malformed or not in bytes.
 const noRange = "RFC 9110 has servers ignore a Range that they do not understand"
 
-// notDeleted is the reason for corrections of answers to GET at a delete URL.
+// notDeleted is the Correction.Reason for answers to a GET request for a deletion URL.
 const notDeleted = "the answer said success, and nothing was deleted"
 
-// plantedKey is the reason for corrections of the cookie that carries a newly created key to its page.
+// plantedKey is the Correction.Reason for renaming the cookie that passes a new API key to the page that shows it.
 const plantedKey = "pages of other hosts below the same domain could set the cookie, and the site showed their key"
 
 // Reasons for corrections of the S3 API.

@@ -79,17 +79,16 @@ import (
 type Dialect struct {
 	Document      []byte // the OpenAPI description
 	TrailingSlash bool   // a slash at the end of a path makes no difference
-	// Open allows answers to have members that a dialogue does not list. It is for dialogues about
-	// stored data, which later versions of an API must still pass. Document may be nil if IsForeign
-	// returns true for all requests.
+	// Open allows answers to have JSON members that a dialogue does not list. Dialogues that check
+	// stored data set it, because they must still pass with later versions of an API. The field
+	// Document may be nil if IsForeign returns true for all requests.
 	Open bool
 
 	// Grows means that the API may add JSON members to its answers, because its clients must ignore
 	// unknown ones. So the dialogues of an older release accept new members.
 	Grows bool
 
-	// Kinds defines the placeholders that only this API's dialogues have: regular expressions by
-	// name.
+	// Kinds defines additional placeholders for this API's dialogues. It maps each name to a regular expression.
 	Kinds map[string]string
 	// Configure changes the node's configuration according to the archive's
 	// variables. May be nil.
@@ -112,8 +111,8 @@ type Dialect struct {
 	// IsContent reports whether the body is stored content, which the OpenAPI description does not
 	// cover. May be nil.
 	IsContent func(operationID string, a Answer) bool
-	// Note returns a name for the case that an answer covers, for [Dialect.CheckCoverage]. May be
-	// nil.
+	// Note names the test case that an answer represents, so that [Dialect.CheckCoverage] can
+	// require that case. May be nil.
 	Note func(a Answer) string
 
 	once     sync.Once
@@ -123,7 +122,7 @@ type Dialect struct {
 	pattern  *regexp.Regexp
 }
 
-// Timeout of !eventually, and pause between two tries.
+// Timeout and retry pause for requests that a dialogue marks with "!eventually".
 const (
 	eventualWait  = 20 * time.Second
 	eventualPause = 20 * time.Millisecond
@@ -191,7 +190,7 @@ type session struct {
 	dialect *Dialect
 	rig     *Fixture
 	vars    map[string]string
-	kept    map[string]string // values that the current answer's placeholders stored, by variable
+	kept    map[string]string // values captured from the current answer, by variable name
 
 	released bool // the archive comes from an older release
 	open     bool // the current answer may have members that the archive does not list
@@ -224,8 +223,8 @@ func (k *session) define(t *testing.T, ar *txtar.Archive) {
 	}
 }
 
-// RunFile runs one archive against an existing node. The archive can use the given
-// variables, and stores its own there.
+// RunFile runs one archive against an existing node. The archive can use the variables in vars, and
+// adds its own to that map.
 func (d *Dialect) RunFile(t *testing.T, r *Fixture, file string, vars map[string]string) {
 	t.Helper()
 	ar, err := txtar.ParseFile(file)
@@ -250,7 +249,7 @@ func (k *session) run(t *testing.T, ar *txtar.Archive) {
 
 var timesLine = regexp.MustCompile(`(?m)^!times (\d+)$`)
 
-// section sends the request of a section, as often as the section says, and compares each answer.
+// section runs one section of a dialogue. It sends the request as often as specified, and checks each answer.
 func (k *session) section(t *testing.T, text string) {
 	t.Helper()
 	ask, want, ok := strings.Cut("\n"+text, "\n=> ")
@@ -305,7 +304,7 @@ func (k *session) holdings(t *testing.T, q Request) string {
 	return k.dialect.Holdings(t, k.rig, q, k.vars)
 }
 
-// request parses the part of a section before the status.
+// request parses the request in a dialogue's section: the text before the "=> status" line.
 func (k *session) request(t *testing.T, text string) Request {
 	t.Helper()
 	head, body, _ := strings.Cut(text, "\n\n")

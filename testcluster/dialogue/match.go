@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// compare checks an answer against the part of a section that begins with the
-// status.
+// compare checks an answer against `want`, the expected status, headers and body from a dialogue.
 func (k *session) compare(t *testing.T, want string, a Answer) error {
 	t.Helper()
 	k.kept = map[string]string{}
@@ -202,7 +201,7 @@ var commonKinds = map[string]string{
 func (k *session) match(t *testing.T, want, got string) error {
 	t.Helper()
 	if want == got && !k.dialect.pattern.MatchString(want) {
-		return nil // avoids a regular expression as long as the content
+		return nil // fast path: avoids compiling a large body into a regular expression
 	}
 	var pattern strings.Builder
 	var keep []string

@@ -83,7 +83,7 @@ func minuteBegan() func() time.Time {
 	return func() time.Time { return time.Now().Add(-late) }
 }
 
-// NewFixture starts a node and returns once it is ready. configure may be nil.
+// NewFixture starts a node and returns once it is ready. The function `configure` may be nil.
 func (d *Dialect) NewFixture(t *testing.T, configure func(c *node.Config)) *Fixture {
 	t.Helper()
 	log := &LogBuffer{}
@@ -266,7 +266,7 @@ func ReadAnswer(in *bufio.Reader, method string) (Answer, error) {
 }
 
 // CheckAnswer checks an answer against the OpenAPI description, the rules of its API, and the rules
-// of all answers.
+// that all APIs share.
 func (r *Fixture) CheckAnswer(t *testing.T, q Request, a Answer) {
 	t.Helper()
 	if err := errors.Join(r.dialect.Check(t.Context(), q, a), commonRules(a), r.dialect.Rules(q, a)); err != nil {

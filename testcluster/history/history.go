@@ -41,11 +41,11 @@ const (
 type Operation struct {
 	Object  Object `json:"object"`
 	Client  int    `json:"client"`
-	What    string `json:"what"`             // open, deposit, charge, read and others; see the step functions
+	What    string `json:"what"`             // such as "deposit" or "read"; see stepAccount and its peers
 	Cents   int64  `json:"cents,omitempty"`  // in the request: a deposit, a price or an opening balance
 	Got     int64  `json:"got,omitempty"`    // in the answer: a balance or a revision
-	Record  int64  `json:"record,omitempty"` // of a bin: the number of the record that was sent or read
-	Match   int64  `json:"match,omitempty"`  // of a bin: the revision that the request required
+	Record  int64  `json:"record,omitempty"` // bins only: identifies the record that was sent or read
+	Match   int64  `json:"match,omitempty"`  // bins only: the revision that the request required
 	Refused bool   `json:"refused"`          // too little money, revoked key, missing reference or wrong revision
 	Unknown bool   `json:"unknown"`          // no answer
 	Call    int64  `json:"call"`             // nanoseconds since the history began
@@ -53,7 +53,7 @@ type Operation struct {
 	Node    int    `json:"node"`             // the node that answered
 }
 
-// History is a list of operations of clients and their answers, with real times.
+// History records client operations with their answers and their start and end times.
 type History struct {
 	start time.Time
 
@@ -120,8 +120,8 @@ func (h *History) Check() Verdict {
 	return v
 }
 
-// porcupineOf converts operations for the checker, porcupine. An operation without an answer gets
-// a return time that never comes, and a client id of its own.
+// porcupineOf converts operations for the checker, porcupine. An unanswered operation may take
+// effect at any time, so it gets a return time in the far future, and its own client id.
 func porcupineOf(ops []Operation) []porcupine.Operation {
 	const never = int64(1) << 62
 	out := make([]porcupine.Operation, 0, len(ops))
@@ -209,7 +209,7 @@ func nondeterministic(step func(state int64, o Operation) (int64, bool)) porcupi
 	return m.ToModel()
 }
 
-// stepAccount models open, deposit, charge and read. The state is the balance,
+// stepAccount models an account's operations "open", "deposit", "charge" and "read". The state is the balance,
 // which each answer contains.
 func stepAccount(balance int64, o Operation) (int64, bool) {
 	after := balance
@@ -234,8 +234,8 @@ const (
 	stateGone = int64(2)
 )
 
-// stepKey models create, revoke and use. A use is a write that authenticates with the key. After
-// the key is revoked, every node must refuse it.
+// stepKey models an API key's operations "create", "revoke" and "use". A use is a write that
+// authenticates with the key. After the key is revoked, every node must refuse it.
 func stepKey(state int64, o Operation) (int64, bool) {
 	switch o.What {
 	case "create":
@@ -246,8 +246,8 @@ func stepKey(state int64, o Operation) (int64, bool) {
 	return state, o.Refused == (state != stateLive)
 }
 
-// stepReference models put, delete and read. A read that finds nothing counts as
-// refused.
+// stepReference models the operations "put", "delete" and "read" on one upload of an account. A
+// read that finds nothing counts as refused.
 func stepReference(state int64, o Operation) (int64, bool) {
 	live := state == stateLive
 	switch o.What {
@@ -262,12 +262,12 @@ func stepReference(state int64, o Operation) (int64, bool) {
 	return state, o.Refused != live
 }
 
-// recordBits is the number of low bits of a bin's state that hold the number of
-// its record. The bits above hold its revision.
+// recordBits splits the int64 that models a JSONBin bin. This many low bits identify the bin's
+// record, and the higher bits hold its revision.
 const recordBits = 32
 
-// stepBin models create, update and read. An update states the revision that it requires. It is
-// refused if the bin has another revision. Every answer contains the revision.
+// stepBin models a JSONBin bin's operations "create", "update" and "read". An update states the revision
+// that it requires. It is refused if the bin has another revision. Every answer contains the revision.
 func stepBin(state int64, o Operation) (int64, bool) {
 	revision, record := state>>recordBits, state&(1<<recordBits-1)
 	switch o.What {
@@ -291,7 +291,7 @@ func KeyObject(id string) Object { return Object{Kind: ObjectKey, ID: id} }
 // BinObject returns the Object for the operations on a bin.
 func BinObject(id string) Object { return Object{Kind: ObjectBin, ID: id} }
 
-// ReferenceObject returns the Object for the operations on an account's reference to content.
+// ReferenceObject returns the Object for the operations on an account's upload of one content.
 func ReferenceObject(account string, cid storage.CID) Object {
 	return Object{Kind: ObjectReference, ID: fmt.Sprintf("%s %s", account, cid)}
 }

@@ -24,8 +24,8 @@ var (
 const endingWait = 3 * time.Second
 
 // Watch checks for leaked goroutines. Tests call it before they start a cluster. The cluster must
-// end in a cleanup that is registered later. After the last cluster has ended, Watch reports the
-// goroutines that remain.
+// be closed by a tb.Cleanup that is registered after this call. After the last cluster has ended,
+// Watch reports the goroutines that remain.
 func Watch(tb testing.TB) {
 	tb.Helper()
 	mu.Lock()

@@ -59,7 +59,7 @@ func (w *faultyConn) severed() bool {
 }
 
 // wait blocks, like a stalled connection, while the direction is cut. It fails at the deadline, on
-// Close, or when the node at either end is severed.
+// Close, or when [Links.Sever] is called for the node at either end.
 func (w *faultyConn) wait(from, to int, deadline func() time.Time) error {
 	for {
 		cut, changed := w.l.Blocked(from, to)
@@ -118,8 +118,8 @@ type burst struct {
 	last time.Time
 }
 
-// delay delays n bytes, or breaks the connection, according to the delay, bandwidth and
-// losses that are set for the direction.
+// delay applies one direction's [Faults] to a transfer of n bytes. It sleeps to simulate latency
+// and limited bandwidth, or resets the connection at random.
 func (w *faultyConn) delay(from, to int, b *burst, n int, deadline func() time.Time) error {
 	now := w.l.faultsOf(from, to)
 	if now == (Faults{}) || n == 0 {

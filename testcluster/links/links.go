@@ -25,7 +25,7 @@ type Links struct {
 	cut     map[[2]int]Cuts
 	faults  map[[2]int]Faults
 	dead    map[int]bool
-	lives   map[int]int   // how often each node was severed
+	lives   map[int]int   // number of Sever calls for each node
 	changed chan struct{} // closed and replaced at each change
 }
 
@@ -39,7 +39,7 @@ type Cuts struct{ Streams, Gossip bool }
 // In a simulation, one Faults value applies to the whole network, and Jitter and BytesPerSecond are ignored. Delay is
 // then the longest delay of a segment or packet (0: 1 ms). Lost segments of a stream arrive 200 ms late.
 type Faults struct {
-	Delay  time.Duration // of each burst; bytes that follow immediately are not delayed again
+	Delay  time.Duration // latency per burst of bytes; bytes that follow at once are not delayed again
 	Jitter time.Duration // longest random delay in addition to Delay
 	Reset  float64       // probability that a write on a stream breaks the connection
 	Loss   float64       // probability that a gossip packet is lost
@@ -60,7 +60,7 @@ func (l *Links) Claim(addr string, who int) {
 	delete(l.dead, who)
 }
 
-// Cut replaces the cuts of one direction. The zero value of cut ends all of them.
+// Cut sets which kinds of traffic are dropped from one node to another. The zero Cuts restores all traffic.
 func (l *Links) Cut(from, to int, cut Cuts) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,11 +91,11 @@ func (l *Links) Sever(i int) {
 	l.changed = make(chan struct{})
 }
 
-// ends counts how often the node at each of the two ends of a connection was severed. A connection
-// is broken if these counts have changed since its dial.
+// ends holds, for the nodes at both ends of a connection, how often [Links.Sever] has cut them off.
+// The connection is broken if either count has changed since it was dialed.
 type ends [2]int
 
-// ends returns the current counts for two nodes. It returns false if either node is severed.
+// ends returns how often [Links.Sever] has cut off each of two nodes. It returns false if either is cut off now.
 func (l *Links) ends(from, to int) (ends, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,8 +153,7 @@ func (s network) Listen(ctx context.Context, network, addr string) (net.Listener
 func (s network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	to, known := s.l.NodeAt(addr)
 	if known {
-		// Either the SYN or its answer is lost: the dial blocks until it times
-		// out.
+		// A cut in either direction drops the SYN or its answer, so the dial blocks until it times out.
 		if err := s.l.WaitOpen(ctx, s.me, to); err != nil {
 			return nil, err
 		}

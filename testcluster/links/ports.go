@@ -10,9 +10,8 @@ import (
 	"testing"
 )
 
-// The ports of nodes lie below the range that the system uses for outgoing
-// connections. The port of a killed node must still be free when the node
-// restarts.
+// Nodes use ports below the ephemeral range. Otherwise an outgoing connection could take a killed
+// node's port before the node restarts.
 const portsFirst, portsEnd = 10_000, 20_000
 
 var portsTaken atomic.Int32

@@ -61,9 +61,8 @@ func (p *Cluster) EndedWithin(i int, d time.Duration) (ended bool, err error) {
 	}
 }
 
-// Supervise restarts a node when its process has ended by itself, as a service
-// manager does. It checks at the given interval until stop is called, which
-// returns the number of restarts.
+// Supervise restarts a node when its process has ended by itself, as a service manager does. It polls
+// at the given interval. The returned function stops the polling and returns the number of restarts.
 func (p *Cluster) Supervise(i int, every time.Duration) (stop func() (restarts int)) {
 	p.tb.Helper()
 	quit, done, restarts := make(chan struct{}), make(chan struct{}), 0
@@ -197,7 +196,7 @@ func (p *Cluster) adminGet(i int, path string) ([]byte, error) {
 // the cluster refused for good. [Cluster.Check] then expects no charge for these uploads.
 func (p *Cluster) Forget(key string) { p.clients.Journal.ForgetUnknown(key) }
 
-// Remove removes a dead member through another node. An error is only logged, so
+// Remove asks node number `via` to remove a dead member from the cluster. An error is only logged, so
 // that the caller may try again.
 func (p *Cluster) Remove(via int, id string) {
 	a, err := p.clients.Operator(via).Do(http.MethodDelete, "/api/admin/cluster/nodes/"+id, nil, nil)

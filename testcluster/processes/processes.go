@@ -30,7 +30,7 @@ import (
 	"ringbin/testcluster/workload"
 )
 
-// Timeouts after which a test fails, and the load of its checks.
+// Timeouts after which a test fails, and the concurrency of its final checks.
 const (
 	startWait    = 60 * time.Second
 	convergeWait = 60 * time.Second
@@ -41,9 +41,9 @@ const (
 // Cluster is a cluster of processes.
 type Cluster struct {
 	tb      testing.TB
-	dir     string // of the secret and the logs, and by default of the nodes' data
+	dir     string // holds the secret file, the logs and, by default, the nodes' data
 	clients *client.Factory
-	rpcs    []string // the founders' addresses
+	rpcs    []string // RPC addresses of the founding nodes
 	procs   []*process
 }
 
@@ -58,7 +58,7 @@ type process struct {
 	cmd    *exec.Cmd
 	log    string // path of the log file
 	frozen bool
-	ended  chan struct{} // closed when cmd has ended; err is set before
+	ended  chan struct{} // closed once cmd has exited and err is set
 	err    error
 }
 
@@ -75,8 +75,8 @@ type Options struct {
 func Build(tb testing.TB) string {
 	tb.Helper()
 	bin := filepath.Join(tb.TempDir(), "ringbin")
-	// Unlike "go build", "go run" keeps the linked program in the build cache. Here it copies the
-	// program instead of running it.
+	// Unlike "go build", "go run" keeps the linked program in the build cache. With "-exec cp", it
+	// copies the program to bin instead of running it.
 	cmd := exec.CommandContext(tb.Context(), "go", "run", "-exec", "cp", "ringbin/cmd/ringbin", bin)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		tb.Fatalf("build: %v\n%s", err, out)
@@ -390,8 +390,8 @@ func (p *Cluster) unconverged() string {
 	return ""
 }
 
-// settled reports whether a node has checked its copies for all Raft log entries that it has
-// applied. The node's status reports missing copies only after this check.
+// settled reports whether a node has checked, for every upload that it has applied, that it holds
+// its copy. Until then, the node's status may not count a missing copy.
 func (p *Cluster) settled(i int) bool {
 	b, err := p.adminGet(i, "/metrics")
 	return err == nil && bytes.Contains(b, []byte("\nringbin_replica_unsettled 0\n"))

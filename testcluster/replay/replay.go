@@ -23,8 +23,8 @@ import (
 // Result is the result of a replay.
 type Result struct {
 	Entries int `json:"entries"` // Raft log entries applied each time
-	Ways    int `json:"ways"`    // times that the Raft log was applied, each time differently
-	Differ  int `json:"differ"`  // ways that ended in a state other than the cluster's
+	Ways    int `json:"ways"`    // number of replays, each with other batches and interruptions
+	Differ  int `json:"differ"`  // replays that ended in a state other than the cluster's
 	Crashes int `json:"power_losses"`
 	Moves   int `json:"snapshots_restored"`
 }
@@ -64,7 +64,7 @@ func Run(dir string, index uint64, state [32]byte, r *rand.Rand) (Result, error)
 	return res, errors.Join(errs...)
 }
 
-// runLog is the newest part of a Raft log, with the snapshot that it continues.
+// runLog is the tail of a Raft log, together with the snapshot that precedes it.
 type runLog struct {
 	snapshot raft.SnapshotStore
 	id       string // id of the snapshot; "": the log is complete

@@ -87,7 +87,7 @@ func (d *Disk) Wipe(name string) error {
 	return fs.RemoveAll(fs.PathJoin(d.data, name))
 }
 
-// FS returns the file system for one run of the node.
+// FS returns the file system that the node uses from one start until it stops.
 func (d *Disk) FS() vfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -40,10 +40,10 @@ func (m Memory) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 // tables are the file name extensions of sstables and blob files, the files that Pebble writes once, from start to end.
 var tables = []string{".sst", ".blob"}
 
-// tableFile buffers a table, and writes and syncs it on Close. Pebble writes and
-// syncs a table in many small steps, and MemFS copies the file each time it is
-// synced or outgrows its memory. Only the last sync matters for durability:
-// Pebble closes the file right after it, and adds the file to its manifest later.
+// tableFile buffers an sstable or blob file, and writes and syncs it on Close. This saves time:
+// Pebble writes and syncs such a file in many small steps, and MemFS copies the file each time it
+// is synced or outgrows its memory. Only the last sync matters for durability: Pebble closes the
+// file right after it, and adds the file to its manifest later.
 type tableFile struct {
 	vfs.File
 	written *bytes.Buffer

@@ -128,7 +128,7 @@ type stream struct {
 	changed         chan struct{} // closed and replaced at each change
 }
 
-// segment is a number of bytes that arrive together at a given time. An empty segment marks the
+// segment is a chunk of a stream that arrives at a given time. An empty segment marks the
 // end of the stream.
 type segment struct {
 	b  []byte
@@ -270,7 +270,7 @@ func (s *stream) read(p []byte) (int, error) {
 	}
 }
 
-// takeLocked reads from the first segment. The end of the stream stays in place,
+// takeLocked reads from the first segment. It never removes the empty segment that marks the end,
 // so that further reads return io.EOF too.
 func (s *stream) takeLocked(p []byte) (int, error) {
 	first := &s.segments[0]
@@ -288,7 +288,7 @@ func (s *stream) takeLocked(p []byte) (int, error) {
 	return n, nil
 }
 
-// past reports whether the time t has come. The zero time never comes.
+// past reports whether the deadline t has passed. The zero time means no deadline.
 func past(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 
 // waiting is the set of events that wake a blocked read or write: the stream changes, the local or

@@ -1,7 +1,7 @@
 // Package simnet is a network in memory for simulated clusters. All traffic takes
 // time, segments are lost and resent, connections break, and machines lose power.
 //
-// It is made for bubbles of testing/synctest. Code here blocks only on channels
+// It is made for the virtual time of testing/synctest. Code here blocks only on channels
 // and timers, and never with a mutex held, so that virtual time can advance.
 package simnet
 
@@ -45,7 +45,7 @@ type Network struct {
 	gossips   map[string]*gossip
 	ports     int
 	gossiped  int           // connections that memberlist opened
-	hosts     map[int]*Host // the newest run of each machine
+	hosts     map[int]*Host // each machine's Host since its latest boot
 }
 
 // New returns a network without machines. Delays and losses are drawn from rng.
@@ -80,15 +80,15 @@ func (n *Network) draw() (delay time.Duration, lost, reset bool) {
 type Host struct {
 	net     *Network
 	machine int           // ClientMachine for the machine of the clients
-	gone    chan struct{} // closed when the run ends
-	mute    bool          // the machine lost power, so its peers get no reset; set before gone closes
+	gone    chan struct{} // closed when the machine goes down
+	mute    bool          // the machine lost power, so peers get no TCP reset; set before `gone` is closed
 	back    chan struct{} // closed when the machine runs again
 }
 
-// ClientMachine is the number of the clients' machine. Cuts do not affect it.
+// ClientMachine is the number of the clients' machine. Network partitions do not affect it.
 const ClientMachine = -1
 
-// Start starts a machine, and ends its previous run if there is one.
+// Start boots a machine. If it is still running, Start takes it down first.
 func (n *Network) Start(machine int) *Host {
 	h := &Host{net: n, machine: machine, gone: make(chan struct{}), back: make(chan struct{})}
 	n.mu.Lock()
@@ -102,7 +102,7 @@ func (n *Network) Start(machine int) *Host {
 	return h
 }
 
-// End takes a machine off the network. If mute is true, its peers notice nothing until the
+// End takes a machine off the network. If the argument `mute` is true, its peers notice nothing until the
 // machine runs again. Otherwise their connections break.
 func (h *Host) End(mute bool) {
 	n := h.net
@@ -134,7 +134,7 @@ func (h *Host) over() bool {
 	}
 }
 
-// endSeen reports whether peers can notice by now that this run has ended. If they can't, the
+// endSeen reports whether peers can notice by now that this host has gone down. If they can't, the
 // returned channel closes when that may have changed.
 func (h *Host) endSeen() (bool, <-chan struct{}) {
 	if !h.over() {

@@ -34,8 +34,8 @@ type Server struct {
 	wg       sync.WaitGroup
 }
 
-// Mode sets how a server protects its connections and what it refuses. With Hold it accepts mails
-// only after Release.
+// Mode sets how a server protects its connections and what it refuses. If Hold is true, the server
+// acknowledges mails only after [Server.Release].
 type Mode struct{ TLS, StartTLS, Refuse, Auth, Hold bool }
 
 // Release lets a server with Mode.Hold acknowledge the mails that it has received.
@@ -88,7 +88,7 @@ func (s *Server) accept() {
 	}
 }
 
-// talk answers the commands of one connection. safe is false if the client must still
+// talk answers the commands of one connection. The argument `safe` is false if the client must still
 // begin TLS with STARTTLS.
 func (s *Server) talk(conn net.Conn, safe bool) {
 	say := func(line string) { _, _ = fmt.Fprint(conn, line+"\r\n") }

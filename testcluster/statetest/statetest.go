@@ -1,5 +1,5 @@
 // Package statetest gives tests a [state.State] over in-memory metadata, with a fake Raft log. The
-// log commits at once, or on request loses answers or has no leader.
+// log normally commits at once. A test can make it lose answers or act as if there were no leader.
 package statetest
 
 import (
@@ -54,7 +54,7 @@ func New(tb testing.TB) (*state.State, *Log) {
 	}), l
 }
 
-// Must carries out a command.
+// Must runs a command, and fails the test if the command fails.
 func Must(tb testing.TB, s *state.State, c meta.Command) {
 	tb.Helper()
 	if err := s.Run(tb.Context(), c); err != nil {
@@ -75,7 +75,7 @@ const (
 	retryPause = 20 * time.Millisecond
 )
 
-// Propose implements state.Log. It repeats a command under one id, as a node does.
+// Propose implements state.Log. It retries a command with the same request id, as a real node does.
 func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	if h.ID == (meta.RequestID{}) {
 		h = l.Named(h)
@@ -130,8 +130,8 @@ func (l *Log) apply(entry []byte) {
 	l.FSM.Apply(&raft.Log{Index: l.index, Term: 1, Type: raft.LogCommand, Data: entry})
 }
 
-// Set sets the faults for later entries. If lose is true, entries are held back for
-// [Log.CommitLost], and their outcome is unknown. If down is true, there is no leader.
+// Set sets the faults for later entries. If `lose` is true, entries are held back for
+// [Log.CommitLost], and their outcome is unknown. If `down` is true, there is no leader.
 func (l *Log) Set(lose, down bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,8 +156,8 @@ func (l *Log) Insert(c meta.Command) error {
 	return err
 }
 
-// CommitLost commits the entries whose outcome was lost. In a cluster, a leader that
-// the node can't reach may do the same.
+// CommitLost commits the entries that [Log.Set] held back with an unknown outcome. It imitates a
+// leader that commits them while the node can't reach it.
 func (l *Log) CommitLost(tb testing.TB) {
 	tb.Helper()
 	l.mu.Lock()

@@ -18,8 +18,7 @@ import (
 	"ringbin/testcluster/client"
 )
 
-// OpenBurn is a burn-after-read paste of PasteWizard, with the answers that its
-// readers got.
+// OpenBurn tracks a burn-after-read paste of the PasteWizard API, and the answers that its readers got.
 type OpenBurn struct {
 	Hash  string
 	token string // token of the paste's owner
@@ -28,7 +27,7 @@ type OpenBurn struct {
 	texts  []string   // the texts that the paste may have: the original, and one per edit
 	edited string     // the text of the newest edit that was acknowledged
 	got    []string   // the readers that got a text
-	shown  string     // the text that was shown
+	shown  string     // the text that a reader received
 	open   int        // tries without an answer or with an unknown outcome, which may have burned the paste
 	wrong  []error    // answers that are never valid
 }
@@ -40,7 +39,7 @@ func newBurnText(size int) string {
 	return mark + strings.Repeat(".", max(0, size-len(mark)))
 }
 
-// markOf returns the unique beginning of a text.
+// markOf returns the unique prefix of a text from newBurnText.
 func markOf(text string) []byte {
 	mark, _, _ := strings.Cut(text, ".")
 	return []byte(mark)
@@ -83,7 +82,7 @@ func postForm(c *client.Client, path string, fields url.Values) (client.Answer, 
 	return c.Do(http.MethodPost, path, map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, strings.NewReader(fields.Encode()))
 }
 
-// burnWays are the requests that read a paste. Each of them burns it.
+// burnWays are the different requests that read a burn-after-read paste. Each of them also deletes it.
 var burnWays = []struct {
 	name string
 	read func(c *client.Client, hash string) (client.Answer, error)
@@ -139,7 +138,7 @@ func (race BurnRace) read(b *OpenBurn, k int, r *rand.Rand) error {
 		if b.record(fmt.Sprintf("reader %d through %s of node %d", k, way.name, i), a, err) {
 			return nil
 		}
-		time.Sleep(tryPause) // as in untilFinal
+		time.Sleep(tryPause) // pause before the retry
 	}
 	return fmt.Errorf("a paste that burns: %w", ErrNoAnswer)
 }
@@ -196,10 +195,9 @@ func (b *OpenBurn) Winners() int {
 	return len(b.got)
 }
 
-// Judge checks the readers' answers. Call it after every reader has a final answer. Exactly one
-// reader must have got the text (invariant I9). It is valid that no reader got the text only if a
-// request had no answer or an unknown outcome. If an edit was acknowledged, the reader must have
-// got the text of the newest acknowledged edit (invariant I4).
+// Judge checks the readers' answers. Call it after every reader has a final answer. Exactly one reader must have
+// got the text (invariant I9). The text may reach nobody only if some request had no answer or an unknown outcome.
+// If an edit was acknowledged, the reader must have got the text of the newest acknowledged edit (invariant I4).
 func (b *OpenBurn) Judge() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 	"ringbin/testcluster/client"
 )
 
-// Sizes and numbers of objects. The names are few, so that clients often change the same ones.
+// Sizes and numbers of S3 objects. There are few object names, so that a client often changes the same object.
 const (
 	bucketFolders   = 4
 	folderNames     = 40
@@ -101,13 +101,13 @@ func (cl *worker) send(b *Bucket, method, path string, header map[string]string,
 	return a, tries > 1, err
 }
 
-// once returns the headers of a conditional change, which the cluster carries out at most once, however
-// often the client repeats it.
+// once returns the headers for a conditional S3 write with a random invocation id. The cluster
+// applies such a write at most once, however often the client retries it.
 func once(condition, etag string) map[string]string {
 	return map[string]string{condition: etag, "Amz-Sdk-Invocation-Id": cryptorand.Text()}
 }
 
-// putObject writes an object. Half of the writes are conditional on the state that the client expects.
+// putObject writes an object. Half of the writes carry an If-Match or If-None-Match header that should hold.
 func (cl *worker) putObject(b *Bucket, name string) error {
 	content := cl.bytes(1 + cl.r.IntN(objectBytesMax))
 	var header map[string]string
@@ -210,7 +210,7 @@ func (cl *worker) race(b *Bucket, name string) error {
 	}
 	o, winners := b.Objects[name], 0
 	if o.ETag != "" {
-		winners++ // the object that is there
+		winners++ // an existing object counts as the one winner
 	}
 	for i, etag := range won {
 		if etag != "" {

@@ -24,7 +24,7 @@ type worker struct {
 	r  *rand.Rand
 	me *customer // the account in use
 
-	key  keyState // of a client that runs keepKeys
+	key  keyState // used only by keepKeys
 	late bool     // an earlier try of the last request got no answer, and may still take effect
 }
 
@@ -176,7 +176,7 @@ func (cl *worker) bytes(n int) []byte {
 	return b
 }
 
-// spend is one turn of a client that uploads, extends or deposits.
+// spend performs one random operation: it uploads content, extends an upload's retention, or deposits money.
 func (cl *worker) spend() error {
 	if err := cl.account(); err != nil {
 		return err
@@ -321,8 +321,8 @@ func (cl *worker) deposit() error {
 	return cl.done(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
 }
 
-// register is one turn of a client that repeatedly uploads and deletes the same few contents. The
-// linearizability check models each content as a register (a variable) with two values, present and absent.
+// register uploads or deletes one of a few fixed contents, at random. The linearizability check
+// models each content as a register (a variable) with two values, present and absent.
 func (cl *worker) register() error {
 	if err := cl.account(); err != nil {
 		return err
@@ -350,7 +350,8 @@ func (cl *worker) register() error {
 	o.Refused, o.Node = a.Status == http.StatusNotFound, i
 	cl.w.History.Add(o)
 	if o.Refused && cl.late {
-		// A refusal is not stored under the Idempotency-Key, so the earlier try may still delete a later upload.
+		// The cluster does not remember a 404 under the Idempotency-Key. So an earlier, unanswered
+		// try of this delete may still take effect and remove a later upload.
 		cl.w.History.Add(history.Operation{Object: o.Object, Client: o.Client, What: o.What, Call: o.Call, Unknown: true})
 	}
 	if o.Refused {
@@ -359,14 +360,14 @@ func (cl *worker) register() error {
 	return cl.done(i, client.Acknowledged{What: "delete", Account: cl.me.id, Idem: idem, CID: cid})
 }
 
-// keyState is the key that keepKeys uses now.
+// keyState is the API key that worker.keepKeys is currently testing.
 type keyState struct {
 	madeKey
 	uses    int
 	revoked bool
 }
 
-// keepKeys is one turn of a client that creates, uses and revokes keys.
+// keepKeys performs the next step in the life of an API key: it creates, uses or revokes the key.
 func (cl *worker) keepKeys() error {
 	if err := cl.account(); err != nil {
 		return err
@@ -376,7 +377,7 @@ func (cl *worker) keepKeys() error {
 		o := history.Operation{Client: cl.id, What: "create", Call: cl.w.History.Now()}
 		made, err := cl.makeKey(cl.me.key, "/api/auth/apikeys", `{"name":"test"}`)
 		if err != nil {
-			return cl.newAccount() // keys whose answer was lost count against the account's limit
+			return cl.newAccount() // keys created by unanswered tries can exhaust the account's key limit
 		}
 		cl.key = keyState{madeKey: made}
 		o.Object = history.KeyObject(made.ID)
@@ -416,9 +417,8 @@ func (cl *worker) use() error {
 	return nil
 }
 
-// burn is one turn of a client that creates a burn-after-read paste and has several readers request
-// it at the same moment. After the race, the paste's text must not appear anywhere again, not even
-// on disks.
+// burn creates a burn-after-read paste and has several readers request it at the same moment. After
+// the race, the paste's text must not appear anywhere again, not even on disks.
 func (cl *worker) burn() error {
 	if err := cl.account(); err != nil {
 		return err
@@ -430,7 +430,7 @@ func (cl *worker) burn() error {
 		}
 		cl.me.token = k.Key
 	}
-	text := newBurnText(20 + cl.r.IntN(2000)) // the shortest texts are only their unique beginning
+	text := newBurnText(20 + cl.r.IntN(2000)) // the shortest texts consist of only the unique prefix
 	a, _, err := cl.untilFinal(cl.me.token, func(c *client.Client) (client.Answer, error) { return createBurn(c, text) })
 	if err != nil {
 		return fmt.Errorf("make a paste: %w", err)
@@ -455,7 +455,7 @@ func (cl *worker) burn() error {
 	return err
 }
 
-// look makes one random read: of a balance, of an account's references, or of content.
+// look makes one random read: of a balance, of an account's list of uploads, or of content.
 func (cl *worker) look() error {
 	cl.w.mu.Lock()
 	var who *customer

@@ -41,7 +41,7 @@ const (
 	refusalsKept        = 3   // newest unanswered tries per client, printed when a run is stuck
 	readableMax         = 512 // acknowledged contents from which readers choose
 	burnReaders         = 3   // concurrent readers of each burn-after-read paste
-	burnedKept          = 64  // burned texts that the audit searches for in files, logs and metrics
+	burnedKept          = 64  // burned pastes whose text the audit seeks in files, logs and metrics
 	bucketClients       = 2   // clients of S3
 )
 
@@ -89,7 +89,7 @@ type customer struct {
 	bucket    *Bucket // nil until it is used
 
 	mu        sync.Mutex    // protects the fields below
-	ops       int           // turns of clients on this account
+	ops       int           // operations performed on this account
 	abandoned []Attempt     // operations that ended without an answer
 	extends   []storage.CID // uploads that were not extended yet
 }
@@ -108,11 +108,10 @@ type Cluster interface {
 	Running(i int) *node.Node
 }
 
-// Start starts clients. Of these, `spenders` clients upload and extend content and deposit money.
-// Half as many, at least one, repeatedly upload and delete the same few contents. One client
-// creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read. The seed
-// determines the clients' random choices. All clients share one address, so the caller must turn
-// off the rate limits.
+// Start starts clients. The argument `spenders` is the number of clients that upload content, extend its retention
+// and deposit money. Half as many clients, at least one, repeatedly upload and delete the same few contents. One
+// client creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read. The seed determines
+// the clients' random choices. All clients share one address, so the caller must turn off the rate limits.
 func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed uint64) *Clients {
 	tb.Helper()
 	w := &Clients{
@@ -161,7 +160,7 @@ func (w *Clients) Pause() (resume func()) {
 	return w.gate.Unlock
 }
 
-// More returns when n further writes are acknowledged. The test fails if that
+// More waits until n more writes are acknowledged. The test fails if that
 // takes longer than 40 seconds, or if a client failed.
 func (w *Clients) More(n int) {
 	w.tb.Helper()
@@ -216,10 +215,10 @@ func (w *Clients) Acknowledged() (writes, reads int) {
 // the same moment.
 func (w *Clients) Elapsed() time.Duration { return time.Since(w.start) }
 
-// Span is a period of a workload: its start and its end.
+// Span is a time interval. Its start and end are offsets from the start of the workload.
 type Span [2]time.Duration
 
-// overlaps reports whether a span overlaps one of others.
+// overlaps reports whether s overlaps any span in `others`.
 func (s Span) overlaps(others []Span) bool {
 	return slices.ContainsFunc(others, func(o Span) bool { return s[0] < o[1] && o[0] < s[1] })
 }

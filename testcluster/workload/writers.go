@@ -41,10 +41,10 @@ type Writers struct {
 type WritersOptions struct {
 	N        int // number of writers
 	Size     int // size of each content in bytes
-	Large    int // size of every seventh content instead; 0: none
+	Large    int // if not 0, every seventh content has this size instead of Size
 	Key      string
 	Patience time.Duration // timeout of one request; 0: 30 seconds
-	Pause    time.Duration // of each writer after an upload
+	Pause    time.Duration // how long each writer sleeps after an upload
 	Nodes    []int         // the nodes to upload through; nil: all
 }
 
@@ -169,8 +169,8 @@ func (w *Writers) Lost() int {
 	return w.lost
 }
 
-// Gaps returns the longest times in [from, to] without an acknowledgement: over
-// all writers together, and for each writer.
+// Gaps returns the longest period in the interval [from, to] without an acknowledged upload. The
+// result `all` considers all writers together, and `each` has one value per writer.
 func (w *Writers) Gaps(from, to time.Time) (all time.Duration, each []time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -25,7 +25,7 @@ func main() {
 	}
 }
 
-// run takes the name of the page and the commit that was measured.
+// run updates the Markdown file args[0]. args[1] is the commit that was measured.
 func run(args []string) error {
 	if len(args) != 2 {
 		return fmt.Errorf("%d arguments: give a page and a commit", len(args))
