@@ -83,7 +83,7 @@ test: ## each part of the program, in minutes
 
 check: ## the tests that `make test` leaves out
 	@sh testcluster/needs.sh
-	@$(ALL_TESTS) -run '$(LONG_TESTS)' $(LONG_PACKAGES)
+	@$(ALL_TESTS) -run '$(LONG_TESTS)' ./testcluster $(LONG_PACKAGES)
 
 race: ## all tests with the race detector, which makes them several times slower
 	$(ALL_TESTS) -race -timeout 120m ./testcluster/... ./...
