@@ -71,7 +71,7 @@ const directionsMax = 10_000
 
 // showDirections wraps Unicode's invisible bidirectional control characters in a span. They can
 // make code look different from what a compiler reads. The style sheet shows their code point, and
-// confines their effect to the span. Those beyond directionsMax become U+FFFD.
+// confines their effect to the span. Marks beyond directionsMax become U+FFFD.
 func showDirections(rows string) string {
 	const first = '\xe2' // the first UTF-8 byte of each of these characters
 	var b strings.Builder

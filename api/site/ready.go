@@ -18,8 +18,8 @@ type Ready struct {
 	Burns   bool   // the first reader erases it
 	Expires int64  // Unix milliseconds; 0: never
 	Delete  string // action of the card's delete form; "": the page has its own delete form
-	// Encrypted marks a paste that was encrypted in a browser. Its link lacks the key, which the page's script
-	// adds if the address of the page has it.
+	// Encrypted marks a paste that was encrypted in a browser. The server writes its link without the key.
+	// If the page's URL contains the key, the page's script appends it to the link.
 	Encrypted bool
 	// Later is the link with which the author can delete the item later. Only an author without an account needs one.
 	Later string

@@ -9,8 +9,8 @@ import (
 )
 
 // Limits for slow clients. A transfer has no overall timeout, but it must make progress: every rateMin bytes
-// extend its deadline by a second. No pause may be longer than rateGrace. Each write of an answer gets extra
-// time, as much as its bytes take at rateMin.
+// extend its deadline by a second. No pause may be longer than rateGrace. A single write of a response may
+// take longer than that, by the time that its bytes need at rateMin.
 const (
 	rateMin   = 10 << 10 // bytes a second
 	rateGrace = 30 * time.Second

@@ -94,7 +94,7 @@ func (s *Service) openPart(ctx context.Context, part storage.CID, offset int64) 
 	return s.replicas.Open(ctx, part, offset, -1)
 }
 
-// inlineReader reads the bytes that a CID contains.
+// inlineReader reads content so small that it is embedded in its CID instead of being stored as a blob.
 type inlineReader struct{ rest []byte }
 
 func (r *inlineReader) Read(p []byte) (int, error) {

@@ -200,8 +200,8 @@ func reasonIf(applies bool, reason string) string {
 	return ""
 }
 
-// Content opens the content of one of the caller's items. The result must be closed. It counts no view.
-// It returns KindNotFound (not_found) if the account has no such item, or if its content is withheld.
+// Content opens the content of one of the caller's items, without counting a view. Close the result. The error
+// is KindNotFound (not_found) if the account has no such item, or if the item burns or was taken down.
 func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id string, version int64) (*content.Content, error) {
 	const op = "node.ItemContent"
 	if err := s.admit(ctx, op, c, kind); err != nil {

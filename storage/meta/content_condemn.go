@@ -35,9 +35,9 @@ func (s Settings) graceMillis() int64 { return s.DeletionGraceSeconds * 1000 }
 // a node's confirmation that it has stored a copy.
 func (s Settings) receiptMillis() int64 { return min(receiptMaxAge, s.graceMillis()/2) }
 
-// UnclaimedMillis returns how long a node keeps an unreferenced blob after it last received or
-// confirmed it. By then every receipt for the blob has expired, so no new reference can name it.
-// The time is 4/3 of a receipt's lifetime. The margin lets a slow upload confirm its copies again.
+// UnclaimedMillis returns how long a node keeps a blob that nothing references, counted from the last
+// receipt that it issued for it. A receipt proves that the node has a copy, and a new reference needs an
+// unexpired one. The time is 4/3 of a receipt's lifetime, so a slow upload can renew its receipts in time.
 func (s Settings) UnclaimedMillis() int64 { return s.receiptMillis() * 4 / 3 }
 
 // condemnedMillis returns how long the record of content is kept after a Condemn command has allowed its

@@ -31,7 +31,7 @@ type Object struct {
 
 	Traits ObjectTraits `cbor:"11,keyasint,omitzero"`
 
-	// Sequence numbers this version among all writes to its bucket. It is 0 for objects written before
+	// Sequence is the position of this version among all writes to its bucket. It is 0 for objects written before
 	// the bucket had versioning.
 	Sequence int64 `cbor:"12,keyasint,omitempty"`
 	Null     bool  `cbor:"13,keyasint,omitempty"` // written while versioning was suspended

@@ -33,10 +33,9 @@ type Options struct {
 	// restored it is called with nil, because any CID may have got a reference. It must
 	// not block. It may be nil.
 	OnCommitted func([]storage.CID)
-	// OnCondemned is called with the CIDs that nodes may erase after a batch of log
-	// entries, once readers can see the batch. After a snapshot was restored it is
-	// called with nil, because this may apply to any CID. It must not block. It may be
-	// nil.
+	// OnCondemned, if set, is called once a batch of log entries is visible to readers. It gets
+	// the CIDs that the batch has made erasable. After a snapshot was restored it gets nil,
+	// which means that any CID may have become erasable. It must not block.
 	OnCondemned func([]storage.CID)
 	// OnDiskSlow is called when a disk operation is slow, with its duration. It works like OnDiskSlow in
 	// storage.StoreOptions.

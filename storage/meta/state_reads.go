@@ -407,7 +407,7 @@ func (f *FSM) Nodes() []Node {
 	return all
 }
 
-// Node returns a member of the address book.
+// Node returns the record of the cluster member with this id, and whether there is one.
 func (f *FSM) Node(id storage.NodeID) (Node, bool) {
 	n, ok := f.state.Load().nodes[id]
 	return n, ok

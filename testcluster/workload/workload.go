@@ -45,7 +45,7 @@ const (
 	bucketClients       = 2   // clients of S3
 )
 
-// Clients are running clients. They upload, extend and delete content, deposit
+// Clients is a group of simulated users. They upload content, extend its lifetime and delete it, deposit
 // money, create and revoke keys, read, create and burn pastes, and use buckets of S3. A client that
 // gets no answer asks another node. Answers go into the history, and acknowledged
 // changes of content and balance into the journal.
