@@ -116,9 +116,8 @@ func TestEventsArrive(t *testing.T) {
 	waitUntil(t, "four events", h.has(func() bool { return len(h.got) == 4 }))
 
 	for _, n := range r.nodes {
-		if err := n.HandOver(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		// A leader that was just elected has heard from no voter yet.
+		waitUntil(t, "a change of the leader", func() bool { return n.HandOver(t.Context()) == nil })
 	}
 	for i := 5; i < 10; i++ {
 		put(i)

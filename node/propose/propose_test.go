@@ -230,25 +230,28 @@ func TestUnknownOutcomesAreTriedAgain(t *testing.T) {
 // carried out.
 func TestOutcomeIsTold(t *testing.T) {
 	t.Parallel()
-	p, l := openProposer(t)
-	short := func() (context.Context, context.CancelFunc) {
-		return context.WithTimeout(t.Context(), 100*time.Millisecond)
-	}
-	ctx, cancel := short()
-	defer cancel()
-	l.elect("", 1)
-	if _, err := p.Propose(ctx, meta.Header{}, meta.Tick{}); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "no_leader" {
-		t.Errorf("without a leader: %v", err)
-	}
-	l.elect("self", 2)
-	l.mu.Lock()
-	l.before = func(int) error { return &storage.Error{Op: "test", Kind: storage.KindUnknown} }
-	l.mu.Unlock()
-	ctx, cancel = short()
-	defer cancel()
-	if _, err := p.Propose(ctx, meta.Header{}, meta.Tick{}); storage.KindOf(err) != storage.KindUnknown {
-		t.Errorf("with answers lost: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		p, l := openProposer(t)
+		// The deadline falls between two attempts. During an attempt the outcome is always unknown.
+		short := func() (context.Context, context.CancelFunc) {
+			return context.WithTimeout(t.Context(), 4*RetryPause+RetryPause/2)
+		}
+		ctx, cancel := short()
+		defer cancel()
+		l.elect("", 1)
+		if _, err := p.Propose(ctx, meta.Header{}, meta.Tick{}); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "no_leader" {
+			t.Errorf("without a leader: %v", err)
+		}
+		l.elect("self", 2)
+		l.mu.Lock()
+		l.before = func(int) error { return &storage.Error{Op: "test", Kind: storage.KindUnknown} }
+		l.mu.Unlock()
+		ctx, cancel = short()
+		defer cancel()
+		if _, err := p.Propose(ctx, meta.Header{}, meta.Tick{}); storage.KindOf(err) != storage.KindUnknown {
+			t.Errorf("with answers lost: %v", err)
+		}
+	})
 }
 
 // TestLeaderChangeFreesPacks checks that a pack for a dead leader is sent to the new
