@@ -36,8 +36,8 @@ func New(s *node.Service) node.Handlers {
 	return node.Handlers{Public: public, Admin: adminRoutes(s, public.before(byAPI, hashbin.WriteError))}
 }
 
-// root routes each request of the public port to one of the HTTP APIs or to one of the node's own
-// routes.
+// root is the router of the public port. It passes each request to one of the HTTP APIs, or to a
+// route of the node itself, such as a health check.
 type root struct {
 	dialects  []dialect                   // the first that accepts a request serves it
 	count     func(r *http.Request) error // counts a request against the rate limit of its client's address
@@ -50,11 +50,12 @@ type dialect struct {
 	claims func(r *http.Request) bool // reports whether this API owns the id in a shared path; may be nil
 	serve  func(w http.ResponseWriter, r *http.Request)
 	fail   func(w http.ResponseWriter, r *http.Request, err error)
-	// strangers is the API's name in the log. If it is set, root.ServeHTTP rate-limits requests by
-	// client address. It is "" for APIs that apply this limit themselves.
+	// strangers, if not empty, makes root.ServeHTTP rate-limit this API's requests by client address. Its value
+	// is the API name that is logged for a refused request. It is empty for APIs that apply the limit themselves.
 	strangers string
-	// keys is true if the API accepts keys in headers. root.ServeHTTP then does not rate-limit requests
-	// with a known key. The API counts them against the limit of the key, or else with [web.CountStranger].
+	// keys is true if the API accepts API keys in headers. root.ServeHTTP then exempts requests
+	// with a known key from the rate limit per client address. The API itself must rate-limit those
+	// requests: by key if it accepts the key, and otherwise by address, with [web.CountStranger].
 	keys bool
 }
 
@@ -145,8 +146,8 @@ func isJSONBin(path string) bool {
 	return first == "v3"
 }
 
-// isPaste69 reports whether a path belongs to Paste69. Paste69 has every path at the root except
-// the paths of the other HTTP APIs, the node's own routes, and content by its CID.
+// isPaste69 reports whether a path belongs to the Paste69 API. That API gets every path except those of
+// the other HTTP APIs, the node's own routes (such as health checks), and content downloads at /<CID>.
 func isPaste69(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	switch first {
@@ -205,8 +206,8 @@ func healthRoutes(s *node.Service, render func(node.Health) any) map[string]plai
 	}
 }
 
-// adminRoutes returns the handler of the admin port, which only the operator's network may reach.
-// Only the operator's endpoints need authentication, because they can change things.
+// adminRoutes returns the handler of the admin port, which must be reachable only from the operator's network.
+// Metrics, profiles and health checks need no authentication. /api/admin/ does, because it can change state.
 func adminRoutes(s *node.Service, api http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/admin/", api)

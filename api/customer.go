@@ -66,9 +66,9 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 	return with, leave, nil
 }
 
-// placed returns a copy of r whose context holds the customer and the request's slot in the
-// concurrency limit. The argument `own` frees that slot. The result `leave` frees whichever slot
-// the request holds when it is called, because customers.Become may swap the slot.
+// placed returns a copy of r whose context records who sent the request and which concurrency slot
+// it occupies. The argument `own` releases that slot. customers.Become may later move the request
+// to another slot, so the returned function `leave` releases whichever slot is current.
 func placed(r *http.Request, who share.Customer, own func()) (with *http.Request, leave func()) {
 	at := &place{leave: own}
 	return r.WithContext(context.WithValue(share.WithCustomer(r.Context(), who), placeKey{}, at)), func() { at.leave() }
@@ -88,14 +88,15 @@ func (c *customers) knownKey(r *http.Request) (account string, isOperator bool) 
 	return "", false
 }
 
-// place is the slot of an open request in its customer's concurrency limit. Only the goroutine of the request uses it.
+// place is the concurrency slot that a request in flight occupies in the limit of its account or
+// client address. Only the request's goroutine uses it.
 type place struct{ leave func() }
 
 type placeKey struct{}
 
-// Become moves an open S3 request from the concurrency limit of its client's address to the limit
-// of an account. The account is known only after the signature of the request or of its form was
-// checked. If the account has too many open requests, the error is KindRateLimited.
+// Become makes an S3 request in flight count against the concurrency limit of an account instead of that of the
+// client's address. An S3 request starts under its address, because the account is unknown until the signature
+// (of the request or its form) is verified. If the account is at its limit, the error is KindRateLimited.
 func (c *customers) Become(r *http.Request, account string) (*http.Request, error) {
 	at, ok := r.Context().Value(placeKey{}).(*place)
 	if !ok {
@@ -123,12 +124,11 @@ func (c *customers) count(who share.Customer, limit int64, scope string) (leave 
 	return leave, nil
 }
 
-// networkMax limits how many requests without a key one IPv6 network may have open.
+// networkMax limits the concurrent requests from one IPv6 network that carry no API key.
 const networkMax = requestsMax / 4
 
-// secretsOf returns the values of all headers in which any of the HTTP APIs accepts a key. It
-// ignores keys in the query or the body, so a request with a key there counts for its client's
-// address.
+// secretsOf returns the values of all headers that can carry an API key, for any of the HTTP APIs. It ignores
+// keys in the query or the body, so such requests count against the concurrency limit of the client's address.
 func secretsOf(h http.Header) []string {
 	var found []string
 	if _, secret, ok := strings.Cut(h.Get("Authorization"), " "); ok {

@@ -36,8 +36,8 @@ type front struct {
 	logger  *slog.Logger
 	numbers *numbers
 	places  chan struct{}
-	// isQuick reports whether a request is answered at once, from memory, and so needs no slot in
-	// f.places. If it is nil, all requests need a slot.
+	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
+	// bypass the semaphore f.places, which limits concurrent requests. If isQuick is nil, no request bypasses it.
 	isQuick func(*http.Request) bool
 	// enter limits how many requests one account or one client address may have open. If it is nil, as
 	// on the admin port, there is no such limit.
@@ -53,8 +53,8 @@ func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	}
 }
 
-// before returns a copy of f that wraps another handler, next. Both count their requests in the
-// same metrics and against the same limit, requestsMax.
+// before returns a copy of the middleware f that wraps a different handler, next. The copy shares
+// f's metrics and f's limit on concurrent requests (requestsMax).
 func (f *front) before(next http.Handler, render web.ErrorFunc) *front {
 	other := *f
 	other.next, other.render, other.enter = next, render, nil
@@ -96,8 +96,8 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.next.ServeHTTP(sent, own)
 }
 
-// admit takes one of the node's request slots, and one slot in the limit of the request's account
-// or client address. The result `leave` frees both.
+// admit counts a request against two concurrency limits: the node's overall limit, and the limit of
+// the request's account or client address. Calling the returned function `leave` releases both slots.
 func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err error) {
 	if f.isQuick != nil && f.isQuick(r) {
 		return r, func() {}, nil
@@ -153,7 +153,7 @@ func (f *front) trap(panicked any, sent *web.Response, r *http.Request, rec *web
 	return false
 }
 
-// RequestLine is the message of the log line about a request.
+// RequestLine is the slog message of each entry in the access log.
 const RequestLine = "request"
 
 // log writes one line for a request to the node's own log. It logs a path only if the route

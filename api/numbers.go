@@ -39,8 +39,8 @@ func newNumbers(r *prometheus.Registry) *numbers {
 	return n
 }
 
-// methods are the HTTP methods that may be the value of a label. Clients can send any word, and
-// each would become a new time series.
+// methods are the HTTP methods that may appear as a label value in the metrics. The list is fixed
+// because a client can send any word as its method, and each new word would create a new time series.
 var methods = []string{
 	http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions,
 }

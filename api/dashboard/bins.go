@@ -14,7 +14,8 @@ import (
 	"ringbin/storage"
 )
 
-// collectionsMax is how many collections the list of bins covers. It shows the newest bins of each.
+// collectionsMax is the maximum number of collections on the page that lists JSON bins. The page
+// shows the newest bins of each collection.
 const collectionsMax = 50
 
 type shelf struct {
@@ -120,8 +121,8 @@ func (d *Dashboard) saveBin(v *forms.Visit) error {
 	return placed(record, err)
 }
 
-// placed locates a JSON syntax error for the user. If err is not nil and record is malformed, it
-// returns an error with the line and column. Otherwise it returns err.
+// placed improves the error of a failed save. If err is not nil and record is malformed JSON, it
+// returns an error that gives the line and column of the syntax error. Otherwise it returns err.
 func placed(record []byte, err error) error {
 	fault, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(record, new(json.RawMessage)))
 	if err == nil || !bad {

@@ -37,13 +37,14 @@ func (d *Dashboard) createBucket(v *forms.Visit) error {
 
 func bucketPath(name string) string { return site.DashboardPath + "/buckets/" + url.PathEscape(name) }
 
-// bucket is a bucket on a page.
+// bucket wraps an S3 bucket to add methods for the page templates.
 type bucket struct{ objects.Bucket }
 
 // Keeps reports whether the bucket keeps the old versions of files.
 func (b bucket) Keeps() bool { return b.Versioning == objects.VersionsEnabled }
 
-// place is a folder of a bucket. It covers the object keys that begin with the prefix Folder, up to the next slash.
+// place describes the bucket folder that a page shows, with links to its parents and subfolders.
+// Folder is the key prefix that the objects in the folder share.
 type place struct {
 	Folder  string
 	Here    string   // the last part of Folder; at the top level, the name of the bucket
@@ -53,13 +54,13 @@ type place struct {
 
 type folder struct{ Name, Path string }
 
-// folderPath returns the path of a folder on the page that shows its bucket.
+// folderPath returns the URL path and query that open the folder with the given key prefix on a bucket's page.
 func folderPath(page, prefix string) string {
 	return page + "?" + url.Values{"folder": {prefix}}.Encode()
 }
 
-// placeIn returns a folder with links to its parents and subfolders. The argument `page` is the URL
-// path of all these links, which differ only in their query.
+// placeIn describes the bucket folder with the given key prefix, with links to its parents and
+// subfolders. All the links have the URL path in the argument `page`, and differ only in their query.
 func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) place {
 	at := func(prefix, name string) folder { return folder{name, v.Path(folderPath(page, prefix))} }
 	p := place{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(lastName(prefix), "/"), bucket)}

@@ -48,9 +48,9 @@ func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// Only a logged-in user can make a note (a paste with a password or burn after reading). The page's
-	// script sends note=0 in the query for a plain paste. Without that hint the body is read twice,
-	// because the options may come after the text.
+	// A paste with a password or burn after reading is stored as a "note", which requires a login. So the
+	// form is a plain paste if the user is anonymous, or if the page's script says so with note=0.
+	// Otherwise we read the body twice, first to find these options, because they may come after the text.
 	if user.Account == "" || r.URL.Query().Get("note") == "0" {
 		return d.s.CreatePaste(w, r, user)
 	}

@@ -43,13 +43,13 @@ type APIs struct {
 	// ShareFolder lets everybody read the files of a bucket whose names begin with folder. If
 	// shared is false, it withdraws that access.
 	ShareFolder func(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error
-	// Upload carries out an operation of the S3 API that uploads an object. It answers the request unless it
-	// returns an error.
+	// Upload handles an S3 request that uploads an object or a part of one. On success it writes
+	// the response. On failure it returns an error and leaves the response to the caller.
 	Upload func(w http.ResponseWriter, r *http.Request, c accounts.Caller, bucket, key string) error
 	// StoreFile stores a file of a form in a bucket. If replace is false, it fails if the object exists.
 	StoreFile func(r *http.Request, c accounts.Caller, bucket, key string, file *fields.Field, replace bool) error
-	// SignedURL returns a URL under which everybody can read an object for some time. key is the id of the access key
-	// that signs it, and base the URL of the site.
+	// SignedURL returns a presigned URL with which anybody can read an object until the given lifetime
+	// is over. key is the id of the S3 access key that signs the URL, and base is the URL of the site.
 	SignedURL func(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error)
 }
 
@@ -77,7 +77,8 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		panic(err) // the templates are part of the program
 	}
 	d := &Dashboard{s: services{s, apis}, logins: site.Logins{Accounts: s.Accounts}, code: highlight.New(highlight.TimeMax)}
-	// Size limits of forms. URL encoding turns a byte of a file name into up to 5 bytes, and a quote in JSON into 3.
+	// Body size limits for two forms: the file names ticked on a folder page, and a bin's JSON record. Both allow
+	// for URL encoding, which expands a byte of a file name to at most 5 bytes, and a byte of JSON to at most 3.
 	ticks := func() int64 { return filesPerPage*5<<10 + 64<<10 }
 	record := func() int64 { return 3*s.Settings().JSONBin.RecordMaxBytes + 64<<10 }
 	d.Handler = forms.New(forms.Options{

@@ -19,7 +19,7 @@ type filePage struct {
 	Ready      site.Ready  // the card with the link to share; only for uploads
 }
 
-// extension is an offer to keep an upload for some days more.
+// extension is an offer to keep an upload for additional days, and its price.
 type extension struct {
 	Days  int
 	Cents int64
@@ -111,9 +111,10 @@ func (d *Dashboard) keepFile(v *forms.Visit) error {
 	return err
 }
 
-// chosenExpiry reads the form "Keep it for". It returns nil if the form changes nothing. The callback
-// `present` returns the item's current expiry in Unix milliseconds, or 0 for never. An earlier expiry
-// must be confirmed: the visitor sends the form again, with the same choice in the field "sooner".
+// chosenExpiry returns the new expiry that the user chose for an item, or nil if the user chose
+// none. If it is earlier than the current expiry, chosenExpiry returns an error that asks for
+// confirmation. The user confirms by resending the form with the same choice in the field "sooner".
+// The callback `present` returns the current expiry in Unix milliseconds, or 0 for never.
 func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry, error) {
 	chosen := v.Field("expires_in")
 	if chosen == "" {

@@ -43,7 +43,7 @@ func (p *folderPage) Everybody() bool { return p.Open != "" && !p.Blocked && (p.
 // Searched returns the largest number of object names that a search reads.
 func (*folderPage) Searched() int64 { return objects.SearchedMax }
 
-// row is a file, or a folder below the one that the page shows.
+// row is one line in the listing of a folder: a file or a subfolder.
 type row struct {
 	objects.Entry
 
@@ -138,8 +138,8 @@ func (d *Dashboard) bucket(v *forms.Visit) error {
 	return v.Show("bucket", b.Name, &page)
 }
 
-// entries returns the files and folders of a page. When sorted by name, they come straight from the
-// index, so the size of the folder does not matter. Any other order reads all names of the folder.
+// entries returns the files and subfolders for one page of a folder listing. In the default order, by name,
+// it reads only that page from the index. For a search or any other order it must scan the whole folder.
 func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order, page *folderPage) (all []objects.Entry, err error) {
 	if o.Sort != "" || o.Reverse || o.Search != "" {
 		all, total, cut, err := d.s.Objects.Search(v.R.Context(), v.Caller, bucket, prefix, o)
@@ -167,8 +167,8 @@ func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order
 	return all, nil
 }
 
-// nextPage returns the path of the next page. It keeps the names in the query unchanged, including
-// spaces at their ends.
+// nextPage returns the link to the next page: the current URL, with the query parameter `name` set
+// to value. All other parameters keep their exact values, including leading and trailing spaces.
 func nextPage(v *forms.Visit, name, value string) string {
 	query := v.R.URL.Query()
 	query.Set(name, value)

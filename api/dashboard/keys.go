@@ -70,7 +70,7 @@ type keysPage struct {
 	API     string // the API of the key in Fresh, and the choice that is preselected
 }
 
-// Chosen returns the choice that is ticked.
+// Chosen returns the kind of key that is preselected in the form for new keys.
 func (p keysPage) Chosen() string {
 	if slices.ContainsFunc(p.Choices, func(c keyChoice) bool { return c.API == p.API }) {
 		return p.API
@@ -93,7 +93,7 @@ type keyRow struct {
 // Master reports whether the key is the account's master key.
 func (k keyRow) Master() bool { return k.Kind == accounts.KindMasterKey }
 
-// Badge returns a short word for the kind of the key.
+// Badge returns the short label, such as "S3", that shows the kind of the key in a list.
 func (k keyRow) Badge() string {
 	return cmp.Or(map[accounts.KeyKind]string{
 		accounts.KindHashBinKey: "ALL", accounts.KindPaste69Key: "TXT", accounts.KindMasterKey: "JSON",
@@ -206,7 +206,7 @@ func (d *Dashboard) renameKey(v *forms.Visit) error {
 	return d.s.Accounts.RenameKey(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("name"))
 }
 
-// replaceKey gives the account a new master key in place of the old one. The next page shows it once.
+// replaceKey replaces the account's master key by a new one. The next page shows the new secret, only that one time.
 func (d *Dashboard) replaceKey(v *forms.Visit) error {
 	old, err := d.findKey(v)
 	if err != nil {

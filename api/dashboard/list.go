@@ -15,8 +15,8 @@ import (
 // perPage is the number of items on a page of a list.
 const perPage = 50
 
-// mixedPagesMax limits the pages of the list that mixes pastes, notes and uploads, because building
-// one page reads all pages before it. A list of only one kind of item has no such limit.
+// mixedPagesMax is the highest page number of a list that is sorted in memory, such as the combined list
+// of pastes, notes and uploads. The limit exists because building page n reads all the pages before it.
 const mixedPagesMax = 40
 
 type filesPage struct {
@@ -42,7 +42,7 @@ func order(v *forms.Visit) lists.Order {
 	return o
 }
 
-// paged fills in the numbers of the pages before and after this one.
+// paged sets the pagination fields: the total number of items, and the current, previous and next page numbers.
 func (p *filesPage) paged(o lists.Order, total int) {
 	p.Total, p.Page = total, o.Page
 	if o.Page*o.Limit < total {
@@ -87,8 +87,8 @@ func (d *Dashboard) files(v *forms.Visit) error {
 	return v.Show("files", "Files and pastes", page)
 }
 
-// mixed fills a page that must be sorted in memory, because no index has its order. It serves the
-// combined list of pastes, notes and uploads, or a list of uploads that is searched or sorted.
+// mixed fills one page of a list that must be sorted in memory, because no index provides its order. That
+// applies to the combined list of pastes, notes and uploads, and to searched or sorted lists of uploads.
 func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
 	uploads, more, err := d.uploads(v)
@@ -119,8 +119,8 @@ func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error 
 	return nil
 }
 
-// withPastes returns three lists: the pastes and the notes, each up to the end of the requested
-// page, and the uploads. total counts the items on all pages.
+// withPastes returns three lists for the caller to merge: the user's pastes, the user's notes, and the given uploads.
+// It reads pastes and notes from the first page through the requested one. total is the full count of all three.
 func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []thing) (kinds [][]thing, total int, err error) {
 	o.Page, o.Limit = 1, o.Page*o.Limit
 	p, pasteCount, err := d.s.Pastes.List(v.R.Context(), v.Caller, o)

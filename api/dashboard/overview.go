@@ -15,12 +15,12 @@ import (
 const (
 	latestMax = 6
 	endingMax = 5
-	// endingCounted limits the count of items that expire soon: at most this many pastes, notes and links each.
+	// endingCounted is how many pastes, notes and links (each) the overview reads to count those that expire soon.
 	endingCounted = 100
 	dayMillis     = 24 * 60 * 60 * 1000
 	weekMillis    = 7 * dayMillis
 	clickDays     = 30
-	// clickedMax is how many short links the chart of clicks adds up: those with the most clicks.
+	// clickedMax is how many short links the overview's click chart includes. It takes the most clicked ones.
 	clickedMax = 100
 	keysShown  = 5
 )

@@ -16,8 +16,8 @@ import (
 // deletedMax is how many files one request deletes. If more are selected, the page asks the user to delete again.
 const deletedMax = 100_000
 
-// createFolder makes an object whose name ends with a slash, as other clients of S3 do. It keeps the folder in
-// existence while there is nothing in it.
+// createFolder creates a folder as other S3 clients do: it stores an empty object whose key ends
+// with a slash. This placeholder makes the folder appear in listings even when it has no files.
 func (d *Dashboard) createFolder(v *forms.Visit) error {
 	name := strings.Trim(v.Field("name"), "/")
 	if name == "" {
@@ -85,8 +85,8 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.Count(deletedMax))}
 }
 
-// moveSelected moves the ticked files and folders into the folder in the field "to". If that name
-// is not empty and does not end with a slash, it renames the single ticked item instead.
+// moveSelected moves the ticked files and folders to the destination in the form field "to". A destination that
+// is empty or ends with a slash is a folder. Any other destination is the new name of a single ticked item.
 func (d *Dashboard) moveSelected(v *forms.Visit) error {
 	invalid := func(text string) error {
 		return &storage.Error{Op: "dashboard.moveSelected", Kind: storage.KindInvalid, Text: text}

@@ -32,7 +32,7 @@ type thing struct {
 	Expires int64 // 0: never
 }
 
-// Badge returns a short word for the type of a thing.
+// Badge returns the short label, such as "LINK" or "PDF", that shows the item's type in a list.
 func (t thing) Badge() string {
 	switch t.Kind {
 	case kindLink:
@@ -45,7 +45,7 @@ func (t thing) Badge() string {
 	return badgeOf(t.Name, "FILE")
 }
 
-// badgeMax is the number of letters that fit into a badge.
+// badgeMax is the maximum length of a badge, the short file type label (such as "PDF") beside an item in a list.
 const badgeMax = 4
 
 // badgeOf returns the extension of a file name in capitals. If the extension is missing or too
@@ -58,7 +58,7 @@ func badgeOf(name, otherwise string) string {
 	return strings.ToUpper(extension)
 }
 
-// Kinds of things.
+// Kinds of items that a user can own. They are the values of thing.Kind.
 const (
 	kindPaste  = "paste"
 	kindNote   = "note"
@@ -119,7 +119,7 @@ func ofBin(v *forms.Visit, b bins.Bin) thing {
 	}
 }
 
-// things converts each item of a list to a thing, with the function `of`.
+// things converts items to the dashboard's common list entry type, thing, by calling the function `of` on each.
 func things[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) thing) []thing {
 	all := make([]thing, len(items))
 	for i, item := range items {
@@ -161,7 +161,8 @@ func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error
 	return k, nil
 }
 
-// uploadsMax limits how many uploads are read for the overview and for the combined list. The newest are read.
+// uploadsMax is how many of an account's newest uploads are loaded for the overview page and for
+// the combined list of pastes, notes and uploads.
 const uploadsMax = 1000
 
 // uploads returns the caller's uploads, the newest first. The result `more` is true if the list was
@@ -183,13 +184,13 @@ func (d *Dashboard) uploads(v *forms.Visit) (all []thing, more bool, err error) 
 	return all, true, nil
 }
 
-// newest returns the n things that were made last.
+// newest returns the n most recently created items, the newest first.
 func newest(all []thing, n int) []thing {
 	sorted := slices.SortedFunc(slices.Values(all), func(a, b thing) int { return cmp.Compare(b.Created, a.Created) })
 	return sorted[:min(n, len(sorted))]
 }
 
-// ending returns the things that expire at or before the time `until`, the earliest first.
+// ending returns the items that expire at or before the time `until`, the earliest first.
 func ending(all []thing, until int64) []thing {
 	soon := slices.DeleteFunc(slices.Clone(all), func(t thing) bool { return t.Expires == 0 || t.Expires > until })
 	slices.SortFunc(soon, func(a, b thing) int { return cmp.Compare(a.Expires, b.Expires) })

@@ -57,8 +57,9 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	return web.WriteJSON(v.W, http.StatusOK, answer)
 }
 
-// readUpload reads a form up to its file. The page's script adds two fields. "cents" is the price that the user
-// saw, and caps the cost. "call" is an idempotency key, so that a retry after a lost answer is not charged again.
+// readUpload parses an upload form and stops at the file part, which it returns unread. The page's
+// script adds two fields. "cents" is the price that the user saw, and caps the cost. "call" is an
+// idempotency key, so that a retry after a lost response is not charged again.
 func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
 	const op = "dashboard.readUpload"
 	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))

@@ -86,7 +86,7 @@ func (d *Dashboard) versions(v *forms.Visit) error {
 	return v.Show("versions", "Old versions", page)
 }
 
-// versionOf returns the version that a form is about.
+// versionOf returns the bucket, key and version id of the object version that the submitted form refers to.
 func versionOf(v *forms.Visit) (objects.Name, error) {
 	n := objects.Name{Bucket: v.Params.ByName("name"), Key: decodedName(v.Field("key")), Version: v.Field("version")}
 	if !objects.IsVersionID(n.Version) {
@@ -155,7 +155,7 @@ func (d *Dashboard) eraseVersion(v *forms.Visit) error {
 	return err
 }
 
-// lockVersion locks a version until the end of a day (UTC).
+// lockVersion sets an S3 object lock on a version. The lock lasts through the date in the form field "until" (UTC).
 func (d *Dashboard) lockVersion(v *forms.Visit) error {
 	n, err := versionOf(v)
 	if err != nil {

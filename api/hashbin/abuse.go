@@ -11,8 +11,8 @@ import (
 	"ringbin/node/state"
 )
 
-// shownJSON describes the paste, short link or content behind a link. Members that do not apply
-// are null.
+// shownJSON describes, for the operator's abuse endpoints, what a URL on this site points to: a
+// paste, a short link or uploaded content. Members that do not apply are null.
 type shownJSON struct {
 	Link    string  `json:"link"` // path
 	Kind    string  `json:"kind"`
@@ -44,7 +44,7 @@ func stampOrNull(ms int64) *string {
 	return new(stamp(ms))
 }
 
-// takeDown takes down the content or short link behind a link, or allows it again.
+// takeDown blocks the content or short link at the URL in the request's "link". If "block" is false, it unblocks it.
 func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {

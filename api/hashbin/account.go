@@ -281,7 +281,7 @@ const (
 	monthsMax   = 1216
 )
 
-// retention returns the number of days for which a price query asks.
+// retention returns the retention period, in days, that a price query specifies in either days or months.
 func retention(op string, q priceQuery) (int, error) {
 	switch {
 	case q.months != nil && q.days != nil:

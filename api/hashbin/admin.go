@@ -23,7 +23,7 @@ type accountJSON struct {
 	Created      string `json:"created"`
 }
 
-// Roles of an account in PasteWizard.
+// Roles that an account can have in the PasteWizard API.
 const (
 	roleUser  = "user"
 	roleAdmin = "admin"
@@ -290,8 +290,8 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 	return d.writeSettings(w, s)
 }
 
-// toInt converts an optional setting to int. It clamps v to the range from -1 to 1<<30. Both bounds
-// are invalid values for the settings that are read with toInt, so a clamped value is refused.
+// toInt converts an optional setting from int64 to int. To avoid overflow it clamps the value to [-1,
+// 1<<30]. Neither bound is a valid setting, so validation still rejects a value that was clamped.
 func toInt(v *int64) *int {
 	if v == nil {
 		return nil

@@ -25,8 +25,8 @@ func (d *dialect) read(w http.ResponseWriter, r *http.Request, p httprouter.Para
 	return d.serve(w, r, cid, "")
 }
 
-// readRoot serves content at /CID, as 256t, the specification of HashBin's content identifiers,
-// requires. An extension after the CID only sets the Content-Type. A malformed name gives 404.
+// readRoot serves content at the path /<CID>, as the specification of content identifiers (named "256t")
+// requires. A file extension after the CID only sets the Content-Type. A malformed CID or extension gives 404.
 func (d *dialect) readRoot(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	name, ext, dotted := strings.Cut(p.ByName("file"), ".")
 	cid, err := storage.ParseCID(name)
@@ -36,7 +36,8 @@ func (d *dialect) readRoot(w http.ResponseWriter, r *http.Request, p httprouter.
 	return d.serve(w, r, cid, ext)
 }
 
-// serve sends content. An extension replaces the stored Content-Type.
+// serve sends the content with the given CID. If the file extension ext is not empty, it determines
+// the Content-Type, overriding the stored one.
 func (d *dialect) serve(w http.ResponseWriter, r *http.Request, cid storage.CID, ext string) error {
 	c, err := d.s.Content.Content(r.Context(), cid)
 	if err != nil {
@@ -156,8 +157,8 @@ func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 	got, again, err := d.s.Content.Extend(r.Context(), c, cid, days, idem)
 	if err != nil {
 		if e, ok := errors.AsType[*storage.Error](err); ok && e.Field == "days" && !in.Has("days") {
-			// The error is about the days, but the client sent additional_months. So the new error
-			// names additional_months.
+			// Extend reports the error for the field "days", but the client sent
+			// "additional_months" instead. Report it under the name that the client used.
 			return storage.Invalid(e.Op, e.Code, "additional_months", fmt.Sprint(e.Details["days"]))
 		}
 		return err

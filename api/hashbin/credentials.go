@@ -22,8 +22,8 @@ type credentialJSON struct {
 	Created  string           `json:"created"`
 	Expires  *string          `json:"expires"`   // null: never
 	LastUsed *string          `json:"last_used"` // a day; null: never
-	// CreatedWith is the id of the key that created this one or opened this login; null
-	// if the operator created it, or if that is not known.
+	// CreatedWith is the id of the key that was used to create this key or to start this login. It
+	// is null if the operator created the key, or if the origin is unknown.
 	CreatedWith *string `json:"created_with"`
 }
 
@@ -70,8 +70,8 @@ func (d *dialect) revokeCredentialOf(w http.ResponseWriter, r *http.Request, p h
 	return d.revokeCredential(w, r, c, p.ByName("id"), p.ByName("credential"))
 }
 
-// createdKeyJSON describes a key that was created with the key that is being revoked. The created
-// key stays valid unless the request asks to revoke it, too.
+// createdKeyJSON appears in the response to revoking a key. It describes another key that was
+// created using the revoked one. Such keys stay valid unless the request asks to revoke them, too.
 type createdKeyJSON struct {
 	ID        string           `json:"id"`
 	AccountID string           `json:"account_id"`

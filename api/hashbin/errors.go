@@ -117,8 +117,8 @@ func describe(err error) (int, errorBody) {
 		return http.StatusInternalServerError, newBody("internal_error", "", nil)
 	}
 	if e.Kind == storage.KindForbidden {
-		// This API has no status 403. So content that was taken down is reported as an invalid
-		// X-Content-Hash.
+		// Here KindForbidden means that the operator has taken the content down. The HashBin API never uses
+		// status 403, so report it as a 400 for the header X-Content-Hash, which names the content.
 		return http.StatusBadRequest, newBody("invalid_header", "This content is refused", map[string]any{
 			"field": "X-Content-Hash", "X-Content-Hash": "names content that was taken down",
 		})

@@ -16,9 +16,9 @@ import (
 
 const oneEscapedValue = "one value, with %25 for a percent sign"
 
-// queryText returns a query parameter. It returns an error if the parameter is repeated or badly
-// escaped. URL.Query would silently drop a badly escaped filename, and a request to delete one file
-// would then delete all files with the same content.
+// queryText returns a query parameter, or an error if it is repeated or badly escaped. URL.Query is
+// unsafe here, because it silently drops a badly escaped parameter. A delete request that loses its
+// filename in that way would delete every file with the same content instead of one.
 func queryText(r *http.Request, name string) (text string, sent bool, err error) {
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		key, value, _ := strings.Cut(pair, "=")
@@ -33,7 +33,7 @@ func queryText(r *http.Request, name string) (text string, sent bool, err error)
 	return text, sent, nil
 }
 
-// namedJSON holds the members that the answer to an upload has only if a filename was stored.
+// namedJSON holds the extra members of the response to an upload that was stored under a filename.
 type namedJSON struct {
 	Filename string `json:"filename,omitempty"`
 	Former   string `json:"former_cid,omitempty"` // the content that had the filename before
@@ -55,7 +55,7 @@ type ownItemJSON struct {
 	More     bool   `json:"more_filenames,omitempty"`
 }
 
-// answerItems answers a page of the caller's uploads.
+// answerItems responds with one page of the list of the caller's uploads.
 func answerItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[content.Reference], error)) error {
 	items, next, err := listed(r, read, func(ref content.Reference) ownItemJSON {
 		return ownItemJSON{newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}

@@ -87,7 +87,7 @@ func (f *formBody) next() (*fields.Field, error) {
 	return part, nil
 }
 
-// field reads a part other than the content. Only retention_months has an effect.
+// field reads a form part other than the content. It records retention_months and ignores all other fields.
 func (f *formBody) field(part *fields.Field) error {
 	b, err := io.ReadAll(io.LimitReader(part.Value, fields.ValueMax+1))
 	switch {
@@ -152,8 +152,8 @@ func (f *formBody) finish() error {
 	}
 }
 
-// formFault returns the error for a form that is malformed or ends early. It does not
-// wrap err: callers would take an io.EOF in it for the end of the content.
+// formFault returns the error for a form that is malformed or truncated. It copies the text of err instead
+// of wrapping it, because callers would mistake a wrapped io.EOF for the normal end of the content.
 func formFault(err error) error {
 	return &storage.Error{Op: "hashbin.form", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
 }

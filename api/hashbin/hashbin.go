@@ -30,8 +30,8 @@ type dialect struct {
 	adminPort bool
 }
 
-// New returns the routes of HashBin: content at the root, and all paths below /api/ that no other
-// API has. It also answers unknown paths.
+// New returns the router of the HashBin API. It serves content at /<CID>, and the paths under /api/
+// that belong to no other API. It also answers requests for unknown paths.
 func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
 	rt := web.NewRouter(accounts.APIHashBin, WriteError, d.options)
@@ -120,8 +120,7 @@ func allowAnyOrigin(h web.Handler) web.Handler {
 	}
 }
 
-// Header values that all answers share, which saves an allocation for each of them. They must not
-// be changed.
+// Header values that all responses share, to avoid allocating them per response. They must not be modified.
 var (
 	anyOrigin = []string{"*"}
 	exposed   = []string{"Content-Length, Content-Range, ETag, X-Request-Id"}

@@ -32,7 +32,8 @@ const (
 
 const opImport = "hashbin.importItem"
 
-// languageName is what PasteWizard accepts as the language of a note. An import may leave it out.
+// languageName matches the syntax highlighting language of an imported note. It follows the rule of
+// the PasteWizard API, which creates notes, but also accepts the empty string.
 var languageName = regexp.MustCompile(`^[A-Za-z0-9+#._-]{0,32}$`)
 
 // quotaJSON is one quota of an account.
@@ -199,7 +200,7 @@ func describeContent(in *moving.Incoming, text *naming.UTF8) error {
 	return nil
 }
 
-// textWriter makes a naming.UTF8 an io.Writer.
+// textWriter adapts the UTF-8 validator naming.UTF8 to io.Writer.
 type textWriter struct{ text *naming.UTF8 }
 
 // Write implements io.Writer.

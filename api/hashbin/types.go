@@ -6,10 +6,10 @@ import (
 	"ringbin/api/web"
 )
 
-// extensionMax is the longest extension after a CID, in bytes.
+// extensionMax is the maximum length in bytes of the file extension in a content URL, /<CID>.<extension>.
 const extensionMax = 16
 
-// typeLists maps media types to extensions. Each text is a media type followed by its extensions.
+// typeLists lists the known file extensions. Each string is a media type followed by its extensions.
 var typeLists = []string{
 	"text/plain txt log", "text/html html htm", "text/css css", "text/csv csv", "text/markdown md", "text/javascript js mjs",
 	"application/json json map", "application/xml xml", "application/yaml yaml yml", "application/toml toml",

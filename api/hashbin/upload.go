@@ -65,8 +65,8 @@ func (d *dialect) isPlain(r *http.Request) bool {
 		d.s.Settings().HashBin.PlainUploads
 }
 
-// plainBody is the body of an upload without X-Content-Hash and X-Retention-Days. If the body is
-// empty, Read returns the error for the missing headers, because the request is probably a mistake.
+// plainBody wraps the body of an upload that lacks the headers X-Content-Hash and X-Retention-Days. If the body turns
+// out to be empty too, the request is probably a mistake, so Read fails with the error for the missing headers.
 type plainBody struct {
 	io.ReadCloser
 
@@ -84,8 +84,8 @@ func (b *plainBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// headerFaults collects the faults in an upload's headers and query. The resulting error has the
-// first fault's code, and lists only the faults with that code.
+// headerFaults collects the validation errors in an upload's headers and query, to report them as one
+// error. That error takes its code from the first problem found, and omits problems with a different code.
 type headerFaults struct {
 	code   string
 	faults []web.Fault
@@ -191,9 +191,9 @@ func identityOnly(h http.Header, f *headerFaults) {
 	}
 }
 
-// uploadIdempotency reads the Idempotency-Key. It returns nil if the upload has none. Two uploads with the
-// same key count as the same upload if method, path, query, CID, days and the argument `form` are equal.
-// `form` names the request format: the documented one, or the one that the original HashBin service takes.
+// uploadIdempotency reads the Idempotency-Key header, and returns nil if there is none. An upload
+// with a known key is a retry only if its method, path, query, CID, retention and request format
+// all match the first upload. The argument `form` identifies the request format.
 func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Idempotency {
 	idem, err := idempotency(r, form)
 	if err != nil {
@@ -202,9 +202,9 @@ func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Ide
 	return idem
 }
 
-// uploadSecondForm stores content from clients that were written for the original HashBin service,
-// whose requests differ from the documented ones. The content is the body or part of a multipart
-// form, and has any type. Retention may be in months, and X-Content-Hash is optional.
+// uploadSecondForm handles an upload in the undocumented format that clients of the original
+// HashBin service send. The content may have any media type, and is either the whole body or a part
+// of a multipart form. The retention may be given in months, and X-Content-Hash is optional.
 func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c accounts.Caller, mediaType string) error {
 	var f headerFaults
 	u := content.Upload{ContentLength: r.ContentLength}
@@ -290,7 +290,8 @@ type retentionChoice struct {
 	differs bool
 }
 
-// add adds a value in days; 0 means that none was sent.
+// add records a retention that the client sent, in days, and notes if it differs from an earlier
+// one. It ignores 0, which means that none was sent.
 func (k *retentionChoice) add(days int) {
 	if days == 0 {
 		return
@@ -299,7 +300,7 @@ func (k *retentionChoice) add(days int) {
 	k.chosen = days
 }
 
-// addMonths adds a value in months of 30 days.
+// addMonths parses a retention that the client sent in months, and records it at 30 days per month.
 func (k *retentionChoice) addMonths(text string) error {
 	months, err := strconv.Atoi(text)
 	if err != nil || months < 1 || months > monthsMax {
@@ -309,8 +310,8 @@ func (k *retentionChoice) addMonths(text string) error {
 	return nil
 }
 
-// days returns the retention in days: 30 if none was sent, and an error if the values
-// differ.
+// days returns the retention that the client asked for, in days, or 30 by default. It returns an
+// error if the request contained conflicting values.
 func (k *retentionChoice) days() (int, error) {
 	switch {
 	case k.differs:

@@ -24,13 +24,13 @@ const (
 	colourMax = 256 << 10 // only this many bytes at the start of a text get colours
 	lineMax   = 10 << 10  // in bytes; a longer line and all text after it get no colours
 	tokensMax = 100_000   // coloured tokens; the rest is plain
-	// TimeMax is the timeout for lexers that are stuck. Texts within the size limits need far less
-	// time, so a busy node shows the same colours as an idle one.
+	// TimeMax is the timeout that stops a stuck lexer. It is far longer than texts within the size
+	// limits need, so that highlighting does not time out merely because the node is busy.
 	TimeMax = 5 * time.Second
 )
 
-// Highlighter limits the cost of lexers and Markdown: how many run at once, and for how long.
-// Content that is crafted to be slow can use at most half of the processors.
+// Highlighter runs syntax highlighting and Markdown rendering with limits on concurrency and time.
+// Content that is crafted to be slow can therefore occupy at most half of the processors.
 type Highlighter struct {
 	slots  chan struct{}
 	budget time.Duration
@@ -87,7 +87,7 @@ func (h *Highlighter) List(ctx context.Context, text string, hint Hint) Listing 
 	return l
 }
 
-// colourable returns the part of a text that gets colours: whole lines from its start.
+// colourable returns the prefix of text that gets syntax highlighting: as many whole lines as the size limits allow.
 func colourable(text string) string {
 	end := 0
 	for line := range strings.Lines(text) {

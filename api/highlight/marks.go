@@ -11,7 +11,7 @@ import (
 // The functions in this file use only the data tables of go-enry. Its main package has a
 // classifier, which would add 7 MB to the binary and use 17 MiB of memory.
 
-// languagesByFilename returns the languages of a file with a name such as Makefile.
+// languagesByFilename returns the languages that a well-known file name, such as Makefile, implies.
 func languagesByFilename(name string) []string {
 	if name == "" {
 		return nil
@@ -19,8 +19,8 @@ func languagesByFilename(name string) []string {
 	return data.LanguagesByFilename[filepath.Base(name)]
 }
 
-// languagesByExtension returns the languages that have an extension. If the extension has dots in
-// it, its longest known suffix counts.
+// languagesByExtension returns the languages that use the given file extension. For a compound
+// extension such as "html.erb", it tries the whole extension first and then each shorter suffix.
 func languagesByExtension(extension string) []string {
 	for rest := strings.ToLower(extension); ; {
 		if languages, ok := data.LanguagesByExtension["."+rest]; ok {

@@ -7,8 +7,8 @@ import (
 	"ringbin/node/share"
 )
 
-// Limits of the memory for rendered text, which stays in memory until the answer is sent. If
-// every character is escaped, the rendered text takes some twenty times its original size.
+// Memory limits for rendering texts as HTML. The HTML stays in memory until the response is sent. The
+// limits count source bytes; the HTML can be about twenty times larger if every character needs escaping.
 const (
 	roomMax  = 16 << 20        // total original size of the texts being rendered or sent
 	roomEach = 8 << 20         // bytes for one account or client address

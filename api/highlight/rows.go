@@ -28,9 +28,8 @@ func classOf(t chroma.TokenType) string {
 	return ""
 }
 
-// rows renders tokens as lines. A numbered line is a row with the id L<n>. The row contains the
-// line's number, which links to the row, and the line's text. The text keeps its line end, so that
-// a copied selection equals the pasted text.
+// rows renders tokens as lines of HTML. If numbered is true, each line is a span with the id L<n>, and begins with its
+// line number as a link to that id. Lines keep their newline, so that text copied from the page equals the source.
 func rows(tokens []chroma.Token, numbered bool) template.HTML {
 	var b strings.Builder
 	line := 0
@@ -69,9 +68,9 @@ func rows(tokens []chroma.Token, numbered bool) template.HTML {
 // Without a limit, a text made only of such characters would produce a huge page.
 const directionsMax = 10_000
 
-// showDirections wraps Unicode's invisible bidirectional control characters in a span. They can
-// make code look different from what a compiler reads. The style sheet shows their code point, and
-// confines their effect to the span. Marks beyond directionsMax become U+FFFD.
+// showDirections exposes Unicode's invisible bidirectional control characters, which can make code look
+// different from what a compiler reads. It wraps each in a span, whose style shows the code point and
+// confines the character's effect. After directionsMax such characters, it replaces the rest by U+FFFD.
 func showDirections(rows string) string {
 	const first = '\xe2' // the first UTF-8 byte of each of these characters
 	var b strings.Builder

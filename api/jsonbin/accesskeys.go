@@ -90,8 +90,7 @@ func (c *call) createAccessKey() error {
 	return c.reply(madeOf(k), err)
 }
 
-// ownAccessKey returns the access key in the path if the request has the master key of
-// its account.
+// ownAccessKey returns the access key whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) ownAccessKey() (accounts.AccessKey, error) {
 	return owned(c, invalidAccessID, c.s.Accounts.AccessKey)
 }

@@ -94,7 +94,7 @@ func (c *call) withKeyMessage(err error) error {
 	return &storage.Error{Op: "jsonbin.withKeyMessage", Kind: storage.KindUnauthenticated, Text: c.keys.forCode(storage.CodeOf(err)), Err: err}
 }
 
-// notOwner returns the error for a valid key if the bin belongs to another account.
+// notOwner returns the authentication error for a request whose key is valid but is not a key of the bin's owner.
 func (c *call) notOwner() error {
 	code := codeAccess
 	if c.caller.Master {
@@ -110,7 +110,7 @@ func (c *call) admit() error {
 	return c.s.Limits.AdmitBins(c.r.Context(), c.caller)
 }
 
-// countStranger treats a request as anonymous: it counts it against the rate limit of its client's address.
+// countStranger counts the request as anonymous, against the rate limit of the client's address.
 func (c *call) countStranger() error {
 	return web.CountStranger(c.r, c.s.Limits, c.s.Config().TrustedProxies)
 }

@@ -118,8 +118,8 @@ func (c *call) wrongBinName() error {
 	return invalid(fmt.Sprintf("X-Bin-Name cannot be blank or over %d characters", c.settings.BinNameMax))
 }
 
-// readBin answers with the version in the path. If the path has no version, it answers with the
-// bin's base record: the unnumbered record that precedes all versions.
+// readBin responds with the version of a bin that the URL path names. If the path has no version
+// number, it responds with the bin's base record: the unnumbered record that precedes version 1.
 func (c *call) readBin() error {
 	c.setCaching()
 	id, err := c.id(invalidBinID)
@@ -147,8 +147,8 @@ func (c *call) readLatest() error {
 // versionMax is higher than the number of any version.
 const versionMax = 1 << 62
 
-// parseVersion reads the number of a version. It accepts leading zeros. Numbers above
-// versionMax become versionMax, so they are valid but not found.
+// parseVersion parses a version number, which may have leading zeros. It caps huge numbers at
+// versionMax, so that they lead to "not found" rather than to a syntax error.
 func parseVersion(text string) (int64, error) {
 	if strings.Trim(text, "0123456789") != "" {
 		return 0, invalid(invalidVersion)
@@ -207,8 +207,8 @@ func (c *call) mayRead(b bins.Bin) error {
 	return c.identifyOptional(b, accounts.RightRead)
 }
 
-// mayReadAsOwner checks that the caller may read a bin, on routes where only the master key counts.
-// Public bins need no key.
+// mayReadAsOwner checks that the caller may read a bin, for routes that do not accept access keys.
+// A private bin requires its owner's master key. A public bin needs no key.
 func (c *call) mayReadAsOwner(b bins.Bin) error {
 	if b.Private {
 		return c.requireBinRight(b, "")
@@ -364,8 +364,8 @@ func (c *call) deleteBin() error {
 	return c.reply(gone{versionsGone{b.ID, b.Versions}, binDeleted}, err)
 }
 
-// ownBin returns the bin in the path if the request has the master key of its account.
-// The bins of other accounts give the same error as missing ones.
+// ownBin returns the bin whose id is in the URL path. The request must carry the owner's master
+// key. A bin of another account gives the same error as a bin that does not exist.
 func (c *call) ownBin() (bins.Bin, error) {
 	c.setCaching()
 	id, err := c.id(invalidBinID)

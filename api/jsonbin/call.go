@@ -49,8 +49,8 @@ func (c *call) id(wrong string) (string, error) {
 	return id, nil
 }
 
-// owned requires a master key, and calls `read` to fetch the account's item whose id is in the
-// path. If the id is malformed, the error's message is the argument `wrong`.
+// owned authenticates the request by its master key, parses the id in the URL path, and calls `read`
+// to fetch the item with that id. The argument `wrong` is the error message for a malformed id.
 func owned[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
 	var none T
 	if err := c.requireMaster(); err != nil {
@@ -81,8 +81,8 @@ func isBlankName(name string) bool { return strings.TrimSpace(name) == "" }
 // isLonger reports whether a name has more than limit characters.
 func isLonger(name string, limit int64) bool { return int64(utf8.RuneCountInString(name)) > limit }
 
-// checkName refuses a name that is blank or too long. The argument `blank` is the message for a
-// blank name. The argument `thing` says what is being named, in the message for a long name.
+// checkName returns an error if a name is blank or too long. The argument `blank` is the error message for a
+// blank name. The argument `thing` is the noun, such as "Schema Doc", in the error message for a long name.
 func (c *call) checkName(name, blank, thing string) error {
 	switch {
 	case isBlankName(name):
@@ -120,9 +120,9 @@ func (c *call) needJSON() error {
 	return nil
 }
 
-// record reads the body as a record of at most limit bytes. If the body is larger, the error
-// message calls it `name`, such as "Record". The argument `blank` is the error message for a blank
-// record. release frees the memory of the body and is never nil.
+// record reads the request body, of at most limit bytes, and returns it as compact JSON. The argument
+// `name` is the noun, such as "Record", in the error message for a larger body. The argument `blank`
+// is the error message for a blank body. release frees the memory of the body and is never nil.
 func (c *call) record(name string, limit int64, blank string, allowBlank bool) (record []byte, release func(), err error) {
 	body, release, err := c.body(name, limit)
 	if err != nil {
@@ -132,8 +132,8 @@ func (c *call) record(name string, limit int64, blank string, allowBlank bool) (
 	return record, release, err
 }
 
-// asRecord returns a body without insignificant white space. If the body is blank, it returns an error whose
-// message is the argument `blank`. An empty object or list counts as blank unless allowBlank is true.
+// asRecord checks that body is valid JSON, and returns it without insignificant white space. The argument
+// `blank` is the error message for a blank body. Unless allowBlank is true, {} and [] also count as blank.
 func asRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 	if isBlank(body) {
 		return nil, invalid(blank)
@@ -165,7 +165,8 @@ func (c *call) reply(v any, err error) error {
 // they are, which saves copying a large record.
 func (c *call) replyText(parts ...[]byte) error { return c.replyParts(asParts(parts...)) }
 
-// replyParts answers with status 200 and a JSON text, which is the concatenation of all parts of all sequences.
+// replyParts responds with status 200 and a JSON body, which it builds by concatenating the chunks
+// that the iterators yield.
 func (c *call) replyParts(all ...iter.Seq[[]byte]) error {
 	writeText(c.w, http.StatusOK, func(yield func([]byte) bool) {
 		for _, parts := range all {
@@ -214,5 +215,5 @@ func writeHeader(w http.ResponseWriter, status int, size int64) {
 	w.WriteHeader(status)
 }
 
-// smallParts is the size of the write buffer in bytes. Small parts are joined in it.
+// smallParts is the size in bytes of the buffer that combines small chunks of a response into one write.
 const smallParts = 4 << 10

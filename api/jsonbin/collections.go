@@ -70,8 +70,7 @@ func (c *call) listCollections() error {
 	return c.reply(items, err)
 }
 
-// ownCollection returns the collection in the path if the request has the master key of
-// its account.
+// ownCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) ownCollection() (bins.Collection, error) {
 	return owned(c, invalidCollectionID, c.s.Bins.Collection)
 }
@@ -103,8 +102,7 @@ func (c *call) renameCollection() error {
 	return c.reply(changed{l.ID, onlyName{l.Name}}, err)
 }
 
-// uncategorized stands in a path in place of a collection's id. It selects the bins that are in
-// no collection.
+// uncategorized is the special collection id in URL paths that selects the bins that are in no collection.
 const uncategorized = "uncategorized"
 
 func (c *call) listBins() error {

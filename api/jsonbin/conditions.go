@@ -11,8 +11,8 @@ import (
 	"ringbin/node/bins"
 )
 
-// ifMatch reads the If-Match header. It returns nil if the request has no such header. It leaves
-// out weak tags and tags that are not revisions, since such tags match nothing.
+// ifMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is
+// absent. It skips weak ETags and ETags that hold no revision number, since they can never match.
 func (c *call) ifMatch() *bins.IfMatch {
 	values := c.r.Header.Values("If-Match")
 	if len(values) == 0 {
@@ -44,10 +44,9 @@ func (c *call) setFormETag(b bins.Bin, path string) {
 	}
 }
 
-// form returns a short hash of the options that select a part of a bin: a JSONPath, or no metadata.
-// It returns "" for a whole record with its metadata. The options are in headers, which browsers do
-// not compare when they reuse a cached answer. The hash gives answers with different options
-// different ETags.
+// form returns the ETag suffix for a read that asks for a JSONPath or for no metadata: a short hash of
+// these options. It returns "" for an ordinary read. The options arrive in headers, which browsers do
+// not compare when they reuse a cached response, so responses to different options need different ETags.
 func (c *call) form(path string) string {
 	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead || path == "" && !c.isBare() {
 		return ""
@@ -56,7 +55,7 @@ func (c *call) form(path string) string {
 	return hex.EncodeToString(sum[:formBytes])
 }
 
-// formBytes is how many bytes of the hash of a read's options are appended to its ETag.
+// formBytes is the length in bytes of the hash that distinguishes the ETags of reads with different options.
 const formBytes = 4
 
 // isBare reports whether the client wants a record without its metadata.

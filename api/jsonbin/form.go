@@ -9,9 +9,9 @@ import (
 	"ringbin/storage"
 )
 
-// SaveFor stores a record from a form on a page, for the user who is logged in. It follows the same
-// rules as the API. b.ID names the bin to update. If it is empty, SaveFor creates a bin with b.Name and
-// b.Private. An existing bin must have the revision b.Revision. Errors have the messages of the API.
+// SaveFor stores a record that a logged-in user submitted on a web page, with the same rules and
+// error messages as the API. If b.ID is empty, it creates a bin with b.Name and b.Private.
+// Otherwise it updates the bin b.ID, provided that the bin's revision is still b.Revision.
 func (d *Dialect) SaveFor(r *http.Request, user accounts.Caller, b bins.Bin, text []byte) (bins.Bin, error) {
 	c := &call{s: d.s, r: r, caller: user, settings: d.s.Settings().JSONBin}
 	saved, err := c.save(b, text)

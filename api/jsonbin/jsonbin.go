@@ -56,7 +56,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	d.router.ServeHTTP(w, &lower)
 }
 
-// route is one method of one path.
+// route maps an HTTP method and a path pattern to a handler.
 type route struct {
 	method, pattern string
 	keys            keyMessages

@@ -93,8 +93,8 @@ const (
 	lacksPermission = "X-Access-Key does not have the permission to %s bins"
 )
 
-// Messages about keys for each route. If a route needs a master key, a request with only an
-// access key gets the message for a missing key.
+// Authentication error messages of each route. On routes that require a master key, a request with
+// only an access key gets the message for a missing key.
 var (
 	keysList   = keyMessages{none: needMaster + " to fetch a list of Access Keys.", master: wrongMaster}
 	keysMake   = keyMessages{none: needMaster + " to generate Access Key", master: wrongMaster}

@@ -14,8 +14,8 @@ var (
 	lastComma = regexp.MustCompile(`,(\s*\})`)
 )
 
-// parseRights reads the rights of an access key. The body is an object whose only member is "bins", an object
-// with exactly four booleans. Unquoted names and trailing commas are accepted, as in JSONBin's reference.
+// parseRights parses the permissions of a new access key from a body of the form {"bins": {...}}, whose inner object
+// has exactly four booleans. It accepts unquoted names and trailing commas, because JSONBin's documentation uses them.
 func parseRights(body []byte) (rights []string, ok bool) {
 	body = bareName.ReplaceAll(body, []byte(`$1"$2"$3`))
 	text, ok := rawjson.Compact(lastComma.ReplaceAll(body, []byte("$1")))

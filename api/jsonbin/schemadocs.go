@@ -77,8 +77,7 @@ func (c *call) createSchemaDoc() error {
 	return c.withSchemaDoc(d, text, err)
 }
 
-// ownSchemaDoc returns the schema doc in the path if the request has the master key of
-// its account.
+// ownSchemaDoc returns the schema doc whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) ownSchemaDoc() (bins.SchemaDoc, error) {
 	return owned(c, invalidSchemaID, c.s.Bins.SchemaDoc)
 }
@@ -196,9 +195,9 @@ func (c *call) attach(l bins.Collection, doc string) error {
 // schemaTries is how often withSchema tries to store a record while the schema keeps changing.
 const schemaTries = 5
 
-// withSchema validates a record against the schema of its collection, and then calls the function
-// `propose` to store it. That function gets the schema that was used. If the schema has changed
-// since, it fails with schema_changed, and withSchema starts again.
+// withSchema validates a record against the schema of its collection, and then calls `propose` to
+// store it, passing the schema's id and revision. If the schema has changed in between, propose
+// fails with schema_changed, and withSchema retries both steps.
 func withSchema[T any](c *call, collection, account string, record []byte, propose func(*bins.SchemaUsed) (T, error)) (T, error) {
 	var none T
 	for range schemaTries {
@@ -214,8 +213,9 @@ func withSchema[T any](c *call, collection, account string, record []byte, propo
 	return none, &storage.Error{Op: "jsonbin.withSchema", Kind: storage.KindUnavailable, Code: "schema_changed"}
 }
 
-// validate checks a record against the schema doc of a collection. It returns nil if the collection has no schema
-// doc. If the doc belongs to another account, so does the collection, and the error is collection_not_found.
+// validate checks a record against the JSON Schema attached to a collection, and returns the
+// schema's id and revision, or nil if there is no schema. If another account owns the schema, it
+// also owns the collection, so validate returns collection_not_found.
 func (c *call) validate(collection, account string, record []byte) (*bins.SchemaUsed, error) {
 	const op = "jsonbin.validate"
 	doc, text, found, err := c.s.Bins.SchemaFor(c.r.Context(), collection)

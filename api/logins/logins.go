@@ -77,9 +77,9 @@ func (p *Pages) address(r *http.Request) site.Address {
 func (p *Pages) login(purpose accounts.Purpose) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 		query, base := r.URL.Query(), p.address(r).Base
-		// The provider sends the browser back to the site's configured address, so the cookie with the
-		// login's state must be set on that host. Redirect there first. The parameter "moved" prevents a
-		// redirect loop behind a proxy that hides the host.
+		// If the request came in under another host name, redirect to the site's configured address first.
+		// The provider returns the browser to that address, so the login's state cookie must be set there.
+		// The parameter "moved" prevents a redirect loop behind a proxy that rewrites the Host header.
 		if here := site.AddressOf(r, p.s.Config()).Base; !strings.HasPrefix(base+"/", here+"/") && !query.Has("moved") {
 			query.Set("moved", "1")
 			return site.Redirect(w, http.StatusSeeOther, base+r.URL.Path+"?"+query.Encode())
@@ -126,8 +126,9 @@ func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller,
 	return location, err
 }
 
-// callback finishes a login. If the request does not match the cookie of the pending login (the ticket),
-// the cookie is kept. It may belong to another tab, and a link from a third party must not cancel a login.
+// callback finishes a login when the provider redirects the browser back. If the request does not
+// match the cookie of the pending login, callback fails but keeps the cookie. That login may be
+// running in another tab, and a third party must not be able to cancel it with a link.
 func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	ctx, query := r.Context(), r.URL.Query()
 	t, err := p.s.Accounts.OpenTicket(site.TicketCookie(r), query)
@@ -161,9 +162,9 @@ func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	return site.Redirect(w, http.StatusSeeOther, next)
 }
 
-// onward answers with a page that opens a URL at once. Unlike a redirect, this begins a new
-// navigation on this site. So the CSP directive form-action does not apply to it, and the browser
-// sends the operator's cookie, which is SameSite=Strict.
+// onward sends the browser to a URL by a page with a Refresh header instead of a redirect. The
+// browser treats that as a new navigation that starts on this site. So the CSP directive
+// form-action does not block it, and the browser sends the operator's SameSite=Strict cookie.
 func (p *Pages) onward(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
 	w.Header().Set("Refresh", "0; url="+location)
 	return p.pages.Show(w, r, site.Page{Site: p.site(r, visitor), Name: "onward", Title: title, Body: struct{ Title, Location string }{title, location}})

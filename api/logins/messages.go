@@ -12,8 +12,8 @@ import (
 // codePlainHTTP is the error code for a site on plain HTTP, where browsers reject the login cookie.
 const codePlainHTTP = "plain_http"
 
-// messages are the texts for people, by error code. PROVIDER stands for the provider's name, and
-// OTHERWISE for a sentence on how to log in without the provider.
+// messages maps login error codes to the texts that users see. The placeholder PROVIDER is replaced
+// by the identity provider's name, and OTHERWISE by a sentence on how to log in without the provider.
 var messages = map[string]string{
 	openid.CodeDown:     "PROVIDER can't be reached. Try again later. OTHERWISE",
 	openid.CodeUnusable: "The answer of PROVIDER is not valid here. The node's log has the cause for the operator. OTHERWISE",

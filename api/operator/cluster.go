@@ -109,8 +109,8 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	return page
 }
 
-// awayOf returns how many copies of blobs can't be reached, because their nodes do not answer. This
-// is an estimate: it assumes that such a node has as many copies per partition as the others.
+// awayOf estimates how many blob replicas are on nodes that are down. It multiplies the number of
+// partitions on those nodes by the average number of blobs per partition on the live nodes.
 func awayOf(nodes []node.MemberStatus) int64 {
 	var copies, partitions, away int64
 	for _, m := range nodes {
@@ -146,7 +146,8 @@ func sentence(text string) string {
 	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
 }
 
-// downOf reports which members are down, and what that means. The argument `there` counts the voters that are up.
+// downOf returns a notice that names the nodes that are down and explains the effect on reads and
+// writes. The argument `there` is the number of Raft voters that are up.
 func downOf(page clusterPage, there int, now int64) verdict {
 	var names []string
 	since := now

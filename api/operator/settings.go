@@ -33,7 +33,8 @@ func (s setting) Usual() string { return inUnits(s.Name, plainText(json.RawMessa
 // IsFlag reports whether the setting is either on or off.
 func (s setting) IsFlag() bool { return s.kind == 't' || s.kind == 'f' }
 
-// About returns a rounded size to show beside a field that has a size in plain bytes. For other fields it returns "".
+// About returns a rounded, human-readable size to show beside a setting whose value appears as a
+// raw byte count. It returns "" for all other settings.
 func (s setting) About() string {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if err != nil || !isSize(s.Name) || n < 1<<10 {
@@ -120,7 +121,7 @@ func allSettings(s state.Settings, typed func(name, value string) string) ([]set
 	return all, nil
 }
 
-// flatten puts the members of nested objects into values, with dots in their names.
+// flatten walks nested JSON objects and stores each leaf in the map `values` under its dotted path, such as "a.b".
 func flatten(prefix string, text json.RawMessage, values map[string]json.RawMessage) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(text, &members) != nil || members == nil {

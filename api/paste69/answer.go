@@ -39,34 +39,36 @@ func (o object) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// union is an answer that has each member twice, under the same name: inside the JSON object
-// "data", and at the top level (flat). Some members have different values in the two places.
+// union builds a JSON response in which each member appears twice: inside the object "data", and at the
+// top level, as in {"data": {"id": 1}, "id": 1}. Some members have different values in the two places.
 type union struct {
 	data, flat object
 	base       string
 	absolute   bool // URLs in data are absolute, too
 }
 
-// union returns an empty union. URLs in data are relative on main routes. They are absolute on
-// alias routes, which are alternative paths of the same endpoints.
+// union returns an empty builder for the JSON response to this request. URLs inside the response's "data"
+// object are relative, unless the request came in on an alias route (an alternative path of an endpoint).
 func (c *call) union() *union { return &union{base: c.base(), absolute: c.alias} }
 
-// like returns another empty union for the same request, for an item of a list.
+// like returns an empty response builder with the same URL settings as u. It is used to build one item of a list.
 func (u *union) like() *union { return &union{base: u.base, absolute: u.absolute} }
 
-// put adds a member with the same value in "data" and at the top level.
+// put adds a member to the JSON response twice, with the same value: inside its "data" object and at its top level.
 func (u *union) put(name string, value any) { u.split(name, value, value) }
 
-// split adds a member with one value in "data" and another one at the top level.
+// split adds a member to the JSON response twice, with different values: the argument `data` inside
+// the response's "data" object, and the argument `flat` at its top level.
 func (u *union) split(name string, data, flat any) {
 	u.data = append(u.data, member{name, data})
 	u.flat = append(u.flat, member{name, flat})
 }
 
-// link adds a member whose value is a URL of this server. At the top level the URL is always absolute.
+// link adds a member whose value is the URL of a path on this server. The copy at the top level of
+// the response is always absolute. The copy inside the "data" object may be relative; see inData.
 func (u *union) link(name, path string) { u.split(name, u.inData(path), u.base+path) }
 
-// inData returns a URL of this server in the form that the object "data" uses: relative or absolute.
+// inData returns the URL of path for the response's "data" object: absolute if u.absolute is set, otherwise relative.
 func (u *union) inData(path string) string {
 	if u.absolute {
 		return u.base + path
@@ -74,8 +76,8 @@ func (u *union) inData(path string) string {
 	return path
 }
 
-// items renders a list twice: for the object "data", and for the top level of the answer. It calls
-// add for each item, to put the item's members into a union.
+// items renders a list twice, because a response repeats its members inside its "data" object and
+// at its top level. It calls add once per item to fill in both renderings of that item.
 func items[T any](u *union, all []T, add func(*union, T)) (data, flat []object) {
 	data, flat = []object{}, []object{}
 	for _, v := range all {
@@ -86,8 +88,8 @@ func items[T any](u *union, all []T, add func(*union, T)) (data, flat []object) 
 	return data, flat
 }
 
-// send answers with the members of u, both inside "data" and at the top level. The argument
-// `message` may be empty. Answers hold private data or secrets, so caches must not store them.
+// send writes a JSON success response that has the members of u twice: inside "data" and at the top
+// level. It omits an empty message. Responses may hold private data or secrets, so it forbids caching.
 func (c *call) send(u *union, message string) error {
 	out := object{{"success", true}}
 	if message != "" {

@@ -106,9 +106,9 @@ func (c *call) byDeleteKey(err error) error {
 	return c.wrongSecret(err)
 }
 
-// named adds a sentence for clients to a not-found error. The sentence says whether a paste, a
-// link or a token is missing. If the API key of the request could not be checked, named returns
-// the error of that check, because the key might give access.
+// named attaches the given client-facing message, such as "Paste not found or expired", to a
+// not-found error. If the request's API key could not be verified, it returns that failure instead,
+// because the item might exist and be visible with that key.
 func (c *call) named(err error, sentence string) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
@@ -119,7 +119,7 @@ func (c *call) named(err error, sentence string) error {
 	return &storage.Error{Op: "paste69.named", Kind: storage.KindNotFound, Text: sentence, Err: err}
 }
 
-// Sentences of not-found errors.
+// Messages for clients in not-found errors.
 const (
 	noPaste = "Paste not found or expired"
 	noLink  = "Shortlink not found or expired"

@@ -160,7 +160,7 @@ func (c *call) showPaste(p pastes.Paste, deleteKey string) error {
 	return nil
 }
 
-// keepDeleteKey sets the cookie that carries the delete URL of a new paste to its page.
+// keepDeleteKey stores the delete URL of a new paste in a short-lived cookie, so that the paste's page can show it.
 func (c *call) keepDeleteKey(p pastes.Paste, deleteKey string) {
 	path, secure := "/", false
 	if u, err := url.Parse(c.base()); err == nil {

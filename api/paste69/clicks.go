@@ -17,8 +17,8 @@ const (
 	hostMax      = 253
 )
 
-// otherBrowser is the family of all browsers that are not in the map `families`. The number of
-// families is fixed, because each link has a counter per family and day.
+// otherBrowser is the name in click statistics for any browser that is not in the map `families`.
+// The set of names must stay fixed, because each short link stores a counter per name and day.
 const otherBrowser = "Other"
 
 var families = map[string]string{

@@ -21,8 +21,8 @@ import (
 // framingMax is how many bytes an upload's body may have besides the content, for other fields and encoding.
 const framingMax = 1 << 20
 
-// jsonTestMax applies to bodies without a Content-Type. Up to this size, such a body is tested for
-// being a JSON request. A larger one is stored as a file.
+// jsonTestMax is the size of the largest body without a Content-Type that is checked to see if it
+// is a JSON request. A larger body is always stored as a file.
 const jsonTestMax = 1 << 20
 
 var errNoForm = errors.New("too large for the test whether it is JSON")
@@ -32,8 +32,8 @@ var createFields = []string{
 	contentField, urlField, "filename", "extension", "ext", "expires_in", "expires", "expires_at", "private",
 }
 
-// contentAliases are names for the content that scripts for other paste services use. They are
-// recognized only in multipart forms. Any other body with these names is stored as it was sent.
+// contentAliases are alternative names of the content field, as sent by scripts written for other paste services.
+// They count only in multipart forms. A body in any other format that uses them is stored verbatim as the paste.
 var contentAliases = []string{"sprunge", "f:1", "clbin", "text"}
 
 const (
@@ -41,12 +41,12 @@ const (
 	contentField = "content"
 	urlField     = "url"
 
-	// bucketField identifies an S3 form upload. Such a form arrives here if its bucket is named like a
-	// route of this package. It is refused, so that a file that may be private does not become a paste.
+	// bucketField is a field that only S3 form uploads have. Such a form reaches this API by mistake if the bucket's
+	// name equals one of this API's routes. It is refused, so that a possibly private file does not become a paste.
 	bucketField = "x-amz-signature"
 )
 
-// createOptions are the properties of the node and the request that an upload depends on.
+// createOptions configures how a request to create a paste is read.
 type createOptions struct {
 	Limit int64                            // largest content in bytes: the upload limit of the caller
 	Keep  func(io.Reader) *spool.TwiceRead // makes a body readable twice
@@ -55,8 +55,8 @@ type createOptions struct {
 	Now   func() time.Time                 // the clock from which the expiry is computed
 }
 
-// create reads an upload request. It is an io.Reader for the content. Options may come before and
-// after the content.
+// create parses a request to create a paste, and is an io.Reader for the paste's content. Form
+// fields with options may come before or after the content.
 type create struct {
 	o       createOptions
 	options *options
@@ -165,8 +165,8 @@ var (
 	}
 )
 
-// namesFile reports whether the query or the headers have a file name or an extension. If so, a
-// body without a Content-Type is a file.
+// namesFile reports whether the query or the headers specify a file name or extension. If they do,
+// a body without a Content-Type is stored as a file instead of being parsed for fields.
 func namesFile(r *http.Request) bool {
 	for name, text := range fields.Query(r.URL.RawQuery) {
 		if slices.Contains([]string{"filename", "extension", "ext"}, name) && text() != "" {
@@ -194,8 +194,8 @@ func (c *create) decide(body io.Reader, test fields.Test, open func(io.Reader) f
 	return nil, again, nil
 }
 
-// queryBesideRaw uses the content in the query if the raw body is empty. It returns an error if the
-// query and the body both have content.
+// queryBesideRaw handles content that was sent in the URL's query, in a request whose body is not a
+// form. If the body is empty, the query's content is used. If both have content, it returns an error.
 func (c *create) queryBesideRaw() error {
 	if c.query == "" {
 		return nil
@@ -391,7 +391,7 @@ func (c *create) Read(p []byte) (int, error) {
 // URL returns the URL to fetch the content from, or "" if the request has its own content.
 func (c *create) URL() string { return c.target }
 
-// fetched makes a body that was downloaded from a URL the content of the upload. c.close closes that body.
+// fetched sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
 func (c *create) fetched(body io.ReadCloser, name string) {
 	c.source, c.value, c.fetch, c.partName = urlField, body, body, name
 }

@@ -10,12 +10,12 @@ import (
 	"ringbin/storage"
 )
 
-// linkIDLength is the length of a short link's id, unless its owner chose it. Only imported pastes have
-// ids of this length.
+// linkIDLength is the length of a generated short link id. Paste ids never have this length, unless
+// the paste was imported.
 const linkIDLength = 6
 
-// isLink reports whether the id in the path belongs to a short link and not to a paste. A link's custom
-// id may look like a paste's id, so such an id counts as a link only in paths that begin with /u/.
+// isLink reports whether the id in the URL path names a short link rather than a paste. Generated link ids are recognized
+// by their length. Other ids could be either a custom link id or a paste id, so they count as links only under /u/.
 func (c *call) isLink() bool {
 	if len(c.pasteID()) == linkIDLength {
 		return !c.service().Pastes.OwnsPaste(c.caller, c.pasteID())
@@ -51,8 +51,8 @@ func (c *call) deleteLink() error {
 	return c.deleted("URL deleted successfully", true)
 }
 
-// deleter returns the caller for a deletion. If the path has a delete key, the API key is ignored
-// and the caller is anonymous.
+// deleter returns the identity under which a deletion runs. If the URL path has a delete key, that
+// identity is anonymous, and any API key is ignored.
 func (c *call) deleter() accounts.Caller {
 	if c.params.ByName("key") != "" {
 		return accounts.Caller{}

@@ -122,8 +122,8 @@ func explain(err error) (status int, message string) {
 	return status, cmp.Or(errorTexts.Of(e), http.StatusText(status))
 }
 
-// tooLong returns the message for an expiry above the maximum. hours is the maximum. The message
-// states the maximum in days, cut to one decimal.
+// tooLong returns the error message for a requested lifetime that exceeds the maximum, which is
+// given in hours. The message states the maximum in days, truncated to one decimal.
 func tooLong(hours int64) string {
 	tenths := hours * 10 / 24
 	days := strconv.FormatInt(tenths/10, 10)

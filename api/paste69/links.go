@@ -13,8 +13,8 @@ import (
 	"ringbin/node/pastes"
 )
 
-// putLink adds the members of a short link. Inside "data", the member "url" is the target. At the
-// top level it is the short URL, because there "url" is always the URL to share.
+// putLink adds the fields of a short link to a JSON response. The field "url" appears twice. Inside the "data"
+// object it is the link's target. At the top level, where "url" always means the URL to share, it is the short URL.
 func putLink(u *union, l pastes.Link, deleteKey string) {
 	short := "/u/" + l.ID
 	u.put("id", l.ID)
@@ -174,8 +174,8 @@ func (c *call) listLinks() error {
 	return c.sendList(u, data, flat, total, order)
 }
 
-// putListed adds the members of a short link in a list. Here "url" is the target, both in "data"
-// and at the top level. Each item has its short URL in short_url.
+// putListed adds the fields of a short link to one item of a list response. Unlike in the response
+// for a single link, "url" is always the link's target; the short URL is in "short_url".
 func putListed(u *union, l pastes.Link) {
 	u.put("id", l.ID)
 	u.put("url", l.Target)

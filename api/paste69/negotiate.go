@@ -18,7 +18,7 @@ const (
 	formView
 )
 
-// contentType is the media type that asks for formContent.
+// contentType is the media type that a client puts in Accept to get a paste's metadata and text together as JSON.
 const contentType = "application/vnd.0x45.paste+json"
 
 // wanted returns the representation of a paste that a request asks for. The first rule that matches
@@ -38,8 +38,8 @@ func wanted(r *http.Request) form {
 	return formBytes
 }
 
-// wantsPreview reports whether a chat app's link previewer should get the HTML page of a paste. Previewers accept any
-// type, so by Accept alone they would get the raw bytes. Raw bytes give a preview only for images, audio and video.
+// wantsPreview reports whether to send a paste's HTML page to a chat app's link preview bot. Such bots accept any type,
+// so they would normally get the raw content. But they can preview raw content only if it is an image, audio or video.
 func wantsPreview(r *http.Request, mediaType string) bool {
 	_, media := pages.MediaKind(mediaType)
 	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")

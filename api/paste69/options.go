@@ -73,8 +73,8 @@ func (w *options) takeHeaders(h http.Header) {
 	}
 }
 
-// all returns every value of an option, in order of priority: body, query, headers. An option may
-// have several names. Pass its old name last.
+// all returns every value that the request gives for an option, in order of priority: body, query, headers. The
+// arguments are the option's alternative names. Earlier names have priority, so pass an outdated name last.
 func (w *options) all(names ...string) []option {
 	var found []option
 	for _, source := range []map[string]option{w.body, w.query, w.header} {
@@ -125,9 +125,9 @@ func (w *options) private() (bool, error) {
 	return false, invalid("invalid_private", textPrivate, nil)
 }
 
-// expiry returns the requested lifetime, or the zero Expiry if there is none. A request may have a
-// duration or a point in time, but not both, whatever their sources. If a request has both the
-// option "expires" and its newer name "expires_in", the two values must be equal.
+// expiry returns the requested lifetime, or the zero Expiry if there is none. It is an error to
+// send both a duration and a point in time, even in different parts of the request. If a request
+// has both the option "expires" and its newer name "expires_in", the two values must be equal.
 func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
 	in, alias, at := w.all("expires_in"), w.all("expires"), w.all("expires_at")
 	if len(at) > 0 && len(in)+len(alias) > 0 {

@@ -36,9 +36,8 @@ type Dialect struct {
 	reserved map[string]bool // first path segments, which are never used as ids
 }
 
-// New returns the handler of Paste69's requests on a node. The argument `others` lists the node's other routes.
-// The handler serves all remaining paths at the root. It never issues an id that equals the first path segment
-// of any route.
+// New returns the handler of the Paste69 API. Pastes are served at /<id>, so a paste id must never equal the first
+// path segment of any route. The argument `others` lists the routes of the node's other handlers for that check.
 func New(s *node.Service, others []web.Route) *Dialect {
 	rendered, err := pages.New(highlight.New(highlight.TimeMax))
 	if err != nil {
@@ -55,7 +54,8 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	return d
 }
 
-// firstSegments returns the first segments of all paths, up to a dot. No id may equal one of them.
+// firstSegments returns the first path segment of each route, cut at its first dot. These words are
+// reserved: a paste with such an id would collide with the route.
 func firstSegments(routes []web.Route) map[string]bool {
 	words := map[string]bool{}
 	for _, rt := range routes {
@@ -129,7 +129,7 @@ func (d *Dialect) handle(rt route) {
 	})
 }
 
-// call is one request.
+// call holds the state of one request to this API. Handlers are its methods.
 type call struct {
 	d      *Dialect
 	w      http.ResponseWriter

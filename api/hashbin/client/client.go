@@ -43,8 +43,8 @@ type Client struct {
 	// could be reached, and after two seconds if nodes answer with errors. It gets the last error and
 	// the time that is left. It is called at most once for each API call.
 	Waiting func(last error, left time.Duration)
-	// Tried, if not nil, is called after each attempt with its URL. outcome is the status, or the
-	// error if no node has answered.
+	// Tried, if not nil, is called after each HTTP attempt. The parameter `at` is the URL. The
+	// parameter `outcome` is the response status, or the error text if there was no response.
 	Tried func(method, at, outcome string, took time.Duration)
 
 	urls     []string
@@ -53,8 +53,8 @@ type Client struct {
 	replayed bool // whether the last answer was that of an earlier request
 }
 
-// New returns a client of the nodes at urls. timeout limits all attempts of a call together. It
-// restarts whenever a part of the request body was sent.
+// New returns a client for the nodes at urls. The timeout covers a whole call, including its
+// retries. It restarts whenever sending the request body makes progress.
 func New(urls []string, key string, timeout time.Duration) (*Client, error) {
 	// Connecting and waiting for an answer have timeouts of their own, which are shorter than the
 	// timeout of the whole call. So a node that hangs leaves time to try the next one.
@@ -126,7 +126,7 @@ func (e *Error) Detail(name string) any { return e.details[name] }
 // Foreign reports whether the answer seems to come from a proxy instead of a node: it is an HTML page, or empty.
 func (e *Error) Foreign() bool { return e.foreign }
 
-// Unwrap returns the cause of an error of the client itself.
+// Unwrap returns the underlying error if the failure was on the client side, and nil otherwise.
 func (e *Error) Unwrap() error { return e.err }
 
 func (e *Error) Error() string {
@@ -166,9 +166,9 @@ type Request struct {
 	Once bool
 }
 
-// Do sends a request until it succeeds or a node refuses it for good. The refusal is an *Error.
-// After a failure it tries the next node. It pauses after all nodes have failed. If all of them ask
-// for a longer pause than c.Timeout, as with full disks, it returns the refusal at once.
+// Do sends a request, retrying until it succeeds, times out, or a node rejects it permanently with an
+// *Error. Each retry goes to the next node, and Do pauses once all nodes have failed. If every node's
+// Retry-After exceeds c.Timeout, as when the disks are full, Do returns the last error without waiting.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
@@ -208,7 +208,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	}
 }
 
-// pauses chooses how long a request waits between its attempts.
+// pauses is the backoff state of one request. It decides how long to wait between attempts.
 type pauses struct {
 	c      *Client
 	began  time.Time
@@ -218,8 +218,8 @@ type pauses struct {
 	told   bool          // Client.Waiting was called already, or is nil
 }
 
-// after returns the pause after a failed attempt. The argument `asks` is the node's Retry-After, or 0. The result
-// useless is true if all nodes ask for a pause longer than the timeout, or if a retry would fail in the same way.
+// after returns how long to wait after a failed attempt. The argument `asks` is the node's Retry-After, or 0. It
+// sets `useless` if retrying is pointless: the error is permanent, or every node's Retry-After exceeds the timeout.
 func (p *pauses) after(ctx context.Context, try int, err error, asks time.Duration) (wait time.Duration, useless bool) {
 	_, refused := errors.AsType[*Error](err)
 	p.silent = p.silent && !refused
@@ -279,7 +279,7 @@ func Unclear(err error) bool {
 // ErrTimeout means that no attempt succeeded within the client's timeout.
 var ErrTimeout = errors.New("gave up after the timeout")
 
-// waitLimit calls a function after a time without progress.
+// waitLimit is an idle timeout. It calls a function unless renew is called at least once per duration `most`.
 type waitLimit struct {
 	most  time.Duration
 	timer *time.Timer
@@ -420,7 +420,7 @@ func ReadError(resp *http.Response) *Error {
 	var b struct {
 		Error string `json:"error"`
 		Code  string `json:"code"`
-		// Details can have any form. For faults of parameters it is an object.
+		// Details may be any JSON value. In errors about invalid parameters it is an object.
 		Details any `json:"details"`
 	}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // a part of the body is better than none
@@ -439,14 +439,15 @@ func ReadError(resp *http.Response) *Error {
 	return e
 }
 
-// Nodes returns the number of URLs, so that a caller can try each node one time.
+// Nodes returns the number of node URLs that the client has, so that a caller can try each node once.
 func (c *Client) Nodes() int { return len(c.urls) }
 
-// URL returns the URL that the next call starts with. After a success it is the one that answered.
+// URL returns the URL of the node that the next call tries first. After a successful call, that is
+// the node that answered.
 func (c *Client) URL() string { return c.urls[c.next%len(c.urls)] }
 
-// Replayed reports whether the last successful call changed nothing, because an earlier request had
-// done the same already.
+// Replayed reports whether the last successful call had no effect, because it repeated a request
+// that the cluster had already carried out.
 func (c *Client) Replayed() bool { return c.replayed }
 
 // Skip makes the next call start with the next URL.

@@ -1,6 +1,6 @@
-// Package jsonpath evaluates JSONPath over the text of a record. It accepts the same expressions and returns the same
-// matches as the npm package jsonpath 1.x, whose filters are JavaScript. Matches are returned exactly as the record
-// spells them. Time and memory are limited. The package hides the grammar, the scripts and how it reads the text.
+// Package jsonpath evaluates JSONPath expressions directly on JSON text, with limits on time and
+// memory. It accepts the same expressions and returns the same matches as the npm package jsonpath 1.x,
+// including its JavaScript filters. Each match is returned byte for byte as it appears in the input.
 package jsonpath
 
 import (
@@ -13,7 +13,7 @@ import (
 	"ringbin/api/web/rawjson"
 )
 
-// Limits of one evaluation. The caller limits its time.
+// Size limits for evaluating one JSONPath. The time limit comes from the caller's context.
 const (
 	charsMax = 1024
 	nodesMax = 1_000_000
@@ -64,7 +64,8 @@ type walk struct {
 	err     error
 }
 
-// spend charges the meter for reading the given number of bytes, and reports whether the evaluation may go on.
+// spend counts the given number of bytes as read, so that w.meter checks for a timeout at regular
+// intervals. It reports whether the evaluation may continue.
 func (w *walk) spend(bytes int) bool {
 	if !w.meter.Spend(bytes) {
 		w.refuse()
@@ -138,8 +139,8 @@ func (w *walk) list(n *node) []child {
 	return n.children
 }
 
-// push is append for lists of up to a million values. It always doubles the capacity, so that the
-// list is copied less often.
+// push is like append, but always doubles the capacity when the slice is full. The built-in append
+// grows large slices more slowly, and so would copy these lists of up to a million values more often.
 func push[T any](list []T, v T) []T {
 	if len(list) == cap(list) {
 		list = slices.Grow(list, max(len(list), 4))
@@ -168,9 +169,9 @@ func (w *walk) follow(value []byte, steps []step) {
 	}
 }
 
-// descend applies a step to all containers below a node. Results come in the order of the npm package
-// jsonpath. A step with several selectors (a union) takes all children of a node before their descendants.
-// With a single selector, descend finishes one child and its descendants before the next child.
+// descend implements the ".." operator: it applies a step to every object and array below n, in the
+// same order as the npm package jsonpath. With a single selector, that order is depth-first. With
+// several, as in [a,b], descend visits all children of a node before it recurses into any of them.
 func (w *walk) descend(n *node, s step, next func([]byte)) {
 	var inner []*node
 	for _, c := range w.list(n) {

@@ -126,7 +126,7 @@ func (p *pathParser) selector() (selector, error) {
 	return property(text), nil
 }
 
-// script reads a script up to the first ")]".
+// script parses the JavaScript expression inside [(...)] or [?(...)]. The expression ends at the first ")]".
 func (p *pathParser) script() (script, error) {
 	source, rest, ok := strings.Cut(p.rest, ")]")
 	if !ok {
@@ -139,7 +139,8 @@ func (p *pathParser) script() (script, error) {
 // quoted matches a member name in quotes. Like the npm package jsonpath, the parser does not decode its escapes.
 var quoted = regexp.MustCompile(`^('([^'\\]|\\['bfnrt/\\]|\\u[a-fA-F0-9]{4})*'|"([^"\\]|\\["bfnrt/\\]|\\u[a-fA-F0-9]{4})*")`)
 
-// indexMax limits integers, so that adding them never overflows. No list is that long.
+// indexMax caps the magnitude of integers in a JSONPath, so that adding them never overflows. The
+// cap changes no result, because no array is that long.
 const indexMax = 1 << 53
 
 var integer = regexp.MustCompile(`^-?(0|[1-9][0-9]*)$`)

@@ -12,7 +12,7 @@ import (
 // patternMax limits the size of a regular expression, as [pattern.Size] estimates it.
 const patternMax = 1 << 14
 
-// script is a JavaScript expression in a path.
+// script is a compiled JavaScript expression inside a JSONPath, such as the filter in [?(@.price < 10)].
 type script struct {
 	evaluate expression
 	cost     int // the length of its source

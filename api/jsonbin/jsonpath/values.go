@@ -13,8 +13,8 @@ import (
 	"ringbin/api/web/rawjson"
 )
 
-// Scripts use the types of JavaScript. Their Go values are undefined, nil for null, bool,
-// float64, string, and container.
+// Scripts compute with JavaScript values, which Go represents as follows: the variable `undefined` for undefined,
+// nil for null, bool, float64 and string for the other primitives, and the type container for objects and arrays.
 
 // container is the JSON text of an object or an array.
 type container []byte

@@ -1,5 +1,5 @@
-// Package pattern runs regular expressions from users at a limited cost. A pattern of a few bytes
-// can need gigabytes of memory, and a slightly longer one hours of time.
+// Package pattern runs user-supplied regular expressions with limits on memory and time. Without limits,
+// a pattern of a few bytes can use gigabytes of memory, and a slightly longer one can run for hours.
 package pattern
 
 import (
@@ -12,7 +12,7 @@ import (
 	"ringbin/api/web/rawjson"
 )
 
-// stepsAtOnce is how many steps Match takes before it checks the time again.
+// stepsAtOnce is how much work (text length times pattern size) Match may do without checking for a timeout.
 const stepsAtOnce = 64 << 10
 
 // ErrTooLarge is the error for a pattern that compiles to too many instructions.
@@ -63,8 +63,9 @@ func Compile(text string, sizeMax int) (*Pattern, error) {
 	return &Pattern{re, size}, nil
 }
 
-// Match reports whether a text matches. It charges the work to the meter, which counts in bytes: each character
-// costs as many bytes as the pattern has instructions. It returns false as soon as the meter stops the evaluation.
+// Match reports whether text matches the pattern. It counts its work on the meter, which checks for
+// cancellation at intervals; each character costs one unit per instruction of the pattern. Once the
+// meter detects cancellation, Match returns false.
 func (p *Pattern) Match(text string, meter *rawjson.Meter) bool {
 	if len(text) <= stepsAtOnce/p.size {
 		return meter.Spend(len(text)*p.size) && p.MatchString(text)
@@ -72,7 +73,7 @@ func (p *Pattern) Match(text string, meter *rawjson.Meter) bool {
 	return p.MatchReader(&reader{rest: text, cost: p.size, meter: meter}) && meter.Spend(0)
 }
 
-// reader is an io.RuneReader over a text. It returns io.EOF early if the meter stops the evaluation.
+// reader is an io.RuneReader over a string. To abort a slow match, it returns io.EOF once the meter detects a timeout.
 type reader struct {
 	rest  string
 	cost  int // of a character

@@ -55,8 +55,8 @@ func (c *checker) rule(s *jsonschema.Schema) *rule {
 	return r
 }
 
-// read fills a rule from a schema. It reads numbers and types from the source of the schema,
-// because the compiled form does not keep their spelling.
+// read fills r with the checks of the compiled schema s. It takes numbers and type names from `object`,
+// the schema's parsed JSON, because the compiled schema does not preserve how they were written.
 func (r *rule) read(s *jsonschema.Schema, object map[string]any) {
 	if s.Ref != nil {
 		return // draft-07 ignores all keywords beside $ref
@@ -153,7 +153,7 @@ func isOfType(value []byte, name string) bool {
 	return kind == name || name == "integer" && kind == rawjson.TypeNumber && rawjson.ParseDecimal(value).IsInteger()
 }
 
-// namesOf returns the strings of a keyword that is one string or a list.
+// namesOf returns the value of a keyword such as "type", which may be one string or a list of strings, as a slice.
 func namesOf(v any) []string {
 	switch v := v.(type) {
 	case string:

@@ -41,15 +41,15 @@ var (
 	ErrRemoteRef = errors.New("a $ref leaves the schema")
 )
 
-// Schema is a compiled schema. The library's compiler checks it against draft-07 and resolves its
-// references. Validate walks the compiled form itself, without the library's validator.
+// Schema is a compiled JSON Schema. The jsonschema library only compiles it: it checks it against draft-07 and
+// resolves its references. Records are validated by this package's own code, not by the library's validator.
 type Schema struct {
 	root *jsonschema.Schema
 	doc  any // the parsed text
 }
 
-// Check returns an error if a schema is invalid or too costly, so that it must not be stored. text
-// must come from rawjson.Compact.
+// Check vets a schema before it is stored. It returns an error if the schema is invalid or too
+// costly to use. The text must be the output of rawjson.Compact.
 func Check(text []byte) error {
 	_, err := build(text, patternMax)
 	return err
@@ -59,7 +59,7 @@ func Check(text []byte) error {
 // ringbin stored schemas without a limit on that length.
 func Compile(text []byte) (*Schema, error) { return build(text, math.MaxInt) }
 
-// build compiles a schema whose patterns have at most lengthMax bytes each.
+// build compiles a schema. It returns ErrInvalid if a regular expression in it is longer than lengthMax bytes.
 func build(text []byte, lengthMax int) (*Schema, error) {
 	if text[0] != '{' || hasHugeNumber(text) {
 		return nil, ErrInvalid
@@ -135,7 +135,7 @@ type survey struct {
 	wrong       bool
 }
 
-// Keywords whose members are schemas, and keywords whose value is plain data.
+// JSON Schema keywords whose value maps names to subschemas, and keywords whose value is plain data, not a schema.
 var (
 	holdsSchemas = map[string]bool{"properties": true, "patternProperties": true, "definitions": true, "dependencies": true}
 	holdsData    = map[string]bool{"enum": true, "const": true, "default": true, "examples": true}
@@ -281,8 +281,9 @@ func patternsOf(v any) []string {
 	return all
 }
 
-// patternsFit reports whether patterns are within their limits. It ignores malformed patterns. The
-// compiler refuses them later, unless they are only data, as in an enum.
+// patternsFit reports whether a schema's regular expressions are within the limits on length and
+// total compiled size. Malformed ones add nothing to the total. The schema compiler rejects them
+// later, unless they are mere data, as in an enum.
 func patternsFit(all []string, lengthMax int) bool {
 	total := 0
 	for _, text := range all {

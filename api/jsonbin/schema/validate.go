@@ -17,11 +17,12 @@ import (
 	"ringbin/api/web/rawjson"
 )
 
-// Limits of one validation. A schema of a few lines can cause endless work. The caller limits the
-// time.
+// Limits on validating one record. They are needed because even a tiny schema can cause unbounded
+// work. The time limit comes from the caller's context.
 const (
 	depthMax = 10_000 // deepest recursion, reached by schemas that refer to each other
-	// stepCost is the fixed cost of one validation step, counted in bytes. The bytes that the step reads are extra.
+	// stepCost is the fixed overhead of one validation step. Work is measured in bytes read, so a
+	// step counts as this many bytes in addition to those it really reads.
 	stepCost = 256
 )
 
@@ -62,13 +63,14 @@ type checker struct {
 // step counts one step and reports whether the validation may go on.
 func (c *checker) step() bool { return c.spend(stepCost) }
 
-// spend counts work on the given number of bytes, and reports whether the validation may go on.
+// spend counts the given number of bytes as processed. It returns false once the validation has
+// timed out or recursed too deeply.
 func (c *checker) spend(bytes int) bool {
 	c.exhausted = c.exhausted || c.depth > depthMax || !c.meter.Spend(bytes)
 	return !c.exhausted
 }
 
-// children yields the children of a container until a limit is exceeded.
+// children yields the members or items of a JSON object or array. It stops early if the validation exceeds a limit.
 func (c *checker) children(v rawjson.Span) iter.Seq[rawjson.Child] {
 	return func(yield func(rawjson.Child) bool) {
 		for one := range rawjson.Children(c.text, v) {
@@ -111,8 +113,8 @@ func (c *checker) isValid(v rawjson.Span, s *jsonschema.Schema) bool {
 	return c.check(v, []*jsonschema.Schema{s}) == nil
 }
 
-// expand returns the given schemas, plus all that apply to the same value through their $ref,
-// allOf, if/then/else and dependencies.
+// expand returns the given schemas, plus every subschema that they apply to the value v itself
+// through $ref, allOf, if/then/else or dependencies.
 func (c *checker) expand(v rawjson.Span, schemas []*jsonschema.Schema) []*jsonschema.Schema {
 	all := slices.Clone(schemas)
 	add := func(s *jsonschema.Schema) {

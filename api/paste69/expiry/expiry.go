@@ -189,7 +189,7 @@ func (p *durationParser) digits(most int) (int64, error) {
 	return n, nil
 }
 
-// word reads all letters that follow. So "1hand30m" has the unknown unit "hand".
+// word consumes and returns the next run of letters. So in "1hand30m" it reads "hand", not the unit "h" and then "and".
 func (p *durationParser) word() string {
 	i := 0
 	for i < len(p.rest) && p.rest[i] >= 'a' && p.rest[i] <= 'z' {
@@ -234,7 +234,7 @@ func At(text string, now time.Time) (pastes.Expiry, error) {
 	return until(at, now)
 }
 
-// until returns the expiry at a point in time, cut to a whole second.
+// until returns an Expiry that ends at the given time, truncated to a second. That time must be in the future.
 func until(at, now time.Time) (pastes.Expiry, error) {
 	if at.Year() > yearMax {
 		return pastes.Expiry{}, Invalid(errors.New("beyond the year 9999"))

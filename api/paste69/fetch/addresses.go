@@ -47,7 +47,7 @@ func refused(a netip.Addr, deny []netip.Prefix, own []netip.Addr) bool {
 	return false
 }
 
-// inside returns the IPv4 addresses that an IPv6 address may contain.
+// inside returns the IPv4 addresses that may be embedded in an IPv6 address, as in NAT64 or 6to4.
 func inside(a netip.Addr) []netip.Addr {
 	if !a.Is6() || a.Is4In6() {
 		return nil
@@ -62,9 +62,9 @@ func inside(a netip.Addr) []netip.Addr {
 	case !nat64Local.Contains(a):
 		return nil
 	}
-	// A network may use a longer prefix inside this one (RFC 6052). With 96 bits the IPv4 address
-	// is the last four bytes. With 64 bits it is bytes 9 to 12, and zeros follow. With 48 and 56
-	// bits the last four bytes are zero, and 0.0.0.0 is refused.
+	// In the local NAT64 range, the position of the IPv4 address depends on the network's prefix length (RFC
+	// 6052), which we don't know. With /96 it is the last four bytes. With /64 it is bytes 9 to 12, followed
+	// by zeros. With /48 and /56 the last four bytes are zero, so we return 0.0.0.0, which is always refused.
 	if b[13]|b[14]|b[15] == 0 {
 		return []netip.Addr{last, netip.AddrFrom4([4]byte(b[9:13]))}
 	}

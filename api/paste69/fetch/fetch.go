@@ -33,7 +33,7 @@ const (
 	fetchesEach  = 8  // fetches at a time for one account or client address
 )
 
-// Rules are the operator's settings.
+// Rules are the operator's restrictions on the ports and addresses that a Fetcher may connect to.
 type Rules struct {
 	Ports []int64        // 80 and 443 when empty
 	Deny  []netip.Prefix // refused in addition to refusedPrefixes
@@ -125,8 +125,8 @@ func (b *fetchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// open follows redirects until a server answers 200. Closing the body ends the fetch, so that
-// another fetch that waits for its turn can start.
+// open requests u, follows redirects, and returns the final 200 response. The fetch occupies one of
+// the Fetcher's concurrency slots until the caller closes the response body.
 func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, total)
 	release, err := f.enter(ctx)
@@ -172,9 +172,8 @@ func (b *endingBody) Close() error {
 	return err
 }
 
-// ownAddresses returns the addresses of this host and of the cluster's nodes, which
-// are refused. If a node's name can't be looked up now, its address is unknown, and
-// ownAddresses returns an error. A name that does not exist is skipped.
+// ownAddresses returns the IP addresses of this host and of the cluster's nodes, which must never be fetched from. It
+// skips a node whose host name does not exist. Any other DNS failure is an error, because the list would be incomplete.
 func (f *Fetcher) ownAddresses(ctx context.Context, nodes []string) ([]netip.Addr, error) {
 	var own []netip.Addr
 	interfaces, err := net.InterfaceAddrs()
@@ -297,7 +296,7 @@ func (h *hop) request(ctx context.Context, u *url.URL) (*http.Response, error) {
 	return t.RoundTrip(req)
 }
 
-// dial looks up a name one time, checks the addresses, and connects to one that passed.
+// dial resolves the host name once, and connects to one of the resulting IP addresses that is not forbidden.
 func (h *hop) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectMax)
 	defer cancel()

@@ -116,7 +116,7 @@ func (m *Renderer) Render(ctx context.Context, source string) (prose template.HT
 	return prose, rendered
 }
 
-// affordable reports whether a document is within the limits.
+// affordable reports whether a Markdown document is simple enough to render at an acceptable cost.
 func affordable(source string) bool {
 	return strings.Count(source, "]:") <= referencesMax && nesting(source) <= nestingMax &&
 		cells(source) <= cellsMax && marks([]byte(source)) <= marksMax
@@ -125,8 +125,8 @@ func affordable(source string) bool {
 // marker matches the start of a quote or of a list item at the beginning of a line.
 var marker = regexp.MustCompile(`^[ \t]*(?:>|(?:[-+*]|[0-9]{1,9}[.)])(?:[ \t]|$))`)
 
-// nesting returns the largest number of nested quotes and list items that any one line opens. Nesting by
-// indentation needs no limit, because n levels take about n² bytes of source.
+// nesting returns the largest number of block quotes and list items that a single line opens, as in "> >
+// - x". It ignores nesting by indentation, which limits itself: n levels take about n² bytes of source.
 func nesting(source string) int {
 	deepest := 0
 	for line := range strings.Lines(source) {
@@ -140,8 +140,8 @@ func nesting(source string) int {
 	return deepest
 }
 
-// cells returns an upper bound for the number of cells in all tables. It relies on two facts: a table has no
-// empty line, and no more columns than its widest line has "|" characters.
+// cells returns an upper bound for the number of table cells in a document. It treats each run of non-empty
+// lines as a table, with as many columns as the largest number of "|" characters in any of those lines.
 func cells(source string) int {
 	all, lines, bars := 0, 0, 0
 	for line := range strings.Lines(source) {
@@ -227,7 +227,7 @@ func slugOf(words string) string {
 	return cmp.Or(slug, "heading")
 }
 
-// fragments rewrites links within the document (#name), so that they have headingPrefix like the ids of headings.
+// fragments adds headingPrefix to links within the document (#name), so that they match the prefixed heading ids.
 type fragments struct{}
 
 // Transform changes the links of a document.
@@ -248,7 +248,7 @@ func destination(link *ast.Link, isLink bool) []byte {
 	return link.Destination
 }
 
-// blocks renders code in colour, and images as links.
+// blocks is a Markdown node renderer that highlights code blocks, and renders images as links.
 type blocks struct {
 	ctx  context.Context //nolint:containedctx // of one document
 	left int             // how many more tokens may be coloured

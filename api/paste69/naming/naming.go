@@ -18,7 +18,8 @@ const (
 	extensionMax = 16
 )
 
-// Description is the public description of a paste's content. The node never uses Name as a path.
+// Description is the file name, extension and media type that clients see for a paste. Name is
+// never used as a file system path.
 type Description struct {
 	Name, Extension, MediaType string
 }
@@ -123,7 +124,7 @@ func cleanExtension(extension string) string {
 	return string(kept) // a leading dot is dropped, too
 }
 
-// Title cleans the title of a short link and cuts it.
+// Title removes control characters from the title of a short link, and truncates it to titleMax bytes.
 func Title(title string) string { return CutText(CleanText(title), titleMax) }
 
 // CleanText drops control characters, for titles and people's names. Text that is not UTF-8 is taken

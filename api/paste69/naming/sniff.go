@@ -21,11 +21,11 @@ type sniffed struct {
 	text      bool
 }
 
-// sniff detects the type of content from its first bytes, `head`. Set isText if the whole content is text. That
-// overrides a binary result, because a text may happen to begin like an executable.
+// sniff detects the media type of content from its first bytes, `head`. If the caller knows that the content
+// is text (isText), sniff never returns a binary type: a text may happen to begin like an executable.
 func sniff(head []byte, isText bool) sniffed {
-	// The limit applies to the whole process. The library treats input that is shorter than the
-	// limit as a complete file. So it would not recognise JSON that is cut off below the limit.
+	// Set the library's process-wide read limit to the number of bytes that we pass it. It takes input
+	// shorter than its limit to be a complete file, and would then not recognise truncated JSON as JSON.
 	mimetype.SetLimit(sniffMax)
 	found := mimetype.Detect(head[:min(len(head), sniffMax)])
 	s := sniffed{extension: found.Extension()}
@@ -39,8 +39,8 @@ func sniff(head []byte, isText bool) sniffed {
 	return s
 }
 
-// Text reports whether content is text in UTF-8. The validator `read` must have received all of the content. A
-// PDF may be valid UTF-8 as a whole, but nobody wants to read it as text.
+// Text reports whether content is UTF-8 text. All of the content must have been written to the
+// validator `read`. A PDF never counts as text, even if it happens to be valid UTF-8.
 func Text(read *UTF8, head []byte) bool {
 	return read.Valid() && !read.nul && !bytes.HasPrefix(head, []byte("%PDF-"))
 }

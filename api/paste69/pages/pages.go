@@ -126,7 +126,8 @@ var languages = []language{
 	{"yaml", "YAML"},
 }
 
-// LanguageOf returns the lower-case name of the language with a file extension, or "" if the form does not offer it.
+// LanguageOf returns the lower-case name of the language that uses the given file extension. It
+// returns "" if the form for new pastes offers no such language.
 func LanguageOf(extension string) string {
 	for _, l := range languages {
 		if l.Extension == extension {
@@ -136,8 +137,8 @@ func LanguageOf(extension string) string {
 	return ""
 }
 
-// KeyRequest is the page for GET /keys/request, with the form that asks for an API key, and the
-// page that answers it.
+// KeyRequest is the page at /keys/request. It shows the form for requesting an API key or, after
+// the form was submitted, the outcome.
 type KeyRequest struct {
 	Site
 	Mode string // "email", "closed", "log" or "open"
@@ -150,21 +151,22 @@ type Paste struct {
 	ID, Filename, Extension, MediaType string
 	Size, Created, Expires, Views      int64 // times in Unix milliseconds; Expires 0: never
 	Private                            bool
-	// Text is the content of a paste that is text, or its first TextMax bytes. The
-	// page shows no text if it is nil.
+	// Text is the paste's content, truncated to TextMax bytes, if that content is text. If Text is
+	// nil, the page shows no text.
 	Text []byte
-	// Rendered asks for rendered Markdown (?view=rendered). Other text is shown as source.
+	// Rendered is true if the URL has ?view=rendered. Markdown is then shown as HTML; other text is
+	// still shown as source.
 	Rendered bool
 	// DeleteKey is set only for the paste's author, for some minutes after the upload. The page then shows a
 	// card for sharing the paste, and must not be cached.
 	DeleteKey string
 	Owned     bool // it belongs to an account
 	Mine      bool // it belongs to the account of the visitor's login
-	// Unasked marks a page that is sent to a chat's link preview bot. Its request has the same Accept header
-	// as a request for the raw bytes, so caches must not reuse the page for those.
+	// Unasked is true if the client did not ask for HTML but gets this page anyway, as link preview bots do.
+	// Shared caches must not store the page, or they would serve it to clients that expect the raw content.
 	Unasked bool
-	// QueryKey is the API key from the request's ?api_key=. Links on the page of a private paste repeat it,
-	// because requests for those links have no other credential.
+	// QueryKey is the API key from the request's ?api_key=. The page of a private paste appends it
+	// to its own links, because the browser has no other credential to send when it follows them.
 	QueryKey string
 }
 
@@ -188,20 +190,21 @@ type Deleted struct {
 	Link bool
 }
 
-// Token is the page for GET /keys/verify?token=. Its button posts the token.
+// Token is the page that the verification link for a new API key opens (GET /keys/verify?token=).
+// Its button posts the token, which creates the key.
 type Token struct {
 	Site
 	Token, Name, Email string
 }
 
-// Key is the page that follows when the user submits the [Token] page. It shows the new API key, which no page
-// ever shows again.
+// Key is the page that shows a new API key after the user has confirmed the verification link. The
+// key is shown only this one time.
 type Key struct {
 	Site
 	Key, Name, Email string
 }
 
-// Tally is one row of a top list.
+// Tally is one row of a ranking in a short link's statistics: a referrer, country or browser, and its clicks.
 type Tally struct {
 	Name  string
 	Count int64
@@ -221,7 +224,7 @@ type LinkStats struct {
 // Short returns the short URL.
 func (page LinkStats) Short() string { return page.URL("/u/" + page.ID) }
 
-// TopList is a list of the most frequent names.
+// TopList is a ranking in a short link's statistics: the most frequent referrers, countries or browsers.
 type TopList struct {
 	Title string
 	Rows  []Tally
@@ -271,7 +274,7 @@ func New(code *highlight.Highlighter) (*Pages, error) {
 	return &Pages{frame: frame, code: code, prose: markdown.New(code)}, nil
 }
 
-// share returns the length of a row's bar, in percent of the largest row.
+// share returns n as a percentage of the largest count in rows. It sets the length of a bar in a bar chart.
 func share(rows []Tally, n int64) int64 {
 	most := int64(1)
 	for _, row := range rows {

@@ -17,7 +17,7 @@ var recipes = map[string]func(Site) string{
 	"ringbin.sxcu": shareXUploader, "ringbin-links.sxcu": shareXShortener, "flameshot.sh": flameshotScript,
 }
 
-// Recipe answers GET /docs/:name with a recipe as a download.
+// Recipe answers GET /docs/:name with the named config file or script for an upload tool, such as ShareX.
 func Recipe(w http.ResponseWriter, s Site, name string) error {
 	write, found := recipes[name]
 	if !found {
@@ -63,9 +63,9 @@ func shareX(kind string) shareXConfig {
 	}
 }
 
-// shareXUploader returns the ShareX config for uploading images, text and files. ShareX needs absolute URLs, so
-// the config reads the top-level fields of the answer. It has no API key, because uploads work without one and
-// a placeholder would be refused.
+// shareXUploader returns the ShareX config for uploading images, text and files. The config takes
+// URLs from the top level of the JSON response, because those are absolute, as ShareX requires. It
+// has no API key: uploads work without one, and the server would reject a placeholder key.
 func shareXUploader(s Site) string {
 	c := shareX("ImageUploader, TextUploader, FileUploader")
 	delete(c.Headers, "Authorization")

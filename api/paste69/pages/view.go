@@ -64,8 +64,8 @@ func (v viewPage) preview() *site.Preview {
 	return p
 }
 
-// Duplicate returns the link to the form for new pastes, pre-filled with this paste. It returns "" if the paste can't
-// be duplicated. That form authenticates visitors by their login only, not by an API key in the URL.
+// Duplicate returns the link to the form for new pastes, pre-filled with this paste, or "" if the paste can't be
+// duplicated. A private paste requires its owner's login, because the form does not accept an API key in the URL.
 func (v viewPage) Duplicate() string {
 	if v.Kind != "text" && v.Kind != "rendered" || v.Size > DraftMax || v.Private && !v.Mine {
 		return ""
@@ -73,8 +73,8 @@ func (v viewPage) Duplicate() string {
 	return v.Path("/?from=" + v.ID)
 }
 
-// kindOf returns how a paste is shown. It looks only at the stored media type and never at the
-// bytes, because the browser does the same.
+// kindOf returns how a paste's page displays it, such as "text", "image" or "none". For content that is
+// not text, it goes by the stored media type and not by the bytes, because the browser does the same.
 func kindOf(page Paste) string {
 	kind, media := MediaKind(page.MediaType)
 	if page.MediaType == "application/pdf" {
@@ -101,8 +101,8 @@ var embedded = []string{
 	"video/mp4", "video/ogg", "video/quicktime", "video/webm", "video/x-m4v", "video/x-matroska",
 }
 
-// MediaKind returns image, audio or video for a type that pages embed. Some of these
-// types are text as well, such as SVG.
+// MediaKind returns the top-level type of mediaType, such as "image", and reports whether pages can
+// embed that media type as an image, audio or video. Some embeddable types, such as SVG, are also text.
 func MediaKind(mediaType string) (kind string, media bool) {
 	kind, _, _ = strings.Cut(mediaType, "/")
 	return kind, slices.Contains(embedded, mediaType)
@@ -112,7 +112,7 @@ func isMarkdown(page Paste) bool {
 	return page.MediaType == "text/markdown" || page.Extension == "md" || page.Extension == "markdown"
 }
 
-// suffix returns the extension for URLs: ".txt", or "" if there is none.
+// suffix returns the paste's file extension with its dot, such as ".txt", or "" if the paste has none.
 func (page Paste) suffix() string {
 	if page.Extension == "" {
 		return ""
@@ -136,7 +136,7 @@ func (page Paste) own(route string, query url.Values) string {
 	return page.Path(route) + "?" + query.Encode()
 }
 
-// Raw returns the link to the bytes.
+// Raw returns the link to the paste's raw content.
 func (page Paste) Raw() string { return page.own(page.route("/raw/"), url.Values{}) }
 
 // Download returns the link to the paste as a file.
