@@ -22,12 +22,12 @@ func watchLinks(s *node.Service, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// wrongLinks returns why links in the answer to a request would not lead back to the proxy that
-// sent it. It returns "" if they would, or if the request shows no sign of a proxy. The result
-// never quotes the request, because clients control its headers.
+// wrongLinks checks whether the absolute URLs generated for a proxied request would have the wrong scheme or
+// host. It returns a description of the problem, or "" if there is none or the request shows no sign of a proxy.
+// The description never quotes the request, because clients control its headers.
 func wrongLinks(r *http.Request, cfg node.Config) string {
-	// By default, nginx adds no forwarding header. It is recognized by HTTP/1.0 with "Connection:
-	// close", which other HTTP/1.0 clients have no reason to send.
+	// By default, nginx adds no X-Forwarded-For header. But it sends HTTP/1.0 with "Connection: close", which
+	// other HTTP/1.0 clients have no reason to send.
 	plain := !r.ProtoAtLeast(1, 1) && r.Header.Get("Connection") == "close"
 	forwarded := len(r.Header["X-Forwarded-For"]) > 0
 	if !plain && !forwarded || isHealth(r.URL.Path) { // answers to health checks contain no links

@@ -39,8 +39,8 @@ func putPaste(u *union, p pastes.Paste) {
 	u.link("download_url", "/download/"+tail)
 }
 
-// putOwned adds the JSON fields of a paste to the answer u, for a caller who may delete it. A paste without an
-// owner gets no delete URL, because deleting it needs the delete key.
+// putOwned adds a paste's JSON fields and its delete URL to the answer u. An anonymous paste gets no delete URL,
+// because that URL would have to contain the paste's secret delete key.
 func putOwned(u *union, p pastes.Paste) {
 	putPaste(u, p)
 	if p.Account != "" {
@@ -83,7 +83,8 @@ func (c *call) putFile() error {
 	return c.create(c.sendLink)
 }
 
-// createDocument stores the body as clients of hastebin send it, and answers with the id.
+// createDocument handles POST /documents, the upload of the pastebin "hastebin". It stores the raw body as a
+// paste and answers with the paste's id.
 func (c *call) createDocument() error {
 	c.r.Header.Set("Content-Type", rawType)
 	return c.create(func(p pastes.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
@@ -134,7 +135,7 @@ func (c *call) sendLink(p pastes.Paste, deleteKey string) error {
 	return err
 }
 
-// keep returns a reader of the request's body that can be read twice.
+// keep wraps a request body in a reader that copies the bytes to disk, so that they can be read a second time.
 func (c *call) keep(body io.Reader) *spool.TwiceRead {
 	return c.service().Pastes.Keep(c.r.Context(), body)
 }
@@ -220,9 +221,8 @@ func (c *call) countView(p pastes.Paste) {
 	}
 }
 
-// text reads the text of a paste, of at most limit bytes. It returns nil if the paste is longer or not in
-// UTF-8. Set `part` if the text is for display on a page. Then a longer paste is truncated instead, and legacy
-// encodings are decoded.
+// text returns the content of a paste, or nil if it is longer than limit bytes or not UTF-8. If `part` is true,
+// as for display on a page, text instead truncates long content and converts other text encodings to UTF-8.
 func (c *call) text(p pastes.Paste, limit int64, part bool) ([]byte, error) {
 	if !p.UTF8 && (!part || !isOldText(p)) || p.CID.Size() > limit && !part {
 		return nil, nil

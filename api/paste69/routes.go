@@ -27,7 +27,8 @@ type route struct {
 	page            string // path of the web page with the same data, for browsers; "": there is none
 }
 
-// routes returns all routes in any order. The router prefers literals to parameters.
+// routes returns all routes. Their order does not matter: the router always prefers a literal path segment to a
+// parameter such as :id.
 func routes() []route {
 	all := mainRoutes()
 	for _, rt := range aliasRoutes() {

@@ -30,7 +30,8 @@ var (
 	tokenFields   = []string{"token"}
 )
 
-// shortenForm is the input of POST /u. Title is already cleaned. Title and Ending are "" if there is none.
+// shortenForm is the input of POST /u, which creates a short link. Ending is the custom id for the link, or ""
+// for a random one. Title is already sanitised, and may be empty.
 type shortenForm struct {
 	URL, Title, Ending string
 	Expiry             pastes.Expiry
@@ -107,7 +108,7 @@ func readExpiry(r *http.Request, now time.Time) (pastes.Expiry, error) {
 	return e, err
 }
 
-// personMax is the length of the longest name of a person, in bytes.
+// personMax is the maximum length in bytes of the name of a person who requests an API key.
 const personMax = 100
 
 // readKeyRequest reads the name and e-mail address of a key request.
@@ -242,8 +243,8 @@ func testXML(body []byte, names []string) error {
 
 const apiKeyField = "api_key"
 
-// formTest returns the test that decides whether a body declared as URL-encoded really is a form. It is needed
-// because curl sends files with that Content-Type by default. A file hardly ever passes the test.
+// formTest returns the rules that decide whether a body labelled as URL-encoded is really a form or a raw file.
+// By default, curl sends files with that Content-Type too. A file hardly ever satisfies the rules by chance.
 func formTest(names []string) fields.Test {
 	return fields.Test{
 		Names: append(slices.Clone(names), apiKeyField), Once: true,

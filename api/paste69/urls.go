@@ -35,8 +35,8 @@ func pasteTail(p pastes.Paste) string {
 	return p.ID + "." + p.Extension
 }
 
-// linkDeletePath returns the path that deletes a short link. The path /delete/ serves both pastes and links,
-// and a custom link id may look like a paste id. So link ids of a non-standard length use /u/ instead.
+// linkDeletePath returns the path that deletes a short link. Paths below /delete/ tell links from pastes by the length
+// of the id. A custom link id of another length could be mistaken for a paste, so its path begins with /u/.
 func linkDeletePath(id, deleteKey string) string {
 	path := deletePath(id, deleteKey)
 	if len(id) == linkIDLength {

@@ -56,7 +56,7 @@ func (v *visit) createAnyToken(form fields) error {
 	return v.createToken(t, in, tokensPath)
 }
 
-// editToken changes the name, the limit and the scopes of a token.
+// editToken changes the name, the rate limit and the scopes of an API token.
 func (v *visit) editToken(form fields, back string) error {
 	in := form.input()
 	number, name, limit := in.tokenID(), in.name(), in.number("rate_limit_per_minute", 0, rateMax)

@@ -81,8 +81,8 @@ func (c *call) status() int {
 	return http.StatusInternalServerError
 }
 
-// unknownEndpoint is logged in place of paths that do not look like an endpoint. Such a path could contain a
-// secret: a note's id or a token.
+// unknownEndpoint is logged in place of a path that does not look like an endpoint. Such a path could contain a
+// secret, such as an API token or the id of an unlisted paste.
 const unknownEndpoint = "unknown"
 
 // endpointMax is the longest name of an endpoint that is logged, in bytes.

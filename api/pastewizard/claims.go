@@ -28,8 +28,8 @@ func PageRoutes() []web.Route {
 	return all
 }
 
-// IsPage reports whether a path is a page of PasteWizard. It is false for /p/:id,
-// which Paste69 uses as well.
+// IsPage reports whether a path belongs to one of this package's web pages. It is false for /p/:id, because
+// package paste69 serves that path too.
 func IsPage(path string) bool {
 	if code, ok := strings.CutPrefix(path, "/s/"); ok {
 		return code != "" && !strings.Contains(code, "/")
@@ -41,12 +41,12 @@ func IsPage(path string) bool {
 	return false
 }
 
-// ClaimsPaste reports whether PasteWizard, rather than Paste69, answers a request below /p/. It does if the
-// path is /p/:id, without escapes, and the id names a note (a PasteWizard paste) that is not hidden from the
-// visitor. Paste69 can't access notes, so no other path or method below /p/ reads, changes or deletes them.
+// ClaimsPaste reports whether this package handles a request below /p/, a prefix that it shares with package
+// paste69. It does if the path is /p/:id, without escapes, and the id names one of its own pastes (a "note")
+// that the visitor may see. All other requests go to paste69, which can't read, change or delete notes.
 //
-// PasteWizard also answers a POST to an unknown id, which Paste69 has no use for. That way, a POST to a hidden
-// private note gets the same answer as one to an unknown id.
+// This package also handles a POST to an unknown id, a request that paste69 does not need. A POST to another
+// user's private note then gets the same answer as a POST to an unknown id.
 func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	id, ok := strings.CutPrefix(r.URL.Path, "/p/")
 	if !ok || r.URL.RawPath != "" || !isHash(id) {
@@ -55,7 +55,7 @@ func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
 		found, err := d.find(r, id)
-		// After an error Paste69 handles the request, and fails as well.
+		// If the lookup failed, leave the request to package paste69, where it will fail too.
 		return err == nil && found == notes.FoundNote
 	case http.MethodPost:
 		found, err := d.find(r, id)
@@ -67,7 +67,8 @@ func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	return false
 }
 
-// find returns what exists under an id for this visitor, who may be logged in or anonymous.
+// find reports whether an id names a note (a paste of this API), a paste of package paste69, or nothing that the
+// visitor may see.
 func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
 	v := visit{d: d, r: r}
 	if err := v.identify(); err != nil { //nolint:contextcheck // v.r has the context
@@ -76,8 +77,8 @@ func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
 	return d.s.Notes.Find(r.Context(), notes.NoteReader{Caller: v.caller}, id)
 }
 
-// Lengths of note ids ("hashes") in characters. Nodes create only hashes of hashDrawn characters. Imported
-// notes may have other lengths.
+// Lengths of paste ids ("hashes") in characters. New ids always have hashDrawn characters, but imported pastes
+// may have shorter or longer ones.
 const (
 	hashMin   = 4
 	hashMax   = 32

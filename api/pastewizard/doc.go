@@ -1,8 +1,7 @@
-// Package pastewizard is the PasteWizard API and its HTML pages: pastes with
-// passwords and burning after reading, and tokens with scopes. Package node
-// calls these pastes notes.
+// Package pastewizard serves the API and the HTML pages of the pastebin PasteWizard. Its pastes can have a
+// password or be deleted on first reading ("burn after reading"), and its API tokens have scopes. The rest of
+// the code calls these pastes "notes", to distinguish them from those of package paste69, another pastebin API.
 //
-// The API is served under /api/v1, the pages at the root. Pages share the path
-// /p/:id with Paste69; the id decides which of the two answers. A handler reads
-// credentials and fields, calls package node, and renders the result.
+// The API is served under /api/v1, the pages at the root. Both packages serve the path /p/:id; the id decides
+// which of them answers. A handler reads credentials and fields, calls package node, and renders the result.
 package pastewizard

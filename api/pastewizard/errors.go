@@ -8,8 +8,8 @@ import (
 	"ringbin/storage"
 )
 
-// Messages for clients, in PasteWizard's wording, followed by error codes of package node. The function explain
-// builds the messages for invalid fields.
+// Error messages for clients, worded as in the original PasteWizard API, and the error codes that this package
+// checks for. Messages about invalid fields are not listed here: the function explain builds them.
 const (
 	missingHash        = "Missing hash"
 	contentRequired    = "Content is required"

@@ -28,9 +28,9 @@ const (
 	numberMax   = 1 << 53 // JSON readers that use float64 keep integers exact up to here
 )
 
-// sent reports whether a field was sent with a value other than null. An empty field counts as absent, since
-// forms send all their fields. The exceptions are "title", which an edit may set to empty, and "content" and
-// "scopes", which must cause an error when empty.
+// sent reports whether a field has a value that is neither null nor empty. Empty fields count as absent, because
+// browsers also submit inputs that were left blank. Three fields count as sent even when empty: "title", so that
+// an edit can clear it, and "content" and "scopes", so that an empty value is reported as an error.
 func (f fields) sent(name fieldName) bool {
 	v := f[name]
 	return v.kind == valueOther || v.kind == valueText && (v.text != "" || name == "title" || name == "content" || name == "scopes")
@@ -70,8 +70,8 @@ func (in *input) text(name fieldName) string {
 	return text
 }
 
-// flag reads a field that is on or off, in any of the usual words, such as yes or false. If the field was not
-// sent, it returns the default `absent`.
+// flag parses a boolean field: 1, true, on or yes, and 0, false, off or no. If the field was not sent, it
+// returns the argument `absent`.
 func (in *input) flag(name fieldName, absent bool) bool {
 	if !in.sent(name) {
 		return absent
@@ -187,7 +187,7 @@ var expiries = map[string]notes.NoteExpiry{
 	"10m": {Span: 10 * time.Minute}, "1h": {Span: time.Hour}, "1d": {Span: day}, "1w": {Span: 7 * day}, "1m": {Span: 30 * day},
 }
 
-// expiry reads the lifetime of a note. If the field was not sent, it uses the default `absent`, such as
+// expiry parses the field "expiry", the lifetime of a paste. The argument `absent` is the default value, such as
 // "never".
 func (in *input) expiry(absent string) notes.NoteExpiry {
 	word := in.fields["expiry"].text
@@ -210,7 +210,7 @@ func (in *input) password() string {
 	return password
 }
 
-// tokenID reads the number of a token, which is required.
+// tokenID parses the required field "token_id", the numeric id of an API token.
 func (in *input) tokenID() int64 {
 	number := in.number("token_id", 1, numberMax)
 	if number == nil {
@@ -272,10 +272,10 @@ func (in *input) paging() (limit int, cursor string) {
 // timeLayout is the format of all times. They are in UTC.
 const timeLayout = time.DateTime
 
-// stamp formats a time in Unix milliseconds.
+// stamp converts Unix milliseconds to a date and time in UTC, as text.
 func stamp(ms int64) string { return time.UnixMilli(ms).UTC().Format(timeLayout) }
 
-// stampOrNull formats a time in Unix milliseconds; nil, which becomes null, for 0.
+// stampOrNull is like stamp, but returns nil (JSON null) if ms is 0.
 func stampOrNull(ms int64) *string {
 	if ms == 0 {
 		return nil

@@ -93,8 +93,8 @@ func (v *visit) renderTokens(name, title string, page tokensPage) error {
 	return v.d.pages.show(v.w, v.r, f)
 }
 
-// changeKeys handles the form on the page of the user's tokens. It creates a token with the
-// default limit, or revokes one.
+// changeKeys handles the form on the page that lists a user's API tokens. It either creates a token with the
+// default rate limit, or revokes a token.
 func (v *visit) changeKeys() error {
 	form, err := v.form()
 	if err != nil {
@@ -120,8 +120,8 @@ func (f fields) ticked(offered []string) []string {
 	return scopes
 }
 
-// createToken creates a token and redirects to the page `back`, which shows it once. Because of the redirect, a
-// reload does not resubmit the form and create a second token.
+// createToken creates an API token and redirects to the path `back`. That page shows the token's secret once.
+// The redirect keeps a reload from resubmitting the form and creating a second token.
 func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	if t.Name = in.name(); len(t.Scopes) == 0 {
 		in.wrong("scopes")
@@ -137,8 +137,8 @@ func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	return v.redirect(http.StatusSeeOther, back)
 }
 
-// revokeToken revokes a token. Other tokens that it had created stay valid, so the answer lists them. If there
-// are none, it redirects to the list of tokens.
+// revokeToken revokes an API token. Tokens that were created with the revoked one stay valid, so it shows a page
+// that lists them. If there are none, it redirects to the path `back`.
 func (v *visit) revokeToken(form fields, back string) error {
 	in := form.input()
 	number := in.tokenID()

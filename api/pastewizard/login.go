@@ -24,8 +24,8 @@ func (v *visit) identify() (err error) {
 
 func (v *visit) logins() site.Logins { return site.Logins{Accounts: v.service().Accounts} }
 
-// AfterLogin returns the page to open after a login, see [site.AfterLogin]. It returns `to` if that is the front page,
-// which offers more to logged-in users, or a page that needs a login. Otherwise it returns the dashboard.
+// AfterLogin returns the page to open after a login. That is the requested URL `to` if it is the front page or a
+// page that needs a login, and the dashboard otherwise. See [site.AfterLogin].
 func AfterLogin(to string) string {
 	return site.AfterLogin(to, site.DashboardPath, func(path string) bool {
 		return dashboard.IsPage(path) || slices.Contains([]string{"/", keysPath, tokensPath, logsPath}, path)

@@ -16,15 +16,15 @@ import (
 	"ringbin/storage"
 )
 
-// The unlock cookie stands in for the password of one note. Its value comes from notes.Service.UnlockNote, and
-// expires together with the cookie.
+// After a visitor has entered a paste's password, the unlock cookie replaces that password for a while. It holds
+// a token from notes.Service.UnlockNote, which expires at the same time as the cookie.
 const (
 	unlockCookie  = "paste_" // followed by the hash of the note
 	unlockSeconds = 10 * 60
 )
 
-// noteReader returns the visitor's credentials for reading a note, which package node checks. A visitor who
-// logged in with a key that lacks the read scope counts as anonymous.
+// noteReader collects the visitor's credentials for reading a paste; it does not check them. A visitor who
+// logged in with an API key that lacks the read scope counts as anonymous.
 func (v *visit) noteReader(hash string) notes.NoteReader {
 	r := notes.NoteReader{Web: true, Addr: v.addr()}
 	if v.caller.Can(accounts.TokenRead) {
@@ -95,8 +95,8 @@ func (v *visit) openNote() error {
 	return v.redirect(http.StatusSeeOther, "/p/"+hash)
 }
 
-// ready returns the card with which the author shares a note. It returns nil for other visitors, and for notes
-// that neither burn after reading nor have a password.
+// ready returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
+// the author, or if the paste is neither burn-after-reading nor protected by a password.
 func (v *visit) ready(n notes.Note) *site.Ready {
 	if n.Account != v.caller.Account || !n.Burn && n.Password == "" {
 		return nil
@@ -148,8 +148,8 @@ func (v *visit) setUnlock(hash, unlock string) {
 	})
 }
 
-// deliver reads a note and answers with its page. It reserves the memory for the page first, because reading
-// deletes a burn-after-reading note, and a later failure would lose it.
+// deliver reads a paste and answers with the page that shows it. It reserves memory for the page before it
+// reads. Reading deletes a burn-after-reading paste, so running out of memory afterwards would lose the content.
 func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
 	ctx := v.r.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
@@ -191,7 +191,7 @@ func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
 	return v.d.pages.note(v.w, v.r, f, page, view.Content, v.r.URL.Query().Get("view") == "rendered")
 }
 
-// sendText answers with the text of a note alone.
+// sendText answers with a paste's content as plain text, without an HTML page around it.
 func (v *visit) sendText(view *notes.NoteView, download bool) error {
 	h := v.w.Header()
 	site.SetHeaders(h)
@@ -210,11 +210,11 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 	return nil
 }
 
-// followCode redirects from a short URL to the note, even if the note has expired or burned. For
-// another user's private note it answers 404, as the note's own page does.
+// followCode redirects from a short URL (/s/CODE) to its paste, even if the paste has expired or was deleted on
+// reading. For another user's private paste it answers 404, as the paste's own page does.
 //
-// Unlisted notes made by older versions have codes of 6 symbols, which can be guessed. So an unknown code counts
-// against the client's rate limit for wrong secrets. A client over that limit is refused before the lookup.
+// Older versions gave unlisted pastes codes of only 6 characters, which can be guessed. So each unknown code counts
+// against the client's rate limit for failed guesses. A client over that limit is refused before the lookup.
 func (v *visit) followCode() error {
 	if err := v.service().Limits.CheckWrongSecrets(v.addr()); err != nil {
 		return err

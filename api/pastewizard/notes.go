@@ -74,8 +74,8 @@ func (c *call) readRequest() (hash string, r notes.NoteReader, err error) {
 	return hash, r, in.err
 }
 
-// view reads a note, which counts as a view and deletes a burn-after-reading note. For HEAD it only checks that
-// the client could read the note, sends the answer itself, and returns a nil NoteView.
+// view reads a paste. That increments its view count, and deletes it if it is burn-after-reading. For a HEAD
+// request, view only checks access, sends the response itself, and returns nil.
 func (c *call) view(contentType string) (*notes.NoteView, error) {
 	hash, r, err := c.readRequest()
 	if err != nil {
@@ -109,7 +109,7 @@ func (c *call) readPaste() error {
 	return c.replyAround(`{"ok":true,"paste":`+before[:len(before)-1]+`,"content":`, v.Content, ","+after[1:]+"}")
 }
 
-// textType is the type of content in raw.php.
+// textType is the Content-Type with which the endpoint raw.php sends a paste.
 const textType = "text/plain; charset=utf-8"
 
 // rawPaste answers with nothing but the content. It ignores Range and conditional headers, because a client

@@ -23,8 +23,8 @@ func (in *input) newNote(contentMax int64) notes.NewNote {
 	return n
 }
 
-// noteEdit reads the hash of a paste and the fields of an edit. It ignores fields
-// that only new pastes have.
+// noteEdit parses a request to edit a paste, and returns the paste's id ("hash") and the changes. It ignores
+// fields that can be set only when a paste is created.
 func (in *input) noteEdit(contentMax int64) (hash string, e notes.NoteEdit) {
 	in.checkSize(contentMax)
 	return in.hash(), notes.NoteEdit{

@@ -21,7 +21,7 @@ import (
 //go:embed templates
 var pageFiles embed.FS
 
-// pages renders the HTML pages from plain values. Callers check rights first.
+// pages renders the HTML pages. It does not check permissions; callers must do that first.
 type pages struct {
 	frame *site.Pages
 	code  *highlight.Highlighter
@@ -34,7 +34,7 @@ type passwordPage struct {
 	Wrong bool // the password that was sent is wrong
 }
 
-// warningPage asks for confirmation before a note is shown and burned.
+// warningPage asks for confirmation before a burn-after-reading paste is shown, which deletes it.
 type warningPage struct {
 	Hash      string
 	Encrypted bool        // the reader's browser needs the key in the link
@@ -117,7 +117,7 @@ type tokensPage struct {
 	New          scopeBoxes
 }
 
-// revokedPage lists the tokens that a revoked token had created and that still work.
+// revokedPage is shown after an API token is revoked. It lists the still valid tokens that were created with it.
 type revokedPage struct {
 	Number int64 // of the revoked token
 	Left   []tokenRow
@@ -147,16 +147,17 @@ func newPages(code *highlight.Highlighter) (*pages, error) {
 	return &pages{frame: parsed, code: code, prose: markdown.New(code)}, nil
 }
 
-// show answers with a page. Templates get the page itself, with its data in Body.
+// show renders and sends a page. This package's templates expect the whole site.Page as their data, so show
+// wraps the page in a copy of itself.
 func (p *pages) show(w http.ResponseWriter, r *http.Request, page site.Page) error {
 	framed := page
 	framed.Body = page
 	return p.frame.Show(w, r, framed)
 }
 
-// note answers with the page of a note. The page always has the whole content, since a burned note can't be
-// read again. Content above highlight.BytesMax is escaped while it is sent, without colours, so that it is not
-// copied in memory. If `rendered` is set, Markdown is shown as HTML instead of as source.
+// note sends the page that shows a paste. It never truncates the content, because a burn-after-reading paste
+// can't be read again. Content above highlight.BytesMax is not highlighted but escaped while it is sent, to
+// avoid a copy in memory. If `rendered` is true, Markdown is shown as HTML instead of as source.
 func (p *pages) note(w http.ResponseWriter, r *http.Request, f site.Page, page notePage, content []byte, rendered bool) error {
 	page.Encrypted = encrypted.Is(content)
 	plain := len(content) > highlight.BytesMax || page.Encrypted

@@ -27,7 +27,7 @@ func newReportPage(r abuse.NewReport) reportPage {
 	}
 }
 
-// Messages of the page.
+// Error messages of the page for reporting abuse.
 const (
 	noReports    = "Page not found"
 	nothingThere = "There is nothing under this link. It may be gone already"

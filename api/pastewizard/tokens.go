@@ -41,8 +41,7 @@ type tokenRevoked struct {
 	Revoked bool `json:"revoked"`
 }
 
-// user returns the public part of an account for an answer. It returns nil, which becomes null, if
-// the account is gone.
+// user returns an account's public id and name. It returns nil (JSON null) if the account no longer exists.
 func (c *call) user(account string) *userBody {
 	number, name, found := c.service().Accounts.PublicProfile(account)
 	if !found {
@@ -51,8 +50,8 @@ func (c *call) user(account string) *userBody {
 	return &userBody{number, name}
 }
 
-// account returns the id of the account whose number is in the field user_id. It returns "" if the
-// field was not sent, or if a field was wrong.
+// account looks up the account with the public number in the field user_id, and returns its internal id. It
+// returns "" if the field was not sent, or if any field read so far was invalid.
 func (d *Dialect) account(ctx context.Context, caller accounts.Caller, in *input) string {
 	number := in.number("user_id", 1, numberMax)
 	if number == nil || in.err != nil {

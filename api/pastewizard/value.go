@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// fields are the parameters of a request. All unknown members of a JSON body map to the single key "", so that
-// a request can't fill memory with them.
+// fields holds the parameters of a request by name. All unknown names in a JSON body share the key "", so that a
+// request can't fill memory by sending many of them.
 type fields map[fieldName]value
 
-// fieldName is one of fieldNames, or empty.
+// fieldName is the name of a request parameter that is listed in fieldNames, or "" for any other parameter.
 type fieldName string
 
 // fieldNames are the fields of all endpoints and of all forms on pages.
@@ -56,7 +56,7 @@ const (
 	valueOther // a number, a boolean, a list or an object of JSON
 )
 
-// textOf returns the value for a text.
+// textOf wraps a string as a field value, and marks it as bad if it is not valid UTF-8.
 func textOf(s string) value { return value{kind: valueText, text: s, bad: !utf8.ValidString(s)} }
 
 // UnmarshalJSON sets v from JSON. It decodes a string only once, since the string may be large. It sets v.bad
@@ -78,8 +78,8 @@ func (v *value) UnmarshalJSON(raw []byte) error {
 	return nil
 }
 
-// rawMax is the size in bytes of the largest non-string JSON value that is kept. That is enough for the longest
-// valid one, a list of scopes.
+// rawMax limits the size in bytes of a JSON value that is not a string; larger values are discarded. The longest
+// valid value of this kind, a list of token scopes, fits easily.
 const rawMax = 1 << 10
 
 // wholeCharacters matches a JSON string in which no \u escape is an unpaired UTF-16 surrogate. Such a

@@ -55,7 +55,7 @@ func pageRoutes() []pageRoute {
 // notePattern is the path of notes. Paste69 uses the same path for its pastes.
 const notePattern = "/p/:hash"
 
-// Paths of the other pages.
+// Paths of the pages for logging in and out, and for API tokens and their request log.
 const (
 	loginPath  = "/login"
 	logoutPath = "/logout"
@@ -64,7 +64,7 @@ const (
 	logsPath   = "/admin/api_logs"
 )
 
-// newPageRouter returns the routes of the pages.
+// newPageRouter returns the router for the HTML pages.
 func (d *Dialect) newPageRouter() *web.Router {
 	router := web.NewRouter(accounts.APIPasteWizard, d.WritePageError, func(w http.ResponseWriter, _ *http.Request, _ []string) {
 		w.WriteHeader(http.StatusNoContent)
@@ -183,7 +183,7 @@ func (v *visit) siteData() site.Site {
 	return shown
 }
 
-// frame returns the data of a page and its layout.
+// frame builds the site.Page for the template `name`: the page's own data, plus the shared header and navigation.
 func (v *visit) frame(name, title string, body any) site.Page {
 	f := site.Page{Site: v.siteData(), Name: name, Title: title, Body: body}
 	switch {
@@ -221,8 +221,8 @@ func (v *visit) form() (fields, error) {
 // query reads the fields of a form in the URL.
 func (v *visit) query() fields { return parseForm(v.r.URL.RawQuery).withoutBlank() }
 
-// withoutBlank removes blank fields from f and returns it. Browsers also send the
-// fields that a user left empty.
+// withoutBlank removes blank fields from f and returns f. Browsers submit every input of a form, even those that
+// the user left empty.
 func (f fields) withoutBlank() fields {
 	maps.DeleteFunc(f, func(_ fieldName, v value) bool { return v.kind == valueText && strings.TrimSpace(v.text) == "" })
 	return f

@@ -62,8 +62,8 @@ type body struct {
 	hashes    io.Writer   // all hashes above
 }
 
-// newBody prepares the body of a request for reading. It makes all checks that need only the headers. If
-// ofBody is false, the checksum headers do not describe the body, and are ignored.
+// newBody prepares a request's body for reading, and makes all checks that need only the headers. If ofBody is false, it
+// ignores the X-Amz-Checksum-* headers: in CompleteMultipartUpload they describe the object, not the body.
 func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	b := &body{content: r.Body, size: r.ContentLength, md5: md5.New()} //nolint:gosec // see the import
 	if r.Body == nil {
@@ -109,7 +109,8 @@ func (b *body) compute(algorithm string) {
 	}
 }
 
-// unframe prepares the decoding of chunks or the SHA-256 check, whichever X-Amz-Content-Sha256 asks for.
+// unframe sets up how the body is read, according to the header X-Amz-Content-Sha256. That header announces an
+// aws-chunked body to decode, a SHA-256 hash to verify, or an unsigned body.
 func (b *body) unframe(sign *signature) error {
 	chunks := func(signed *signature, trailing bool) {
 		c := newChunkReader(b.content, signed, trailing)
@@ -220,7 +221,8 @@ func badDigest(header string) error {
 	return &storage.Error{Op: "s3.body", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
 }
 
-// verifyChecksum compares the client's checksum with the computed one. The trailer must have no other checksum.
+// verifyChecksum compares the client's checksum with the computed one. It also rejects a checksum in the body's
+// trailer that the request's headers did not announce.
 func (b *body) verifyChecksum() (objects.Checksum, error) {
 	for name, values := range b.trailer {
 		algorithm, ok := strings.CutPrefix(name, checksumHeader)
@@ -241,8 +243,8 @@ func (b *body) verifyChecksum() (objects.Checksum, error) {
 	return sum, nil
 }
 
-// cause returns why content was not stored: the error from reading the body if there was one, or else err. The
-// read error is preferred because the code that stores content wraps it.
+// cause picks the error to report after storing the body failed with err. If reading the body had failed, it
+// returns that original error, because err only wraps it. Otherwise it returns err.
 func (b *body) cause(err error) error {
 	if b.failed != nil {
 		return b.failed

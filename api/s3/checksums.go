@@ -52,7 +52,8 @@ func newChecksum(sum objects.Checksum) (e checksumElements) {
 	return e
 }
 
-// newPartChecksum returns a part's checksum for XML. It omits ChecksumType, since parts have only one type.
+// newPartChecksum returns the XML elements for the checksum of one part of a multipart upload. It omits
+// ChecksumType, which applies only to whole objects.
 func newPartChecksum(sum objects.Checksum) checksumElements {
 	e := newChecksum(sum)
 	e.Type = ""
@@ -108,7 +109,7 @@ func invalidRequest(text string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeInvalidRequest, Text: text}
 }
 
-// wholeChecksum returns the checksum that the headers of CompleteMultipartUpload give for the object.
+// wholeChecksum returns the checksum of the whole object from the headers of a CompleteMultipartUpload request.
 func wholeChecksum(h http.Header) objects.Checksum {
 	for algorithm := range objects.Hashes {
 		if value := h.Get(checksumHeader + algorithm); value != "" {
@@ -133,8 +134,8 @@ func (c *call) setAskedSums(o objects.Object) {
 	}
 }
 
-// partSum returns the checksum of the part that a request reads. It returns none if the object was replaced since it was
-// opened.
+// partSum returns the checksum of the part of o that the query parameter partNumber selects. It returns the zero
+// Checksum if the object has been overwritten since o was read.
 func (c *call) partSum(o objects.Object) objects.Checksum {
 	_, number, err := c.uploadedPart()
 	if err != nil {

@@ -30,7 +30,7 @@ type chunkReader struct {
 	from    *bufio.Reader
 	sign    *signature // nil: the chunks are not signed
 	trailer http.Header
-	// trailing says whether the body may have a trailer. In a signed body it must then be signed.
+	// trailing is true if a trailer may follow the last chunk. If the chunks are signed, the trailer must be signed too.
 	trailing bool
 
 	begun bool // the first chunk was reached
@@ -122,7 +122,7 @@ func (c *chunkReader) next() error {
 	return nil
 }
 
-// line reads a line without its end.
+// line reads one line and strips its line break.
 func (c *chunkReader) line() (string, error) {
 	line, err := c.from.ReadSlice('\n')
 	switch {
@@ -186,8 +186,8 @@ func (c *chunkReader) readTrailer() error {
 	return malformedChunks("The trailer of the body has too many lines")
 }
 
-// lastLine reads a line of the trailer. Unlike the method line, it accepts a final line without a line break,
-// and returns io.EOF after it.
+// lastLine reads one line of the trailer. Unlike c.line, it allows the body to end without a line break. It
+// returns io.EOF when no input is left.
 func (c *chunkReader) lastLine() (string, error) {
 	if _, err := c.from.Peek(1); err != nil {
 		if errors.Is(err, io.EOF) {

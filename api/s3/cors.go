@@ -14,8 +14,9 @@ import (
 	"ringbin/storage"
 )
 
-// CORS: browsers let a page read answers of another host only if that host allows it. Before most requests they ask
-// with a preflight (OPTIONS). The bucket's CORS rules decide or, if it has none, the setting cors_origins.
+// This file implements CORS. A browser lets a page read another host's responses only if that host allows it,
+// and usually asks first with a preflight (OPTIONS). The bucket's CORS rules decide what is allowed. For a
+// bucket without rules, the setting cors_origins decides.
 
 // codePageRefused is the code of the error for a preflight that no rule allows.
 const codePageRefused = "page_refused"
@@ -209,8 +210,9 @@ func allowListed(h http.Header, r *http.Request, origins []string) bool {
 	return allowed
 }
 
-// pageWriter adds CORS headers to an answer, errors included. It looks up the bucket's rules only when the status is
-// written. By then the operation has waited for this node's metadata to catch up, so the rules are current.
+// pageWriter adds CORS headers to a response, including an error response. It delays looking up the bucket's
+// CORS rules until the status is written. By then the handler has waited for this node's copy of the metadata to
+// be up to date, so the rules are not stale.
 type pageWriter struct {
 	http.ResponseWriter
 

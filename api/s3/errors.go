@@ -18,7 +18,7 @@ type reply struct {
 	text   string // for errors without a text of their own
 }
 
-// replies has the answer to each error that this API distinguishes, by the error's code.
+// replies maps internal error codes to the status, S3 error code and message that the client gets.
 var replies = map[string]reply{
 	// About the request.
 	web.CodeInvalidParameter:    {400, "InvalidArgument", "A part of the request is not valid"},
@@ -52,7 +52,7 @@ var replies = map[string]reply{
 	codeMismatch:         {403, "SignatureDoesNotMatch", "The signature does not match: check the secret, and whether a proxy changes Host or another signed header"},
 	"invalid_access_key": {403, "InvalidAccessKeyId", "There is no such access key, or it was revoked or has expired"},
 
-	// About forms and pages of other sites.
+	// Errors of browser form uploads and of CORS.
 	codeFormRefused:  {403, "AccessDenied", "The policy of the form does not allow this"},
 	codeFormPolicy:   {400, "InvalidPolicyDocument", "The policy of the form must be JSON in base64, with expiration and conditions"},
 	codeFormTooLarge: {400, "MaxPostPreDataLengthExceeded", "A form has at most 100 fields before the file, with 20 KiB of names and values"},
@@ -122,7 +122,7 @@ var repliesByKind = map[storage.Kind]reply{
 // gives up at once after that code, but retries for minutes after others.
 var quotaReply = reply{403, "AccessDenied", "The quota of the account is used up: delete something, or ask the operator for more"}
 
-// Names in the details of errors.
+// Keys in the Details map of a storage.Error.
 const (
 	detailCode         = "s3_code" // S3's code for a configuration that is not set
 	detailStringToSign = "string_to_sign"

@@ -36,7 +36,7 @@ type keyFilter struct {
 	Other []unknown                      `xml:",any"`
 }
 
-// The events that a rule can have.
+// The event types to which a notification rule can subscribe.
 const (
 	eventsCreated = "s3:ObjectCreated:*"
 	eventsRemoved = "s3:ObjectRemoved:*"
@@ -73,7 +73,7 @@ func (q queueRule) rule() (out objects.EventRule, err error) {
 	return out, err
 }
 
-// read reads a filter into a rule.
+// read copies the filter's key prefix and suffix into the notification rule `out`.
 func (f queueFilter) read(out *objects.EventRule) error {
 	if err := known("Filter", f.Other); err != nil || f.Key == nil {
 		return err
@@ -97,7 +97,7 @@ func (f queueFilter) read(out *objects.EventRule) error {
 	return nil
 }
 
-// putNotification replaces the configuration. An empty one removes it.
+// putNotification replaces a bucket's event notification rules. An empty configuration removes them all.
 func (c *call) putNotification() error {
 	var in notification
 	if err := c.readXML(&in, true); err != nil {

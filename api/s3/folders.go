@@ -36,7 +36,7 @@ func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder
 	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, grants)
 }
 
-// statement is a part of a policy that lets everybody read a folder.
+// statement is the JSON of a bucket policy statement. It is used to make a folder publicly readable.
 type statement struct {
 	Effect    string
 	Principal map[string]string
@@ -44,8 +44,8 @@ type statement struct {
 	Resource  string
 }
 
-// withFolder takes the current policy in `text`, and adds or removes public read access to a folder, depending
-// on `shared`. It returns the new policy and its grants, or nil if no statement is left.
+// withFolder edits the bucket policy in `text`: it grants public read access to a folder if `shared` is true,
+// and revokes it otherwise. It returns the new policy and its parsed grants, or nil if no statement is left.
 func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []objects.Grant, error) {
 	out := struct {
 		Version   string
@@ -96,7 +96,7 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []obje
 	return text, grants, err
 }
 
-// oneStatement is a statement of a policy with what it allows.
+// oneStatement is one statement of a bucket policy: its JSON text and the permissions parsed from it.
 type oneStatement struct {
 	text   json.RawMessage
 	grants []objects.Grant
@@ -107,7 +107,7 @@ func (s oneStatement) isOnly(fits func(objects.Grant) bool) bool {
 	return !slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account != "" || !fits(g) })
 }
 
-// statementsOf returns the statements of a policy that a bucket has.
+// statementsOf parses a bucket's stored policy, and returns its Id and its statements.
 func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStatement, err error) {
 	p := policyText{bucket: bucket}
 	p.text, _ = rawjson.Compact(text) // it was checked when it was stored
@@ -128,8 +128,8 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 	return id, all, nil
 }
 
-// withoutLocation removes the statements that only make GetBucketLocation public. MinIO's client adds one when
-// it shares a folder. They are kept as long as the policy has any other public grant.
+// withoutLocation removes the statements that let everybody call GetBucketLocation, unless the policy also
+// grants other public access. MinIO's client adds such a statement whenever it makes a folder public.
 func withoutLocation(all []oneStatement) []oneStatement {
 	for _, s := range all {
 		if slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account == "" && g.Acts != objects.ActLocate }) {

@@ -23,9 +23,9 @@ import (
 	"ringbin/storage"
 )
 
-// Forms let a browser upload an object to a bucket without an access key. The bucket's owner signs a policy,
-// which limits what the form may send, and until when. The signature is a field in the body, not a header. So
-// only the path distinguishes such an upload from requests to the other APIs.
+// This file implements S3's POST uploads, with which an HTML form can upload an object without an access key.
+// The bucket's owner signs a policy that limits what the form may send, and until when. The signature is a form
+// field, not a header, so the server can recognise such an upload as an S3 request only by its path.
 
 // Limits of the fields before the file.
 const (
@@ -41,8 +41,9 @@ const (
 	codeFormTooLarge = "form_too_large"
 )
 
-// IsForm reports whether a request may be a form upload to the bucket in its path, or the preflight for one.
-// It is for hosts that several APIs share. The caller must check that no other API accepts POST at this path.
+// IsForm reports whether a request looks like an HTML form upload to /BUCKET, or like its CORS preflight. It is
+// used to route requests on a host that S3 shares with other APIs. The caller must check that no other API
+// accepts POST at this path.
 func IsForm(r *http.Request) bool {
 	if !isBucketName(strings.Trim(r.URL.Path, "/")) {
 		return false
@@ -60,7 +61,8 @@ func isForm(r *http.Request) bool {
 
 func (c *call) hasForm() bool { return c.bucket != "" && c.key == "" && isForm(c.r) }
 
-// postObject stores the file of a form. It replaces c.r by the equivalent plain upload request.
+// postObject handles an upload from an HTML form. It replaces c.r with the equivalent PutObject request, and
+// stores the file.
 func (c *call) postObject(now time.Time) error {
 	values, file, err := readForm(c.r)
 	if err == nil {
@@ -162,7 +164,7 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 	return nil
 }
 
-// formPolicy says what a form may send.
+// formPolicy is the signed policy that restricts an upload from an HTML form.
 type formPolicy struct {
 	expires     time.Time
 	conditions  []formCondition
@@ -263,7 +265,8 @@ func (t *formText) UnmarshalJSON(b []byte) error {
 // need none either.
 var freeFields = []string{"policy", "x-amz-signature"}
 
-// check compares the fields of a form with its policy. Each field needs a condition.
+// check verifies that the fields of a form satisfy its policy. It rejects any field that the policy does not
+// mention, except freeFields and names that begin with x-ignore-.
 func (p *formPolicy) check(values map[string]string, now time.Time) error {
 	refusal := func(text string) error {
 		return &storage.Error{Op: "s3.formPolicy", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}

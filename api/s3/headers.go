@@ -69,8 +69,8 @@ func hasPrefix(name string, all []string) bool {
 	return false
 }
 
-// ownParameters lists the X-Amz- query parameters of signed URLs that must not be turned into headers. That
-// includes checksums: the client signed the URL before it had the body, so they describe an empty body.
+// ownParameters lists the exceptions to the rule that X-Amz- query parameters of a presigned URL count as headers.
+// Checksums are listed because the client signed the URL before it had the body, so they describe an empty body.
 var ownParameters = []string{
 	"X-Amz-Algorithm", "X-Amz-Checksum-", "X-Amz-Content-Sha256", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Decoded-Content-Length", "X-Amz-Expires",
 	"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Security-Token", "X-Amz-Signature", "X-Amz-Signedheaders", "X-Amz-Trailer",
@@ -133,8 +133,8 @@ func fieldsOf(h *objects.Header) map[string]*string {
 	}
 }
 
-// withoutChunked removes aws-chunked from a Content-Encoding. It names the framing of the body, which
-// is not a part of the object.
+// withoutChunked removes "aws-chunked" from a Content-Encoding value. That token describes how the request body
+// was transferred, and must not be stored with the object.
 func withoutChunked(encoding string) string {
 	var kept []string
 	for one := range strings.SplitSeq(encoding, ",") {
@@ -180,8 +180,8 @@ func condition(h http.Header) (objects.Condition, error) {
 	return cond, nil
 }
 
-// wantETag is the error text for an ETag that consists only of quotes. A client that has lost the ETag sends
-// that. The request is refused, so that it does not run without its precondition.
+// wantETag is the error text for an empty quoted ETag (""), which a client sends if it has lost the real one.
+// Such a request is refused, because ignoring the ETag would run it without its precondition.
 const wantETag = "must be an ETag, not an empty one"
 
 func unquote(etag string) string { return strings.Trim(strings.TrimSpace(etag), `"`) }

@@ -49,7 +49,7 @@ type lifecycleExpiration struct {
 	Other   []unknown `xml:",any"`
 }
 
-// read reads an Expiration into a rule.
+// read validates an Expiration element and stores its values in the lifecycle rule `out`.
 func (e lifecycleExpiration) read(out *objects.Rule) (err error) {
 	if err := known("Expiration", e.Other); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (e lifecycleExpiration) read(out *objects.Rule) (err error) {
 	return err
 }
 
-// read reads a NoncurrentVersionExpiration into a rule.
+// read validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
 func (e lifecycleOld) read(out *objects.Rule) (err error) {
 	if err := known("NoncurrentVersionExpiration", e.Other); err != nil {
 		return err

@@ -104,7 +104,7 @@ type lockRule struct {
 	Other []unknown `xml:",any"`
 }
 
-// yearDays is the length of a year of retention.
+// yearDays converts a retention period that is given in years to days.
 const yearDays = 365
 
 func (c *call) getBucketLock() error {
@@ -238,7 +238,8 @@ func (c *call) update(change objects.Change) error {
 	return c.ok(http.StatusOK)
 }
 
-// legalHold keeps a version until somebody ends the hold. PUT and GET use the same XML.
+// legalHold is the XML of an S3 legal hold, which protects an object version from deletion until the hold is
+// lifted. PUT and GET use the same XML.
 type legalHold struct {
 	XMLName   xml.Name  `xml:"LegalHold"`
 	Namespace string    `xml:"xmlns,attr,omitempty"`

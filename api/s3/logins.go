@@ -14,15 +14,15 @@ import (
 	"ringbin/node/objects"
 )
 
-// The dashboard's bucket pages upload files with a login session instead of a signature. Otherwise they send
-// ordinary S3 requests. The caller must check that the requests are not cross-site.
+// This file lets the web dashboard upload files. It sends ordinary S3 requests, but authenticates them with a
+// login session instead of a signature. Callers must check that the requests are not cross-site.
 
-// uploading lists the operations that are allowed with a login session.
+// uploading lists the S3 operations that a user of the web dashboard may call without a signature.
 var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "AbortMultipartUpload"}
 
-// Upload runs the S3 upload operation that the request's query selects, for a logged-in user. The dashboard
-// sends its invocation id in the query parameter "call". The usual header, amz-sdk-invocation-id, would route
-// the request to the S3 API, which needs a signature.
+// Upload runs an S3 upload operation for a user who is logged in to the web dashboard. The id that makes retries
+// idempotent comes in the query parameter "call". The dashboard can't use the usual header,
+// amz-sdk-invocation-id, because requests with that header are routed to the S3 API, which demands a signature.
 func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
 	c := d.loggedIn(w, r, caller, bucket, key)
 	op, err := c.operation()
@@ -54,7 +54,7 @@ func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts
 	return op.do(c)
 }
 
-// StoreFile stores a file of a form. Unless `replace` is set, it fails if the object already exists.
+// StoreFile stores a file from an HTML form as an object. Unless `replace` is true, it fails if the object exists.
 func (d *Dialect) StoreFile(r *http.Request, caller accounts.Caller, bucket, key string, file *fields.Field, replace bool) error {
 	c := d.loggedIn(nil, r.Clone(r.Context()), caller, bucket, key)
 	c.r.Header = http.Header{"Content-Type": {file.ContentType}}

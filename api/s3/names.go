@@ -20,7 +20,8 @@ func shown(r rune) rune {
 	return r
 }
 
-// meantBy returns the prefix of `key` that a listing would show as `name`, or "" if there is no such prefix.
+// meantBy checks whether `key` begins with `name`, where U+FFFD in name also matches a control character in key.
+// It returns the matching prefix of key, or "".
 func meantBy(name, key string) string {
 	at := 0
 	for _, want := range name {
@@ -33,9 +34,9 @@ func meantBy(name, key string) string {
 	return key[:at]
 }
 
-// meant maps a name from an XML listing, where control characters appear as U+FFFD, back to the real key or prefix. It
-// returns the first match, or `name` itself if there is none. `only` is false if several match. One page of the listing
-// suffices, because keys with a control character sort before all others with the same prefix.
+// meant recovers the real key or prefix from a name whose control characters an XML listing replaced with
+// U+FFFD. It returns the first stored match, or `name` itself if there is none. The result `only` is false if
+// several match. It searches just one page of keys, because control characters sort before all other characters.
 func (c *call) meant(name string) (key string, only bool, err error) {
 	before, _, replaced := strings.Cut(name, string(utf8.RuneError))
 	if !replaced || c.query.Get("encoding-type") != "" {

@@ -179,8 +179,8 @@ func (c *call) selectPart(o objects.Object, content objects.Content) error {
 	return nil
 }
 
-// isPlainRange reports whether a request asks for one range, without conditions. S3 refuses every range of an
-// empty object, and clients use such a request to detect empty objects.
+// isPlainRange reports whether a request asks for a single byte range and has no conditional headers. For an empty
+// object, such a request must fail with 416 as on Amazon S3, because clients detect empty objects that way.
 func (c *call) isPlainRange() bool {
 	h := c.r.Header
 	bytes, ok := strings.CutPrefix(h.Get("Range"), "bytes=")
@@ -241,7 +241,7 @@ func (unread) Seek(offset int64, _ int) (int64, error) { return offset, nil }
 func (unread) Prepare() error                          { return nil }
 func (unread) Close() error                            { return nil }
 
-// copied is the answer to a copy of an object or of a part.
+// copied is the XML response to CopyObject and UploadPartCopy.
 type copied struct {
 	XMLName      xml.Name
 	Namespace    string `xml:"xmlns,attr"`
@@ -269,8 +269,8 @@ func (c *call) copyObject() error {
 	if to.KeepTags, err = keepsTags(c.r.Header); err != nil {
 		return err
 	}
-	// Clients copy an object onto itself with one of these headers to change its encryption or storage class.
-	// Such a copy is allowed, although both are the same for all objects here.
+	// Clients change an object's encryption or storage class by copying it onto itself with one of these headers. Allow
+	// such a copy, even though this server uses one encryption setting and one storage class for all objects.
 	to.Renew = c.r.Header.Get(encryptionHeader) != "" || c.r.Header.Get("X-Amz-Storage-Class") != ""
 	replace := false
 	switch directive := c.r.Header.Get("X-Amz-Metadata-Directive"); directive {
@@ -325,7 +325,7 @@ type deletion struct {
 // exceeds deletionsMax.
 type deletions []deletion
 
-// UnmarshalXML implements xml.Unmarshaler for each entry.
+// UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each object, which it appends to the list.
 func (all *deletions) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == deletionsMax {
 		return &storage.Error{Op: "s3.deletions", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "One request can delete at most 1000 objects"}
@@ -404,7 +404,7 @@ func (c *call) deleteObjects() error {
 	return c.answer(out)
 }
 
-// wantedDeletion reads an entry of DeleteObjects.
+// wantedDeletion validates one entry of a DeleteObjects request and converts it to an objects.Deletion.
 func (c *call) wantedDeletion(one deletion) (d objects.Deletion, err error) {
 	d = objects.Deletion{Key: one.Key, ETag: unquote(one.ETag), Version: one.VersionID}
 	switch {

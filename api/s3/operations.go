@@ -12,7 +12,7 @@ import (
 	"ringbin/storage"
 )
 
-// level is the kind of thing that a path names.
+// level is what a request's path addresses: the whole service, a bucket or an object.
 type level uint8
 
 const (
@@ -40,9 +40,9 @@ const (
 	del  = http.MethodDelete
 )
 
-// operations returns everything that this API can do. A request for a subresource that is not
-// listed here gets 501. It never counts as a request for the bucket or object itself: DELETE
-// /BUCKET?website must not delete the bucket.
+// operations returns all S3 operations that this server supports. A request with an unlisted subresource, a
+// query parameter such as ?website, gets 501. It is never treated as a request for the bucket or object itself:
+// DELETE /BUCKET?website must not delete the bucket.
 func operations() []operation {
 	return []operation{
 		{name: "ListBuckets", method: get, level: service, do: (*call).listBuckets},
@@ -106,7 +106,8 @@ func operations() []operation {
 		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", do: (*call).completeUpload},
 		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", do: (*call).abortUpload},
 
-		// Settings that ringbin does not have. Clients ask for them, and go on when there are none.
+		// Bucket features that ringbin lacks. Clients query them routinely, and carry on if they are reported as
+		// not set.
 		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", do: empty("AccelerateConfiguration")},
 		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", do: empty("BucketLoggingStatus")},
 		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", do: missing("OwnershipControlsNotFoundError")},
@@ -117,11 +118,11 @@ func operations() []operation {
 	}
 }
 
-// table is the result of operations. It must not be changed.
+// table caches the list of supported S3 operations. It must not be modified.
 var table = operations()
 
-// otherSubresources lists S3 subresources that have no entry in `table`. Their query parameter can have a
-// value, so they would otherwise be taken for ordinary parameters.
+// otherSubresources lists query parameters that select an S3 operation which is not in `table`. Other
+// unsupported operations are recognised by a parameter without a value, but these parameters can have one.
 var otherSubresources = []string{"analytics", "append", "intelligent-tiering", "inventory", "metrics", partNumber, "select", "select-type"}
 
 // plainParameters lists ordinary query parameters. They never count as a subresource, even if their value is empty.
@@ -130,8 +131,8 @@ var plainParameters = []string{
 	"max-uploads", "part-number-marker", "prefix", "start-after", "upload-id-marker", "version-id-marker", "versionId", "x-id",
 }
 
-// operation finds the operation that a request asks for. If there is none, it returns the error for
-// the client and an operation that has only a name.
+// operation finds the S3 operation that a request asks for. If none matches, it returns an error for the client,
+// and a placeholder operation named "Unsupported".
 func (c *call) operation() (operation, error) {
 	at := service
 	switch {
@@ -172,8 +173,8 @@ func (c *call) operation() (operation, error) {
 	return operation{name: "Unsupported"}, unsupportedParameter(subresource)
 }
 
-// subresourceOf returns the parameter that selects an operation, or "". An unknown parameter without a value
-// counts as a subresource, since most S3 subresources have no value.
+// subresourceOf returns the query parameter that selects an S3 operation (a "subresource", such as ?acl), or "".
+// It takes any unknown parameter without a value for a subresource, since most subresources have no value.
 func subresourceOf(q map[string][]string, at level) (string, error) {
 	var found []string
 	for name, values := range q {

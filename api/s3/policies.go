@@ -11,9 +11,9 @@ import (
 	"ringbin/storage"
 )
 
-// A bucket policy is a JSON document. Each statement allows some actions to accounts or to everybody. newGrants
-// turns it into a list of grants. It refuses any element that grants can't express, because the owner would
-// wrongly assume that the element is enforced.
+// A bucket policy is a JSON document whose statements allow actions to certain accounts or to everybody. The
+// function newGrants converts a policy to a list of permissions (objects.Grant). It rejects a policy with
+// elements that this server can't enforce, because the bucket's owner would wrongly rely on them.
 
 // policyMax is the size of the largest policy in bytes.
 const policyMax = 20 << 10
@@ -21,7 +21,7 @@ const policyMax = 20 << 10
 // codeMalformedPolicy is the error code for an invalid policy, as opposed to one that uses an unsupported feature.
 const codeMalformedPolicy = "malformed_policy"
 
-// everyone is the Principal that stands for everybody.
+// everyone is the Principal of a policy statement that applies to all users, including anonymous ones.
 const everyone = "*"
 
 // policyActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions
@@ -51,7 +51,7 @@ func malformed(element, want string) error {
 	return storage.Invalid("s3.newGrants", codeMalformedPolicy, element, want)
 }
 
-// policyText is a policy without white space between its elements.
+// policyText parses a bucket policy. It holds the policy's compacted JSON, and collects the permissions found in it.
 type policyText struct {
 	text   []byte
 	bucket string
@@ -150,7 +150,7 @@ func (p *policyText) only(at rawjson.Span) (m rawjson.Child, ok bool) {
 	return m, n == 1 && m.Name != nil
 }
 
-// statement adds the grants of a statement.
+// statement parses one statement of the policy, and adds the permissions that it gives to p.grants.
 func (p *policyText) statement(at rawjson.Span) error {
 	m, err := p.members("Statement", at, "Sid", "Effect", "Principal", "Action", "Resource", "Condition")
 	if err != nil {
@@ -211,7 +211,7 @@ func (p *policyText) add(g objects.Grant) {
 	p.grants = append(p.grants, g)
 }
 
-// principals returns the accounts that a statement is about, and "" for everybody.
+// principals parses a statement's Principal element into account ids. The wildcard "*" (everybody) becomes "".
 func (p *policyText) principals(at rawjson.Span) ([]string, error) {
 	const want = `must be "*", or AWS with accounts, as in {"AWS": "arn:aws:iam::user_...:root"}`
 	if at.End > 0 && p.text[at.Start] == '{' {
@@ -242,7 +242,8 @@ func (p *policyText) principals(at rawjson.Span) ([]string, error) {
 	return all, nil
 }
 
-// resources returns the prefixes of objects that a statement is about, and whether it is also about the bucket.
+// resources parses a statement's Resource element. It returns the key prefixes that the element names, and
+// whether it also names the bucket itself.
 func (p *policyText) resources(at rawjson.Span) (prefixes []string, ofBucket bool, err error) {
 	all, err := p.texts("Resource", at)
 	for _, name := range all {
@@ -294,8 +295,8 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 	return acts, err
 }
 
-// condition parses a statement's Condition. It returns one grant for each prefix that may be listed, or nil
-// if there is no Condition.
+// condition parses a statement's Condition element, which may only restrict the key prefixes that can be listed.
+// It returns one grant for each allowed prefix, or nil if there is no Condition.
 func (p *policyText) condition(at rawjson.Span) (lists []objects.Grant, err error) {
 	if at.End == 0 {
 		return nil, nil

@@ -11,15 +11,16 @@ import (
 	"ringbin/storage"
 )
 
-// The domain of the S3 API (--s3-domain) is separate from the host of the web pages:
+// The S3 API can have its own domain (--s3-domain), separate from the host of the web pages. Objects are then at
 //
-//	BUCKET.DOMAIN/KEY, DOMAIN/BUCKET/KEY   signed requests; without a signature, what everybody may read
+//	BUCKET.DOMAIN/KEY or DOMAIN/BUCKET/KEY
 //
-// Each bucket has an origin of its own at BUCKET.DOMAIN, so web pages in it work as on any web server.
-// At the other hosts, browsers run nothing that an object contains.
+// Requests to that domain need a signature, unless they read public data. At BUCKET.DOMAIN each bucket is a
+// separate browser origin, so HTML pages in it work as on any web server. At all other hosts, objects are
+// sandboxed, so that browsers run no scripts in them.
 
-// Has reports whether a request belongs to the S3 API. It does if it is signed, comes from an S3 client
-// without a key, or has a host in the API's domain. `domain` may be "".
+// Has reports whether a request should be routed to the S3 API. That is so if it has an AWS signature, looks like an
+// unsigned request from an S3 client, or is addressed to the API's domain. `domain` is "" if there is none.
 func Has(r *http.Request, domain string) bool {
 	_, at := objects.BucketAt(r.Host, domain)
 	return at || Signed(r) || lacksSignature(r)
@@ -115,8 +116,8 @@ func (c *call) putACL() error {
 	return c.ok(http.StatusOK)
 }
 
-// wantedACL reports whether a request to change an ACL makes a bucket public. It accepts the header x-amz-acl,
-// and a body with the grants that GET ?acl returns.
+// wantedACL parses a request to change an ACL, and reports whether it asks for public read access. The ACL may
+// be in the header x-amz-acl, or in an XML body of the form that GET ?acl returns.
 func (c *call) wantedACL() (public bool, err error) {
 	if public := publicACL(c.r.Header); public != nil {
 		return *public, c.readXML(nil, true)

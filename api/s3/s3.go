@@ -22,7 +22,7 @@ import (
 // Name is the name of this API in logs and metrics.
 const Name = "s3"
 
-// Region is the only region. Clients may sign with any other name.
+// Region is the S3 region that this server reports. Signatures are accepted whatever region they name.
 const Region = "ringbin"
 
 // Services are the parts of a node that the S3 API uses.
@@ -35,7 +35,7 @@ type Services struct {
 	Node
 }
 
-// Keys finds access keys.
+// Keys looks up S3 access keys by their id.
 type Keys interface {
 	// Key returns the caller and the secret of a valid key. It returns KindUnauthenticated if there
 	// is none with this access key id.
@@ -105,10 +105,10 @@ type Memory interface {
 	ReserveMemory(ctx context.Context, op string, size, sizeMax int64) (release func(), err error)
 }
 
-// Customers limits how many requests each account may have open.
+// Customers limits the number of concurrent requests per account.
 type Customers interface {
-	// Become moves a request from the count for its client's IP address to the count for `account`. It returns
-	// the request with the account in its context.
+	// Become counts a request against the concurrency limit of `account`, instead of the limit of its client's
+	// IP address. It returns the request with the account in its context.
 	Become(r *http.Request, account string) (*http.Request, error)
 }
 
@@ -144,8 +144,8 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Render = Name, d.WriteError
 	if r.ContentLength == 0 && r.Header.Get("Expect") != "" {
-		// net/http sends 100 Continue on the first read of a body, so never for an empty one. Without that
-		// status, boto3 and the AWS command line would misread the next answer on the connection.
+		// net/http sends 100 Continue only when a body is first read, which never happens for an empty body.
+		// Send it here, or boto3 and the AWS command line would misread the next response on the connection.
 		w.WriteHeader(http.StatusContinue)
 	}
 	setRequestID(w.Header())
@@ -252,8 +252,8 @@ func (c *call) checkRequest() error {
 	return c.checkEncryption(c.r.Header.Get(encryptionHeader))
 }
 
-// checkOwner refuses a request whose expected-bucket-owner headers do not match the actual owners. If the
-// caller can't use a bucket, the operation itself refuses the request.
+// checkOwner refuses a request whose X-Amz-*Expected-Bucket-Owner headers do not match the buckets' actual owners. If
+// the caller has no access to a bucket, it assumes that the caller is the owner; the operation then fails later.
 func (c *call) checkOwner() error {
 	source, _ := source(c.r.Header)
 	for name, bucket := range map[string]string{"X-Amz-Expected-Bucket-Owner": c.bucket, "X-Amz-Source-Expected-Bucket-Owner": source.Bucket} {

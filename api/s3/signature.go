@@ -39,8 +39,8 @@ const (
 	codeURLParameter = "signature_parameters"
 )
 
-// Signed reports whether a request has an AWS signature, in the Authorization header or in the query. A
-// browser's preflight has no signature, so it counts as signed if it asks for an x-amz- header.
+// Signed reports whether a request has an AWS signature, in the Authorization header or in the query. A CORS
+// preflight never has a signature. It counts as signed if it announces a request with an x-amz- header.
 func Signed(r *http.Request) bool {
 	if strings.HasPrefix(r.Header.Get("Authorization"), "AWS") {
 		return true
@@ -64,7 +64,7 @@ type signature struct {
 
 	hostBucket string // the bucket that the host names, or ""; counts in version 2 only
 
-	// Version 4 only. Chunks of the body are signed with the same values.
+	// The fields below are set only for Signature Version 4. The signatures of the body's chunks use them too.
 	date  string // X-Amz-Date
 	scope string // DATE/REGION/s3/aws4_request
 	key   []byte // derived from the secret; nil before verify
@@ -74,7 +74,7 @@ func refuse(kind storage.Kind, code, text string) error {
 	return &storage.Error{Op: "s3.signature", Kind: kind, Code: code, Text: text}
 }
 
-// parseSignature reads the signature of a request. It checks only the form.
+// parseSignature extracts the AWS signature from a request. It checks the syntax, but does not verify the signature.
 func parseSignature(r *http.Request, q url.Values) (*signature, error) {
 	header := r.Header.Get("Authorization")
 	switch {
@@ -235,8 +235,8 @@ func (s *signature) checkTime(q url.Values, now time.Time) error {
 	return nil
 }
 
-// checkHeaders returns an error unless Host and all of S3's own headers are signed. Otherwise
-// somebody with a signed URL for an upload could turn it into a copy of any object.
+// checkHeaders returns an error unless the signature covers Host and every x-amz- header. Otherwise the holder
+// of a presigned upload URL could add x-amz-copy-source and copy any of the signer's objects.
 func (s *signature) checkHeaders(h http.Header) error {
 	if !slices.Contains(s.headers, "host") {
 		return refuse(storage.KindForbidden, codeUnsigned, "The header host must be signed")
@@ -249,13 +249,12 @@ func (s *signature) checkHeaders(h http.Header) error {
 	return nil
 }
 
-// isBlank reports whether r is white space that the Go and JavaScript SDKs collapse in a header before they
-// sign it. The SDKs for Python and others also collapse no-break and ideographic spaces, which occur in French
-// titles and Japanese file names.
+// isBlank reports whether r is a space or a tab. The AWS SDKs for Go and JavaScript collapse only these in a header
+// value before they sign it. Python's and others also collapse Unicode spaces, such as the no-break space.
 func isBlank(r rune) bool { return r == ' ' || r == '\t' }
 
-// canonicalRequest returns the text that stands for a request in its signature. isSpace selects the white
-// space that is collapsed in header values.
+// canonicalRequest returns the normalised form of a request from which AWS Signature Version 4 is computed. In
+// header values, each run of characters that satisfy isSpace is collapsed to one space.
 func (s *signature) canonicalRequest(r *http.Request, q url.Values, acceptEncoding string, isSpace func(rune) bool) string {
 	var b strings.Builder
 	b.WriteString(r.Method + "\n" + canonicalPath(r.URL) + "\n" + canonicalQuery(q) + "\n")

@@ -22,8 +22,8 @@ var signedParametersV2 = []string{
 	"versioning", "versions", "website",
 }
 
-// verifyV2 checks a URL with a signature of version 2. s3cmd makes such URLs, and so does boto3 if its region
-// is one of Amazon's. Such URLs allow only GET and HEAD.
+// verifyV2 verifies a presigned URL that uses the old AWS Signature Version 2. Such URLs allow only GET and
+// HEAD. s3cmd creates them, and so does boto3 if it is configured with one of Amazon's regions.
 func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now time.Time) error {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return refuse(storage.KindInvalid, codeVersion, "URLs with signatures of version 2 can only read: sign with version 4, for which the region must be set to ringbin")
@@ -48,8 +48,8 @@ func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now t
 	return nil
 }
 
-// stringToSignV2 returns the text that stands for a request in its signature. bucketPath is "/BUCKET" if
-// the host names the bucket, and else "".
+// stringToSignV2 returns the text from which AWS Signature Version 2 is computed. bucketPath is "/BUCKET" if the
+// bucket's name is part of the host name, and "" otherwise.
 func stringToSignV2(r *http.Request, q url.Values, bucketPath string) string {
 	var headers, parameters []string
 	for name, values := range r.Header {

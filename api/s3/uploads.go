@@ -11,7 +11,7 @@ import (
 	"ringbin/storage"
 )
 
-// partNumber is the parameter with the number of a part.
+// partNumber is the query parameter that selects one part of a multipart upload.
 const partNumber = "partNumber"
 
 // partNumberMax is the highest number of a part. So it also limits the parts of an upload.
@@ -115,7 +115,7 @@ func parseRange(text string) (offset, length int64, err error) {
 // the list exceeds partNumberMax.
 type partList []objects.Part
 
-// UnmarshalXML implements xml.Unmarshaler for each entry.
+// UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each part, which it appends to the list.
 func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == partNumberMax {
 		return &storage.Error{Op: "s3.partList", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "An upload has at most 10000 parts"}

@@ -51,8 +51,8 @@ func (c *call) ok(status int) error {
 	return nil
 }
 
-// readText reads the body of a request, of at most limit bytes. It checks all checksums of the body. The
-// checksum headers count only if ofBody is true. release is never nil and frees the memory of the text.
+// readText reads a request's body of at most limit bytes, and verifies its checksums. It ignores the X-Amz-Checksum-*
+// headers unless ofBody is true. The result `release` frees the memory reserved for the text, and is never nil.
 func (c *call) readText(limit int64, ofBody bool) (text []byte, release func(), err error) {
 	b, err := newBody(c.r, c.sign, ofBody)
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *call) readText(limit int64, ofBody bool) (text []byte, release func(), 
 	return text, release, err
 }
 
-// readXML reads the body of a request into v, which may be nil. It makes the checks of readText.
+// readXML reads and verifies a request's body with readText, and decodes its XML into v unless v is nil.
 func (c *call) readXML(v any, ofBody bool) error {
 	text, release, err := c.readText(xmlMax, ofBody)
 	defer release()

@@ -19,8 +19,8 @@ type Address struct {
 	own       []string
 }
 
-// AddressOf returns the address of the pages for a request. It is the first non-empty URL in `configured`,
-// which the operator has set, or else the URL of the request. Pages accept forms from all of these origins.
+// AddressOf returns the base address of the web pages. It uses the first non-empty URL in `configured`, or else the
+// scheme and host of the request. Forms are accepted from the request's origin and from every configured one.
 func AddressOf(r *http.Request, cfg node.Config, configured ...string) Address {
 	scheme, host := web.Origin(r, cfg.TrustedProxies, cfg.BehindTLS)
 	return addressAt(scheme, host, configured...)
@@ -49,13 +49,12 @@ func addressAt(scheme, host string, configured ...string) Address {
 // CrossSite is the message for a form that another site has sent.
 const CrossSite = "This form was sent from another site"
 
-// IsOwn reports whether a form comes from a page of this site or from no page. Other forms may be
-// cross-site request forgery. Browsers send the source of a form in Sec-Fetch-Site. Old browsers
-// send only Origin.
+// IsOwn guards against cross-site request forgery. It reports whether a form was sent by a page of this site, or
+// by no web page at all, as with curl. It checks Sec-Fetch-Site or, for old browsers, Origin.
 //
-// On plain HTTP (a.Untrusted), browsers send no Sec-Fetch-Site, and our Referrer-Policy makes Origin "null". So
-// IsOwn has to accept null there. That is safe, because a forged form arrives without cookies, and so gains no
-// rights. Browsers reject the login cookie over plain HTTP, and the cookie that unlocks a note is SameSite=Lax.
+// On plain HTTP (a.Untrusted), browsers send no Sec-Fetch-Site, and our Referrer-Policy makes Origin "null". So IsOwn
+// has to accept null there. That is safe, because a forged form arrives without cookies, and so gains no rights.
+// Browsers reject the login cookie over plain HTTP, and the cookie for a paste's password is SameSite=Lax.
 func (a Address) IsOwn(r *http.Request) bool {
 	if from := r.Header.Get("Sec-Fetch-Site"); from != "" {
 		return from == "same-origin" || from == "none"

@@ -35,10 +35,10 @@ var assetTypes = map[string]string{
 	".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8",
 }
 
-// otherPaths are the paths under which browsers and crawlers ask for files on their own.
+// otherPaths maps the well-known paths that browsers and crawlers request automatically to the assets that they get.
 var otherPaths = map[string]string{"/favicon.ico": "icon.svg", "/robots.txt": "robots.txt"}
 
-// assets has all assets by their names. The files are part of the program.
+// assets returns the static files that are embedded in the program, by file name.
 var assets = sync.OnceValue(func() map[string]asset {
 	all := map[string]asset{}
 	entries, err := files.ReadDir("assets")

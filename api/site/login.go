@@ -83,15 +83,16 @@ func AfterLogin(to, home string, isPage func(route string) bool) string {
 	return (&url.URL{Path: route, RawQuery: u.RawQuery}).String()
 }
 
-// newKeyCookie carries a new API key from the form that made it to the page that shows it once. The route of
-// that page is appended to the name, so that no other page shows the key. The prefix __Host- keeps other hosts
-// in the same domain from setting this cookie.
+// newKeyCookie passes a newly created API key across the redirect to the page that displays it once. That page's
+// path is appended to the cookie's name, so that no other page displays the key. The prefix __Host- keeps other
+// hosts in the same domain from setting this cookie.
 const (
 	newKeyCookie  = "__Host-ringbin-new-key"
 	newKeySeconds = 60
 )
 
-// KeepSecret passes a new key to the page at `route` in a short-lived cookie. It ignores any query in `route`.
+// KeepSecret stores a newly created API key in a short-lived cookie, so that the page at `route` can display it
+// after a redirect. It ignores any query in `route`.
 func KeepSecret(w http.ResponseWriter, route, secret string) {
 	route, _, _ = strings.Cut(route, "?")
 	http.SetCookie(w, newKeyAt(route, secret, newKeySeconds))
@@ -104,7 +105,7 @@ func newKeyAt(route, secret string, seconds int) *http.Cookie {
 	}
 }
 
-// TakeSecret returns the key from KeepSecret and deletes it from the browser, or returns "".
+// TakeSecret returns the new API key that KeepSecret stored in a cookie, or "" if there is none. It deletes the cookie.
 func TakeSecret(w http.ResponseWriter, r *http.Request) string {
 	gone := newKeyAt(r.URL.Path, "", -1)
 	secret, err := url.QueryUnescape(cookieOf(r, gone.Name))
@@ -115,8 +116,7 @@ func TakeSecret(w http.ResponseWriter, r *http.Request) string {
 	return secret
 }
 
-// Logins identifies the sender of a request by its login cookie. It returns a Caller, whose rights package
-// accounts decides.
+// Logins identifies the sender of a request by the login cookie. It leaves permission checks to package accounts.
 type Logins struct{ Accounts *accounts.Service }
 
 // User returns the user who is logged in, or the zero Caller. The error says why this node could
@@ -161,14 +161,14 @@ type Visitor struct {
 // Tab is a link in the navigation row below the page header.
 type Tab struct{ Path, Name string }
 
-// DashboardPath is the first page of a user.
+// DashboardPath is the start page for logged-in users.
 const DashboardPath = "/dashboard"
 
-// OperatorPath is the first page of the operator.
+// OperatorPath is the start page for the cluster's operator.
 const OperatorPath = "/admin"
 
-// Visitor describes a user for the page header. An anonymous visitor also gets the link to the dashboard,
-// which then asks for a login.
+// Visitor returns what the page header shows about the user c. Anonymous visitors get a link to the dashboard
+// too; it leads them to the login page.
 func (l Logins) Visitor(c accounts.Caller) Visitor {
 	v := Visitor{Home: DashboardPath, HomeName: "Dashboard", Provider: l.Accounts.ProviderName(accounts.AsUser)}
 	if c.Account == "" {
@@ -186,7 +186,8 @@ func (l Logins) Visitor(c accounts.Caller) Visitor {
 	return v
 }
 
-// OperatorVisitor describes the operator, whose login ends at a time in Unix milliseconds.
+// OperatorVisitor returns what the page header shows about the logged-in operator. The session expires at
+// `ends`. Both times are in Unix milliseconds.
 func OperatorVisitor(now, ends int64) Visitor {
 	return Visitor{
 		Name: "Operator", Note: span(ends-now, "ends now", "%s left"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
@@ -218,11 +219,12 @@ func Tabs(c accounts.Caller) []Tab {
 	return tabs
 }
 
-// tokenTabs are the tabs of PasteWizard's admin pages, for users with the scope accounts.TokenAdmin. The
-// operator reaches these pages by links on the pages "Accounts" and "Activity".
+// tokenTabs are the navigation links to the admin pages for API tokens. Only users with the scope
+// accounts.TokenAdmin see them. The cluster's operator has links on the pages "Accounts" and "Activity" instead.
 var tokenTabs = []Tab{{"/admin/api_tokens", "All tokens"}, {"/admin/api_logs", "Requests with tokens"}}
 
-// OperatorTabs returns the operator's tabs, and the counts to show beside them, which it takes from a health report.
+// OperatorTabs returns the navigation links of the operator's pages, and the counts to show beside them, by
+// path. The only count is the number of open abuse reports, which it takes from h.
 func OperatorTabs(h node.Health) (tabs []Tab, numbers map[string]int64) {
 	const reports = OperatorPath + "/takedowns"
 	for _, r := range h.Reasons {

@@ -6,8 +6,8 @@ import (
 	"ringbin/api/highlight"
 )
 
-// Preview is the link preview that chat apps show beside a page's title. Only pages that everybody with the
-// link can read have one.
+// Preview is the summary that chat apps show for a link to a page. A page has one only if anybody with the link
+// may read the page.
 type Preview struct {
 	Link  string // absolute URL
 	Text  string

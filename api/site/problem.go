@@ -8,7 +8,7 @@ import (
 	"ringbin/api/web"
 )
 
-// Problem is what the page of an error shows.
+// Problem holds the data of an error page.
 type Problem struct {
 	Status    int
 	Message   string // what went wrong, for people
@@ -22,26 +22,26 @@ type Problem struct {
 	Login     string // path of the login if the visitor has to log in first, else ""
 }
 
-// Typed is a field of a form that failed. The error page repeats it, so that the input is not lost.
+// Typed is one field of a form whose submission failed. The error page shows it again, so that the input is not lost.
 type Typed struct{ Name, Text string }
 
-// hiddenFields are the form fields that pages fill in themselves. secretFields must be retyped after an error,
-// because no page repeats a secret that the visitor typed.
+// hiddenFields are the names of hidden form inputs. secretFields are the inputs whose values an error page never
+// shows again, so the visitor must retype them.
 var (
 	hiddenFields = []string{"do", "revision", "to"}
 	secretFields = []string{"token", "password"}
 )
 
-// Hidden reports whether visitors do not see the field.
+// Hidden reports whether the field is a hidden form input.
 func (t Typed) Hidden() bool { return slices.Contains(hiddenFields, t.Name) }
 
-// Secret reports whether the field has a secret.
+// Secret reports whether the field holds a password or an API token.
 func (t Typed) Secret() bool { return slices.Contains(secretFields, t.Name) }
 
 // Long reports whether the text needs several lines.
 func (t Typed) Long() bool { return len(t.Text) > 200 || strings.Contains(t.Text, "\n") }
 
-// Label returns the name of the field for people.
+// Label returns the field's name for display: "max_size" becomes "Max size".
 func (t Typed) Label() string {
 	name := strings.ReplaceAll(t.Name, "_", " ")
 	return strings.ToUpper(name[:min(1, len(name))]) + name[min(1, len(name)):]

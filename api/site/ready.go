@@ -8,8 +8,8 @@ import (
 	"rsc.io/qr"
 )
 
-// Ready is the card that an author sees after creating an item, such as a paste. It shows the link to share,
-// and what will happen to the item.
+// Ready holds the data of the box that an author sees after creating a paste, a file or a short link. The box
+// shows the URL to share, and facts such as when the content expires.
 type Ready struct {
 	Title   string // "": the page has a heading of its own
 	Advice  string // what to do with the link; may be empty
@@ -18,16 +18,16 @@ type Ready struct {
 	Burns   bool   // the first reader erases it
 	Expires int64  // Unix milliseconds; 0: never
 	Delete  string // action of the card's delete form; "": the page has its own delete form
-	// Encrypted marks a paste that was encrypted in a browser. The server writes its link without the key.
-	// If the page's URL contains the key, the page's script appends it to the link.
+	// Encrypted is true for a paste that was encrypted in the browser. The server does not know the key, so Link
+	// lacks it. If the page's own URL contains the key, the page's JavaScript appends it to the link.
 	Encrypted bool
-	// Later is the link with which the author can delete the item later. Only an author without an account needs one.
+	// Later is a URL with which the author can delete the content later. Only authors without an account need it.
 	Later string
 	Files string // path of the author's list of files; "": the author has no account
 	Home  string // path of the form for new pastes; "": the card does not offer it
 }
 
-// quiet is the width of the white edge that a QR code needs, in modules.
+// quiet is the width of the white border around a QR code, counted in the code's small squares ("modules").
 const quiet = 4
 
 // qrCode returns a QR code as a drawing. It returns "" if the text is too long for one.

@@ -26,7 +26,7 @@ import (
 //go:embed templates assets
 var files embed.FS
 
-// Site is what every page needs to know about the request.
+// Site holds the data that the templates of all pages need.
 type Site struct {
 	// Base is the absolute URL of the node's root, with a path prefix if there is one,
 	// and without a slash at its end.
@@ -37,7 +37,7 @@ type Site struct {
 	Reports bool
 	// Contact is the operator's email address or URL; "": pages show none.
 	Contact string
-	// Visitor is who is logged in.
+	// Visitor describes the logged-in user, if any.
 	Visitor Visitor
 }
 
@@ -61,19 +61,20 @@ func (s Site) Path(route string) string {
 	return strings.TrimSuffix(u.EscapedPath(), "/") + route
 }
 
-// Page is one page in the frame.
+// Page holds everything that is needed to render one web page inside the shared layout.
 type Page struct {
 	Site
 	Name  string // of the template
 	Title string // before the site's name; may be empty
 	Wide  bool   // the page uses the whole width
 	Tabs  []Tab  // the row of links below the head; nil: there is none
-	// Waiting is the number of items that need the visitor's attention. The title in the browser's tab begins with it.
+	// Waiting is the number of problems that need the visitor's attention. If it is not 0, the page title begins
+	// with it.
 	Waiting int64
 	Numbers map[string]int64 // beside the links in Tabs, by their paths
 	Status  int              // 0: 200
-	// Open marks a page that is the same for everybody who is not logged in. Caches may store it,
-	// and search engines list it if Index is set.
+	// Open is true if the page is the same for all anonymous visitors, so that shared caches may store it. If
+	// Index is true as well, search engines may list the page.
 	Open, Index bool
 	// Secret marks a page that has a key or password, and also text that an attacker may have chosen. It is not
 	// compressed, because the compressed length would leak the secret bit by bit (the BREACH attack).
@@ -121,11 +122,11 @@ const (
 const policyFormat = "default-src 'none'; style-src 'self'; script-src %s; img-src 'self' data:; " +
 	"media-src 'self'; frame-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
-// Pages are the templates of one package.
+// Pages holds the parsed HTML templates for the pages of one package.
 type Pages struct{ sheets map[string]*template.Template }
 
-// Parse reads the templates of a package, each of which defines the template main. `shared` names a file with
-// definitions that all of them use; it may be empty. `more` has further template functions.
+// Parse parses a package's page templates and combines each with the shared layout. Each file must define a template
+// named "main". `shared` optionally names a file of definitions for all pages, and `more` adds template functions.
 func Parse(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
 	layout, err := template.New("layout").Funcs(words()).Funcs(more).ParseFS(files, "templates/*.html")
 	if err != nil {
@@ -204,7 +205,8 @@ func cacheOf(page Page) string {
 	return CacheCheck
 }
 
-// packedMin is the size in bytes from which a page is compressed. A smaller one fits into one packet.
+// packedMin is the minimum size in bytes of a page that is compressed. A smaller page fits into one network
+// packet anyway.
 const packedMin = 1200
 
 // send sends a rendered page. Errors of writing mean that the client is gone.

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// words returns the functions of all templates: sizes, dates, money and counts in words.
+// words returns the functions that all templates can call. Most of them format sizes, dates, money or counts.
 func words() template.FuncMap {
 	return template.FuncMap{
 		"asset":     assetPath,
@@ -39,7 +39,7 @@ func assetPath(name string) string { return assetPrefix + name + "?v=" + assets(
 // Date returns a time in Unix milliseconds as text, in UTC.
 func Date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2 Jan 2006, 15:04 UTC") }
 
-// Size returns a size in the largest unit, by powers of 1024.
+// Size formats a number of bytes for display, such as "1.5 MiB".
 func Size(n int64) string {
 	if n < 1<<10 {
 		return Plural(n, "byte", "bytes")
@@ -54,7 +54,7 @@ func Size(n int64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + "\u00a0" + unit
 }
 
-// Count groups digits by three, with non-breaking spaces.
+// Count formats a number with non-breaking spaces as thousands separators.
 func Count(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	head := len(digits) % 3
@@ -88,11 +88,11 @@ func Money(cents int64) string {
 	return fmt.Sprintf("%s$%s.%02d", sign, Count(cents/100), cents%100)
 }
 
-// Span returns a duration in milliseconds in its largest unit.
+// Span formats a duration, given in milliseconds, as approximate text such as "3 days".
 func Span(ms int64) string { return span(ms, "a moment", "%s") }
 
-// span returns a duration in its largest unit, inserted into the format string `form`. Below a minute it
-// returns the argument `now`, a text such as "just now".
+// span formats a duration as approximate text such as "3 days", and inserts it into the format string `form`. For
+// less than a minute it returns the argument `now`, a text such as "just now".
 func span(ms int64, now, form string) string {
 	length := time.Duration(ms) * time.Millisecond
 	const day = 24 * time.Hour
@@ -113,7 +113,7 @@ func span(ms int64, now, form string) string {
 	return now
 }
 
-// isCurrent reports whether a navigation link leads to the current page, `route`, or to the list that contains it.
+// isCurrent reports whether a navigation link points to the current page, `route`, or to the section that contains it.
 func isCurrent(route, link string) bool {
 	if link == "/dashboard" || link == "/admin" || link == "/" {
 		return route == link

@@ -34,7 +34,7 @@ func Accepted(h http.Header) []MediaRange {
 	return all
 }
 
-// quality returns the parameter q in thousandths. It counts as 1 if it is
+// quality returns the q parameter of an Accept entry, scaled to the range 0 to 1000. It returns 1000 if q is
 // missing or not a number.
 func quality(params string) int {
 	const whole = 1000

@@ -29,14 +29,12 @@ type Content interface {
 	Prepare() error
 }
 
-// ServeContent answers GET and HEAD with content. It supports conditions and
-// ranges like http.ServeContent. The caller must set ETag, Content-Type and
-// Cache-Control first. It sends modified as Last-Modified unless it is zero.
+// ServeContent answers GET and HEAD with content. It supports conditions and ranges like http.ServeContent. The
+// caller must set ETag, Content-Type and Cache-Control first. A non-zero `modified` is sent as Last-Modified.
 //
-// If ServeContent returns an error, nothing was sent. It returns KindPrecondition (412) if a
-// condition failed, and KindRange (416) if the content has no such range. It returns errors of
-// Prepare unchanged. If a read fails later, ServeContent cuts the connection, so that a complete
-// answer is always right.
+// If ServeContent returns an error, nothing was sent. It returns KindPrecondition (412) if a condition failed, and
+// KindRange (416) if the content has no such range. It returns errors of c.Prepare unchanged. If a read fails later,
+// ServeContent aborts the connection, so that the client can't mistake a partial response for a complete one.
 func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified time.Time) error {
 	if isPlainGet(r) {
 		return sendWhole(w, r, c, modified)
@@ -90,9 +88,9 @@ func sendWhole(w http.ResponseWriter, r *http.Request, c Content, modified time.
 	return nil
 }
 
-// SendAll writes the whole content to an answer whose status was sent. It returns false if the
-// client is gone. If a read fails, SendAll cuts the connection, so that a complete answer is always
-// right.
+// SendAll writes the whole content as the body of a response whose status was already sent. It returns false if
+// the client has disconnected. If a read fails, SendAll aborts the connection, so that the client can't mistake
+// a partial response for a complete one.
 func SendAll(w http.ResponseWriter, r *http.Request, c Content) bool {
 	for left := c.Size(); left > 0; {
 		part, err := c.Next()
@@ -118,8 +116,8 @@ func dropContentHeaders(h http.Header) {
 	}
 }
 
-// SentFromStart reports whether an answer to GET sent content from its first
-// byte on. Such an answer counts as a view.
+// SentFromStart reports whether the response to a GET included the first byte of the content. Only such
+// responses are added to the content's view count.
 func SentFromStart(w http.ResponseWriter, r *http.Request) bool {
 	sent, ok := w.(*Response)
 	if !ok || r.Method != http.MethodGet {
@@ -142,9 +140,9 @@ func SentFromStart(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// withSaneRange returns r with a Range header that http.ServeContent handles well. It drops a header that is
-// malformed, has too many ranges or a unit other than bytes, or asks for empty content. Clients then get the
-// whole content, as RFC 9110 says. It also removes ranges that ask for the last 0 bytes.
+// withSaneRange returns r with a Range header that http.ServeContent handles well. It drops the header if it is
+// malformed, has too many ranges or a unit other than bytes, or if the content is empty. The client then gets
+// the whole content, as RFC 9110 allows. It also removes the empty suffix range "-0".
 func withSaneRange(r *http.Request, size int64) *http.Request {
 	header := r.Header.Get("Range")
 	sane := saneRange(header, size)
@@ -161,7 +159,8 @@ func withSaneRange(r *http.Request, size int64) *http.Request {
 	return &clone
 }
 
-// IsRange reports whether a Range header asks for bytes and is well-formed. Others are ignored.
+// IsRange reports whether a Range header is a well-formed request for byte ranges. ServeContent ignores any
+// other Range header.
 func IsRange(header string) bool { return saneRange(header, 1) != "" }
 
 func saneRange(header string, size int64) string {
@@ -255,9 +254,9 @@ func (w *contentWriter) Write(p []byte) (int, error) {
 	return w.ResponseWriter.Write(p)
 }
 
-// source wraps a Content and defers each seek until the next read. So http.ServeContent can seek to find the
-// size without closing the open replica. For several ranges, http.ServeContent reads in a goroutine that may
-// outlive its call. That is why source has a mutex and the method close.
+// source adapts a Content for http.ServeContent, which seeks to the end to find the size. A real seek would close the
+// stored copy that is open for reading, so source defers each seek until the next read. It needs a mutex and a close
+// method because, for multiple ranges, http.ServeContent reads in a goroutine that may outlive the call.
 type source struct {
 	mu      sync.Mutex
 	content Content

@@ -83,7 +83,7 @@ func setOutcome(h http.Header, status int, err error) {
 	}
 }
 
-// Retry-After in seconds.
+// Values of the Retry-After header, in seconds.
 const (
 	retryAfterMin  = 1   // the smallest value, which errors that state no time use as well
 	retryAfterFull = 120 // default for a full disk or quota, which does not clear by itself
@@ -106,7 +106,7 @@ func SetRetryAfter(h http.Header, err error) {
 	h.Set("Retry-After", strconv.FormatInt(RetryAfter(err), 10))
 }
 
-// Messages holds an API's error texts, by error code. The texts by kind are the fallback for codes without a text.
+// Messages holds an API's error texts. They are looked up by error code first, and then by the error's kind.
 type Messages struct {
 	Codes map[string]string
 	Kinds map[storage.Kind]string
@@ -131,13 +131,13 @@ const (
 	CodeRangeNotSatisfiable = "range_not_satisfiable"
 )
 
-// Fault is one wrong input: its name, and what it must be.
+// Fault describes one invalid input field: Field is its name, and Want describes a valid value.
 type Fault struct {
 	Field, Want string
 }
 
-// Faults returns one error that names all wrong inputs, or nil if there are
-// none. Its Field is the first one.
+// Faults combines the invalid input fields into one error, or returns nil if there are none. The error's Field
+// names the first of them, and its Details list them all.
 func Faults(op, code string, faults ...Fault) error {
 	if len(faults) == 0 {
 		return nil

@@ -52,10 +52,9 @@ func OrNull[T comparable](v T) *T {
 	return &v
 }
 
-// Object is a JSON object that a client sent. Handlers ask for its members one
-// by one. Names are case-sensitive, and the last of several members with one
-// name counts. Unknown members are ignored, and null is the same as absent. Err
-// reports the faults of all members asked for so far.
+// Object is a JSON object that a client sent. Handlers read its members one by one, and then call Err to learn
+// which of them were invalid. Names are case-sensitive, and if a name occurs twice, the last value wins. Unknown
+// members are ignored, and null is the same as absent.
 type Object struct {
 	members map[string]json.RawMessage
 	asked   map[string]json.RawMessage
@@ -157,7 +156,7 @@ func (o *Object) Strings(name string) *[]string {
 	return &list
 }
 
-// Int returns an integer member, or nil if it is absent. A number like 1.0 or 1e2 is a fault.
+// Int returns an integer member, or nil if it is absent. For a number like 1.0 or 1e2 it records an error for o.Err.
 func (o *Object) Int(name string) *int64 {
 	raw := o.member(name)
 	if raw == nil {
@@ -175,8 +174,8 @@ func (o *Object) Int(name string) *int64 {
 	return &v
 }
 
-// Decode decodes a member that is an object. It returns nil if the member is absent. Unknown
-// members inside that object are a fault, unlike unknown members of o itself.
+// Decode decodes the member `name`, a nested object, into a T. It returns nil if the member is absent. If the nested
+// object has members that T lacks, Decode records an error for o.Err. Unknown members of o itself are allowed.
 func Decode[T any](o *Object, name string) *T {
 	raw := o.member(name)
 	if raw == nil {
@@ -201,8 +200,8 @@ func faultIn(name string, err error) string {
 	return name
 }
 
-// Err returns an error for the faults of the members asked for so far, or nil. If there are members
-// of the wrong type, the error names only those. Otherwise it names the integers out of range.
+// Err returns an error that lists the invalid members among those read so far, or nil. If some have the wrong
+// type, it lists only those. Otherwise it lists the integers that are out of range.
 func (o *Object) Err() error {
 	if err := Faults("web.Object", CodeInvalidJSON, o.wrong...); err != nil {
 		return err
@@ -210,7 +209,7 @@ func (o *Object) Err() error {
 	return Faults("web.Object", CodeInvalidParameter, o.invalid...)
 }
 
-// Canonical returns the members asked for so far as JSON, independent of their order and spacing.
+// Canonical returns the members that the handler has read so far, as JSON with a fixed order and spacing.
 // Handlers use it to find out whether two requests with the same Idempotency-Key are equal.
 func (o *Object) Canonical() string {
 	plain := make(map[string]any, len(o.asked))
@@ -230,8 +229,8 @@ func (o *Object) Canonical() string {
 	return string(b)
 }
 
-// Unasked returns the name of a member that the client sent but the handler never read, or "". Most handlers ignore
-// unknown members. One that changes settings must refuse them, or a misspelt setting would be silently ignored.
+// Unasked returns the name of a member that the client sent but the handler never read, or "". Handlers that
+// change settings use it to reject unknown members, so that a misspelt setting is not silently ignored.
 func (o *Object) Unasked() string {
 	for _, name := range slices.Sorted(maps.Keys(o.members)) {
 		if _, asked := o.asked[name]; !asked && string(o.members[name]) != "null" {

@@ -23,8 +23,8 @@ const (
 	continueWithin = time.Second     // how long clients wait for 100-continue before they send anyway; curl's default
 )
 
-// Linger keeps connections open after an early answer, until their clients have
-// sent everything or a limit is reached.
+// Linger keeps a connection open if the response was sent before the whole request had arrived. It discards the
+// rest of the request, up to a limit, so that closing the connection does not make the client lose the response.
 type Linger struct {
 	closing context.Context //nolint:containedctx // ends when the node closes
 	places  chan struct{}
@@ -41,8 +41,8 @@ func (l *Linger) After(w *Response) {
 	if !w.early {
 		return
 	}
-	// An empty write sends nothing. But without it, reading the body would make
-	// net/http send 100-continue, and the client would then send the body.
+	// This empty write sends nothing, but it keeps net/http from sending 100 Continue when the body is read
+	// below. That status would invite the client to send a body that is no longer needed.
 	_, _ = w.ResponseWriter.Write(nil)
 	if w.ctl.Flush() != nil {
 		return // the client is gone
@@ -56,8 +56,8 @@ func (l *Linger) After(w *Response) {
 	w.body.drop(l.closing)
 }
 
-// drop discards the rest of the body until it ends, the client stalls, or a limit is reached. If the body has not
-// ended, drop leaves a read deadline in the past. So net/http, which closes the connection next, reads no further.
+// drop discards the rest of the body until it ends, the client stalls, or a limit is reached. If the body has not ended
+// by then, drop sets an expired read deadline, so that net/http closes the connection without reading more.
 func (b *Body) drop(closing context.Context) {
 	past := time.Unix(1, 0)
 	defer context.AfterFunc(closing, func() { _ = b.ctl.SetReadDeadline(past) })()
@@ -90,8 +90,8 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// answersEarly reports whether the unread rest of the request is larger than what net/http would drain before
-// it answers. HTTP/2 does not need this, since there one stream can end without the connection.
+// answersEarly reports whether too much of the request body is unread for net/http to drain it before responding. It is
+// always false for HTTP/2, which can abandon a request's stream without closing the connection.
 func (b *Body) answersEarly(status int) bool {
 	switch {
 	case b.proto != 1 || b.done.Load():
@@ -101,8 +101,8 @@ func (b *Body) answersEarly(status int) bool {
 	case b.length >= 0:
 		return b.length-b.read.Load() > restMax
 	case status < http.StatusMultipleChoices:
-		// A multipart form is read only up to its last boundary. The few bytes after it must not cause the
-		// connection to be closed.
+		// The handler succeeded, but may have left a few bytes unread, such as those after the last boundary of
+		// a multipart form. Drain them, so that the connection can be reused.
 		_, err := io.CopyN(io.Discard, b.body, restMax)
 		b.done.Store(errors.Is(err, io.EOF))
 		return err == nil

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Limits for slow clients. A transfer has no overall timeout, but it must make progress: every rateMin bytes
-// extend its deadline by a second. No pause may be longer than rateGrace. A single write of a response may
-// take longer than that, by the time that its bytes need at rateMin.
+// Limits for slow clients. A transfer has no overall timeout, but it must make progress. Its deadline starts at
+// rateGrace and moves by one second for every rateMin bytes, but is never more than rateGrace ahead. Each write
+// of a response gets one extra second for every rateMin bytes in it.
 const (
 	rateMin   = 10 << 10 // bytes a second
 	rateGrace = 30 * time.Second
@@ -27,7 +27,8 @@ func (p *pace) deadline(now time.Time) time.Time {
 	if p.start.IsZero() {
 		p.start = now
 	}
-	// Computed in whole seconds, because the byte count times nanoseconds would overflow.
+	// The bytes transferred so far buy extra time, up to the time elapsed. Count it in whole seconds, because
+	// nanoseconds could overflow.
 	bought := min(p.bytes/rateMin, int64(now.Sub(p.start)/time.Second))
 	return p.start.Add(time.Duration(bought)*time.Second + rateGrace)
 }
@@ -89,8 +90,8 @@ func (b *Body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close does nothing. net/http closes the body when the answer is sent, and an
-// early answer may have to read it until then.
+// Close does nothing; net/http closes the real body after the response. Until then the body must stay open, so
+// that its unread rest can still be drained.
 func (*Body) Close() error { return nil }
 
 // Status returns the status that was sent, or 0 if none was.
@@ -99,8 +100,8 @@ func (w *Response) Status() int { return w.status }
 // Bytes returns how many bytes of the response's body were written.
 func (w *Response) Bytes() int64 { return w.pace.bytes }
 
-// WriteHeader sends the status. Every answer passes here, so it also sets the headers that a status
-// needs in all HTTP APIs.
+// WriteHeader sends the status. The responses of all HTTP APIs pass through it, so it also sets the headers that
+// they have in common, such as "Connection: close" and X-Outcome.
 func (w *Response) WriteHeader(status int) {
 	if status >= http.StatusOK && w.status == 0 {
 		w.status = status

@@ -143,12 +143,11 @@ const (
 	Alphanumeric = digits + lowerCase + "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 )
 
-// isOf reports whether s has only characters of a set, and at least one.
+// isOf reports whether s is non-empty and consists only of characters in set.
 func isOf(s, set string) bool { return s != "" && strings.Trim(s, set) == "" }
 
-// BaseURL returns the start of absolute URLs that lead a client back to this node, without a
-// final slash. It uses the scheme and host that Origin returns. If the request has no host
-// (HTTP/1.0), it uses the address that the client connected to.
+// BaseURL returns "scheme://host" for building absolute links to this node, with the values from [Origin]. If
+// the request has no host (HTTP/1.0), it uses the address that the client connected to.
 func BaseURL(r *http.Request, trusted []netip.Prefix, behindTLS bool) string {
 	scheme, host := Origin(r, trusted, behindTLS)
 	if host == "" {
@@ -159,18 +158,16 @@ func BaseURL(r *http.Request, trusted []netip.Prefix, behindTLS bool) string {
 	return scheme + "://" + host
 }
 
-// Origin returns the scheme and host by which the client reached this node. Normally they are those
-// of the request itself. If a trusted proxy sent the request, they are the values of
-// X-Forwarded-Proto and X-Forwarded-Host.
+// Origin returns the scheme and host by which the client reached this node. It takes them from X-Forwarded-Proto
+// and X-Forwarded-Host if a trusted proxy sent the request, and from the request itself otherwise.
 //
-// If behindTLS is true, the scheme is https unless the proxy sends another one. Requests for a
-// loopback host are an exception. They did not pass the TLS terminator, because clients on this
-// machine use plain HTTP.
+// behindTLS means that a proxy terminates TLS for this node, so the scheme defaults to https. Requests for a
+// loopback host still default to http, because clients on this machine bypass that proxy.
 func Origin(r *http.Request, trusted []netip.Prefix, behindTLS bool) (scheme, host string) {
 	host = r.Host
 	var forwarded string
 	if FromProxy(r, trusted) {
-		// The proxy added the last value. Earlier ones came with the request.
+		// Use only the last value of each header. The trusted proxy added it; the client may have forged earlier ones.
 		forwarded = strings.ToLower(lastValue(r.Header, "X-Forwarded-Proto"))
 		if h := lastValue(r.Header, "X-Forwarded-Host"); isHost(h) {
 			host = h
@@ -185,9 +182,8 @@ func Origin(r *http.Request, trusted []netip.Prefix, behindTLS bool) (scheme, ho
 	return "http", host
 }
 
-// IsLoopbackHost reports whether the host of a URL, with or without a port, is the
-// client's own machine. Browsers trust it on plain HTTP as they trust other hosts on
-// HTTPS.
+// IsLoopbackHost reports whether a URL's host, with or without a port, is localhost or a loopback address.
+// Browsers treat such hosts as secure even over plain HTTP.
 func IsLoopbackHost(host string) bool {
 	name := (&url.URL{Host: host}).Hostname()
 	if addr, err := netip.ParseAddr(name); err == nil {
@@ -208,8 +204,8 @@ const hostMax = 253 + len(":65535")
 // isHost reports whether s can be the host or host:port of a URL.
 func isHost(s string) bool { return isOf(s, Alphanumeric+"-._:[]") && len(s) <= hostMax }
 
-// HeaderText decodes the value of a header. Values that are not UTF-8 are Latin-1, which is what
-// browsers and Python send.
+// HeaderText converts a header value to UTF-8. If the value is not valid UTF-8, it is decoded as Latin-1, the
+// encoding that browsers and Python use for headers.
 func HeaderText(value string) string {
 	if utf8.ValidString(value) {
 		return value

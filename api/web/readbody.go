@@ -35,9 +35,9 @@ func ReadBody(r *http.Request, limit int64, reserve Reserve) (body []byte, relea
 	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return body })
 }
 
-// ReadJSON is [ReadBody] for a JSON text, which it returns in UTF-8. The limit applies to the text
-// in UTF-8, too. If the text is in an encoding that its Content-Type does not name, ReadJSON
-// returns KindInvalid (invalid_json), with a message for the client.
+// ReadJSON is like [ReadBody], but converts a JSON body to UTF-8. The limit also applies to the converted text.
+// If the body is not valid in its declared or default encoding, ReadJSON returns KindInvalid (invalid_json),
+// with a message for the client.
 func ReadJSON(r *http.Request, limit int64, reserve Reserve) (body []byte, release func(), err error) {
 	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return fields.JSONText(body, r.Header.Get("Content-Type")) })
 }

@@ -43,15 +43,15 @@ type Router struct {
 	routes  []Route
 }
 
-// Route is one method of one pattern.
+// Route is an HTTP method together with a path pattern.
 type Route struct{ Method, Pattern string }
 
 // Routes returns the routes in the order in which they were added. Tests compare them with the
 // OpenAPI description.
 func (rt *Router) Routes() []Route { return slices.Clone(rt.routes) }
 
-// tiers is the number of httprouter trees in a Router: four for routes with 0 to 3 parameters, and
-// one for routes that begin with a parameter.
+// tiers is the number of httprouter trees over which a Router spreads its routes. Four trees hold the routes
+// with 0, 1, 2 and 3 path parameters. The fifth holds all routes whose first segment is a parameter.
 const tiers = 5
 
 // NewRouter returns a Router without routes.
@@ -97,8 +97,8 @@ func tier(pattern string) int {
 	return n
 }
 
-// ServeHTTP calls the handler of the first tree that has a route for the
-// request.
+// ServeHTTP calls the handler of the route that matches the request. It searches the httprouter trees in order,
+// and the first match wins.
 func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := RecordOf(r)
 	rec.Dialect, rec.Render = rt.dialect, rt.render
@@ -198,9 +198,8 @@ func (rt *Router) fail(w http.ResponseWriter, r *http.Request, err error) {
 	rt.render(w, r, err)
 }
 
-// routingPath returns the path for looking up routes. Segments are decoded, but
-// an encoded slash stays inside its segment. If escaped is true, the parameters
-// have to be decoded once more.
+// routingPath returns the path to match against routes. It is percent-decoded, except that %2F stays encoded so
+// that it does not split a segment. If `escaped` is true, the caller must still unescape the matched parameters.
 func routingPath(u *url.URL) (path string, escaped bool) {
 	if u.RawPath == "" {
 		return u.Path, false

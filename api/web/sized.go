@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// Unsized is like Content, but needs no Size or Next method.
+// Unsized is the [Content] interface without the methods Size and Next. [Sized] adds them.
 type Unsized interface {
 	io.ReadSeeker
 	Prepare() error

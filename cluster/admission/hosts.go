@@ -6,12 +6,12 @@ import (
 	"sync"
 )
 
-// hostsMax is the maximum number of addresses in a Hosts: ten times as many as a cluster has nodes.
-// When it is full, each new address replaces an old one.
+// hostsMax is the maximum number of addresses in a Hosts, about ten times the node count of a large cluster.
+// When a Hosts is full, each new address replaces an old one.
 const hostsMax = 1024
 
-// Hosts are the known IP addresses of members. They determine which connections are served first,
-// but they prove nothing. The zero value is empty.
+// Hosts is the set of known IP addresses of cluster members. Connections from these addresses get priority, but
+// still have to authenticate. The zero value is an empty set.
 type Hosts struct {
 	mu  sync.Mutex // protects ips
 	ips map[netip.Addr]bool

@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// Limits for connections whose other side has not proven yet that it is a member.
+// Limits for connections that have not yet authenticated as cluster members.
 const (
 	// FirstByteTimeout is the time within which a new connection must send its first byte. A member
 	// sends at once.
 	FirstByteTimeout = time.Second
-	// Timeout is how long a connection may hold a place (a slot of the Limiter) without proving its membership.
+	// Timeout is the time within which a new connection must authenticate as a cluster member.
 	Timeout = 5 * time.Second
 
-	// StrangersMax is the maximum number of open connections from unknown addresses. A new node
-	// whose handshake takes 100 ms still succeeds while strangers open 1000 connections a second.
+	// StrangersMax is the maximum number of unauthenticated connections from unknown addresses. It is high
+	// enough that a joining node can finish a 100 ms handshake during a flood of 1000 connections a second.
 	StrangersMax = 128
-	// PerStrangerMax is the maximum number of open connections from one unknown address, or from
-	// one IPv6 network with a 64-bit prefix. It leaves room for a few new nodes that share an
-	// address. Once one of them is a member, the address is known and this limit no longer applies.
+	// PerStrangerMax is the maximum number of unauthenticated connections from one unknown IPv4 address or IPv6
+	// /64 network. It is enough for a few joining nodes behind one address. Once one of them has joined, the
+	// address is known and this limit no longer applies.
 	PerStrangerMax = 32
 	// MembersMax is the maximum number of not yet authenticated connections from members'
 	// addresses. It is high, because in a burst of uploads each upload may open its own connection.
@@ -36,8 +36,7 @@ var (
 	errDisplaced = errors.New("newer connections needed its place")
 )
 
-// Limiter limits the connections to one port whose other side has not proven yet that it is a
-// member.
+// Limiter limits the number of connections to one port that have not yet authenticated as cluster members.
 type Limiter struct {
 	hosts *Hosts
 
@@ -102,7 +101,8 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 // Limiter. After a timeout or an eviction, the context's cause says which it was.
 func (c *Conn) Context() context.Context { return c.ctx }
 
-// Origin returns the network prefix of the connection. All addresses in it share one limit.
+// Origin returns the remote IP address as a prefix, or its /64 network for an unknown IPv6 address. Connections
+// with the same Origin share one connection limit.
 func (c *Conn) Origin() netip.Prefix { return c.origin }
 
 // Received reports whether any data has arrived. Only the goroutine that reads may call it.
@@ -140,8 +140,8 @@ func (c *Conn) Close() error {
 	return c.Conn.Close() //nolint:wrapcheck // a connection returns errors unchanged
 }
 
-// places has the connections that count against one limit, grouped by the network that they come
-// from. The connections of one network are sorted by age, the oldest first.
+// places is a pool of connection slots, with a total limit and a limit per source network. It groups the
+// connections by source network, oldest first.
 type places struct {
 	max, perOrigin int
 	taken          int

@@ -92,7 +92,7 @@ func isEscape(s string) bool {
 // CodeTooLong is the code of the error for a URL of more than Max bytes.
 const CodeTooLong = "url_too_long"
 
-// ErrInvalid is the error of Parse.
+// ErrInvalid is returned by Parse for any text that it rejects.
 var ErrInvalid = errors.New("not an absolute http or https URL")
 
 // Parse parses an absolute http or https URL.
@@ -172,9 +172,9 @@ func isShortLink(path, prefix string) bool {
 	return found && id != "" && !strings.Contains(id, "/")
 }
 
-// ASCII returns a URL in ASCII, as headers require. The host gets its IDNA form, because clients
-// look up the host exactly as they read it. In the rest of the URL, only characters outside ASCII
-// are escaped.
+// ASCII converts a URL to ASCII, as HTTP headers require. It converts the host to Punycode (IDNA), because
+// clients would not decode a percent-encoded host before the DNS lookup. Elsewhere it percent-encodes only
+// spaces and bytes that are not printable ASCII.
 func ASCII(target string) string {
 	u, err := url.Parse(target)
 	if err == nil && strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII }) {

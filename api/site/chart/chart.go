@@ -68,8 +68,8 @@ func (c *canvas) begin(name, class, title, description string, scale []float64) 
 	}
 }
 
-// end closes the figure. It spreads the labels below the drawing evenly, with the first and the
-// last at the edges.
+// end finishes the chart and returns its HTML. The argument `below` has the labels of the x axis. They are
+// spaced evenly, with the first and the last at the edges.
 func (c *canvas) end(class string, below []string, caption string) template.HTML {
 	fmt.Fprintf(&c.out, `</svg><div class="x %s" aria-hidden="true">`, class)
 	for _, words := range below {
@@ -110,8 +110,8 @@ func (r Retention) days(withKey bool, size float64) float64 {
 	return float64(low) + float64(high-low)*(1-min(1, size/float64(max(1, r.Reference))))
 }
 
-// Lifetimes draws how many days a paste is kept, by its size, with and without an API key. The x axis ends at
-// 1.25 times r.Reference, the size above which the number of days is constant.
+// Lifetimes draws a chart of a paste's lifetime in days against its size, with one curve for uploads with an API
+// key and one for those without. The curves are flat above r.Reference bytes, and end at 1.25 times that size.
 func Lifetimes(r Retention) template.HTML {
 	scale := ticks(float64(max(r.KeyMaxDays, r.AnonymousMaxDays, r.KeyMinDays, r.AnonymousMinDays)), 4)
 	reference := float64(max(1, r.Reference))
@@ -142,14 +142,14 @@ func (c *canvas) curve(r Retention, withKey bool) {
 	fmt.Fprintf(&c.out, `<path class="curve %s" d="%s"/>`, class, path)
 }
 
-// bar is one or more days of clicks.
+// bar is one bar of a chart: the number of clicks in a range of one or more days.
 type bar struct {
 	from, to int32
 	number   int64
 }
 
-// bars divides a range into at most barsMax bars of equally many days. The last bar
-// may have fewer.
+// bars groups daily counts into at most barsMax chart bars. Each bar covers the same number of days, except that
+// the last may cover fewer.
 func bars(from, to int32, days []Day) []bar {
 	if to < from {
 		return nil

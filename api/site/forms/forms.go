@@ -31,15 +31,15 @@ type Page struct {
 	// Max returns the size limit of the page's forms in bytes. If Max is set, memory is reserved for each form;
 	// if it is nil, the limit is formMax.
 	Max func() int64
-	// Files handles forms with files, and PUT and DELETE requests from the page's script. It reads their
-	// bodies itself, because they don't fit into memory. It may be nil.
+	// Files handles file uploads from forms, and PUT and DELETE requests from the page's JavaScript. It must
+	// read the request body itself, because the body may not fit into memory. Files may be nil.
 	Files func(*Visit) error
 }
 
 // formMax is the size of the largest form in bytes, unless the page has another limit.
 const formMax = 64 << 10
 
-// Options are what the pages of a package have in common.
+// Options configure a Handler. They apply to all of its pages.
 type Options struct {
 	Name    string // of the package, in the access log
 	Pages   *site.Pages
@@ -163,7 +163,7 @@ func (h *Handler) read(v *Visit, p Page, stranger bool) (release func(), err err
 	return release, nil
 }
 
-// isTyped reports whether a request is a form without files, as browsers send it.
+// isTyped reports whether a request is a POST of a URL-encoded form, which is how browsers send forms without files.
 func isTyped(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded")
 }
@@ -173,8 +173,8 @@ func WantsJSON(r *http.Request) bool {
 	return slices.ContainsFunc(web.Accepted(r.Header), func(m web.MediaRange) bool { return m.Type == "application/json" })
 }
 
-// carryOut carries out a form and redirects to the next page, so that a reload does not send the form
-// again. If the form is refused, it shows the page again.
+// carryOut runs a form's handler, `do`. On success it redirects, so that a reload does not resubmit the form. If
+// the handler rejects the form, carryOut shows the page again with the error.
 func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
 	if do == nil {
 		return storage.Invalid("forms.carryOut", "invalid_parameter", "do", "a form of this page")
@@ -246,7 +246,7 @@ func (h *Handler) showProblem(v *Visit, err error, p site.Problem) error {
 	return h.o.Pages.ShowProblem(v.W, v.R, v.Site, p, err)
 }
 
-// Visit is one request for a page.
+// Visit holds the state of one HTTP request for a web page. It is passed to the page's handlers.
 type Visit struct {
 	site.Site
 
@@ -273,12 +273,12 @@ type Visit struct {
 // Field returns the submitted value of a form field or, if the form has none, the URL parameter of that name.
 func (v *Visit) Field(name string) string { return v.fields.Get(name) }
 
-// Fields returns all values of a field, of which checkboxes can have several.
+// Fields returns all submitted values of a form field. A group of checkboxes can have several.
 func (v *Visit) Fields(name string) []string { return v.fields[name] }
 
-// Or returns the value for the field `name`: the visitor's input if this form was just refused, or else the
-// default `text`. The argument `do` identifies the form. It lists the values that the form's buttons give to
-// the field "do", separated by blanks.
+// Or returns the value with which a template prefills the form field `name`. That is the visitor's input if the
+// form was just rejected, and the default `text` otherwise. A page can have several forms, so `do` identifies
+// the form by its actions: the values of its submit buttons, separated by spaces.
 func (v *Visit) Or(do, name, text string) string {
 	if !v.refused(do) {
 		return text
@@ -286,13 +286,14 @@ func (v *Visit) Or(do, name, text string) string {
 	return v.Field(name)
 }
 
-// refused reports whether a form was refused, and its field "do" is among the blank-separated values in `do`.
+// refused reports whether the submitted form was rejected and its action, the field "do", is one of the
+// space-separated actions in the argument.
 func (v *Visit) refused(do string) bool {
 	return v.Wrong != "" && slices.Contains(strings.Fields(do), v.Field("do"))
 }
 
-// Ticked returns the state of a checkbox: as submitted if its form was just refused, or else the default
-// `otherwise`. See [Visit.Or] for `do`.
+// Ticked reports whether a template should show a checkbox as checked. It returns the submitted state if the
+// form was just rejected, and the default `otherwise` if not. `do` identifies the form, as in [Visit.Or].
 func (v *Visit) Ticked(do, name string, otherwise bool) bool {
 	if !v.refused(do) {
 		return otherwise
@@ -306,8 +307,8 @@ type Option struct {
 	Chosen       bool
 }
 
-// Options returns the entries of a select list; `all` alternates their values and labels. If the form was just
-// refused, the submitted entry is chosen, and otherwise the browser shows the first. See [Visit.Or] for `do`.
+// Options returns the entries of an HTML select element. `all` has pairs of a value and a label. If the form was
+// just rejected, the submitted entry is preselected. `do` identifies the form, as in [Visit.Or].
 func (v *Visit) Options(do, name string, all ...string) []Option {
 	var options []Option
 	for pair := range slices.Chunk(all, 2) {
@@ -339,7 +340,7 @@ func (v *Visit) Number(name string, otherwise int64) (int64, error) {
 	return n, nil
 }
 
-// Cents returns a field with dollars, such as 12.50, in cents.
+// Cents parses a form field that holds a dollar amount, such as 12.50, and returns the amount in cents.
 func (v *Visit) Cents(name string) (int64, error) {
 	const digits = 2
 	whole, part, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(v.Field(name)), "$"), ".")
@@ -350,14 +351,14 @@ func (v *Visit) Cents(name string) (int64, error) {
 	return n, nil
 }
 
-// view is the data of a template: the visit, and the data of the page itself.
+// view is the data that a template receives: the current request, and the page's own data in Body.
 type view struct {
 	*Visit
 
 	Body any
 }
 
-// Spends reports whether the login may spend the account's money.
+// Spends reports whether the logged-in user has permission to spend the account's balance.
 func (v view) Spends() bool { return v.Caller.May(accounts.Spend) }
 
 // Show answers with a page.
@@ -375,7 +376,7 @@ func (v *Visit) show(name, title string, body any, secret bool) error {
 	})
 }
 
-// messages are the texts for errors, for people. Errors with a text of their own keep it.
+// messages are the error texts that pages show to users, for errors that carry no text of their own.
 var messages = web.Messages{Codes: map[string]string{
 	"scope_missing":        "Your login does not allow this: log in with another key",
 	"auth_missing":         "Your login does not allow this: log in with another key",
@@ -415,8 +416,8 @@ var messages = web.Messages{Codes: map[string]string{
 	storage.KindFull:            "There is no room for this",
 }}
 
-// Refusal returns the status and the message for an error of a form, for people. After a temporary failure,
-// the message says whether the form may have changed something.
+// Refusal returns the HTTP status and the user-facing message for a form that failed with err. After a temporary
+// failure, the message also states whether the form may have taken effect.
 func Refusal(err error) (status int, message string) {
 	status, message = Explain(err)
 	if storage.KindOf(err) == storage.KindUnavailable {
@@ -425,8 +426,7 @@ func Refusal(err error) (status int, message string) {
 	return status, message
 }
 
-// Explain returns the status and the message for an error, for people. Internal errors give no
-// details.
+// Explain returns the HTTP status and the user-facing message for an error. It hides the details of internal errors.
 func Explain(err error) (status int, message string) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
 		return http.StatusMethodNotAllowed, "This page has no such form"

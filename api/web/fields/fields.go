@@ -21,8 +21,8 @@ const (
 
 // Reader reads a body, field by field in the order in which they were sent.
 type Reader interface {
-	// Next returns io.EOF itself after the last field, if the body ended
-	// correctly. Any other error is a malformed body or a connection that broke.
+	// Next returns the next field. After the last field of a well-formed body it returns io.EOF, unwrapped. Any
+	// other error means a malformed body or a broken connection.
 	Next() (*Field, error)
 }
 
@@ -41,7 +41,7 @@ type Field struct {
 // Kind is the type of a field's value. It is always Text, unless the body is JSON.
 type Kind uint8
 
-// The kinds.
+// The types of value that a field can have.
 const (
 	Text  Kind = iota
 	Bool       // Value reads true or false
@@ -83,8 +83,8 @@ func (f *Field) Text() (string, error) {
 	return string(b), nil
 }
 
-// Filled reports whether a value has at least one byte. It returns a reader of
-// the whole value.
+// Filled reports whether a field's value is non-empty. It has to consume one byte to find out, so it also
+// returns a reader that yields the whole value again.
 func Filled(value io.Reader) (io.Reader, bool, error) {
 	var first [1]byte
 	switch _, err := io.ReadFull(value, first[:]); {
@@ -115,7 +115,7 @@ type Test struct {
 // Set is a set of field names.
 type Set map[string]bool
 
-// Passes reads a body to its end and reports whether it is a form.
+// Passes reads all fields of a body and reports whether, by the rules in t, the body is a form and not a raw file.
 func (t Test) Passes(body Reader) bool {
 	seen, nonEmpty := Set{}, Set{}
 	for {

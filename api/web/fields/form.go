@@ -61,7 +61,8 @@ func (f *formFields) skipEmpty() error {
 	}
 }
 
-// char reads and decodes one byte. The result end is true if the byte is the delimiter `sign`, unescaped.
+// char reads one byte of a URL-encoded form, decoding + and %XX. The result `end` is true if it read the
+// delimiter `sign` and that was not percent-encoded.
 func (f *formFields) char(sign byte) (c byte, end bool, err error) {
 	c, err = f.r.ReadByte()
 	switch {

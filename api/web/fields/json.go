@@ -21,7 +21,7 @@ type jsonFields struct {
 	value io.Reader // the value of the member that Next returned last; nil unless it is a string
 }
 
-// JSON reads the members of a JSON object. [JSONText] finds out the encoding of the text.
+// JSON returns a Reader for the members of a JSON object. It detects the character encoding with [JSONText].
 func JSON(r io.Reader, contentType string) Reader {
 	return &jsonFields{scanner: newScanner(rawjson.NewReader(JSONText(r, contentType)))}
 }

@@ -6,10 +6,9 @@ import (
 	"strings"
 )
 
-// Query iterates over the fields of a query string or an urlencoded form. It yields each name with
-// a function that decodes the value. As in the URL standard, every text is valid: a % that begins
-// no escape is a plain character, and so is a semicolon. [Form] is stricter, since it also decides
-// whether a body is a form.
+// Query iterates over the fields of a query string or a URL-encoded form. It yields each name with a function
+// that decodes the value. As in the URL standard, it never fails: a stray % and a semicolon are ordinary
+// characters. [Form] rejects a stray %, because callers rely on its errors to tell forms from raw files.
 func Query(text string) iter.Seq2[string, func() string] {
 	return func(yield func(string, func() string) bool) {
 		for piece := range strings.SplitSeq(text, "&") {

@@ -14,8 +14,8 @@ const scanBuffer = 32 << 10
 
 func newScanner(r io.Reader) scanner { return scanner{bufio.NewReaderSize(r, scanBuffer)} }
 
-// run copies input to p and stops before the first delimiter. The argument `special` lists the
-// delimiters, which must be ASCII. It may copy zero bytes.
+// run copies input to p until it reaches one of the delimiters in `special`, which must be ASCII. It leaves the
+// delimiter unread, and may copy zero bytes.
 func (s *scanner) run(p []byte, special string) (int, error) {
 	b, err := s.r.Peek(1)
 	if len(b) == 0 {
@@ -37,7 +37,7 @@ type textReader struct {
 	err  error
 }
 
-// Read fills p until it has no room for another character.
+// Read implements io.Reader. It decodes until the value ends or p has no room for another whole character.
 func (t *textReader) Read(p []byte) (int, error) {
 	if len(t.kept) == 0 && len(p) < utf8.UTFMax && len(p) > 0 {
 		var few [utf8.UTFMax]byte

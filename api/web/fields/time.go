@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// moment matches the formats that [Time] accepts. The fraction of a second has its own group,
-// because it may be more precise than a time.Time.
+// moment matches the formats that [Time] accepts. It captures the fraction of a second separately, because the
+// fraction may have more digits than a time.Time can hold.
 var moment = regexp.MustCompile(
 	`^([0-9]{4}-[0-9]{2}-[0-9]{2})(?:[T ]([0-9]{2}:[0-9]{2})(?:(:[0-9]{2})(?:\.([0-9]+))?)?(?:(Z)|([+ -])([0-9]{2}):?([0-9]{2}))?)?$`)
 

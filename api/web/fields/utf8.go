@@ -35,9 +35,9 @@ func hasMark(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("\ufeff")) || bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
 }
 
-// JSONText returns a reader that converts a JSON text to UTF-8 and strips its byte order mark. The source
-// encoding is taken from that mark, else from the charset in contentType, else it is UTF-8. If the text is in
-// another encoding, Read returns KindInvalid (invalid_json) with a message for the client.
+// JSONText returns a reader that converts JSON to UTF-8 and strips any byte order mark. It takes the source
+// encoding from the byte order mark or else from the charset in contentType, and defaults to UTF-8. If the text
+// is not valid in that encoding, Read returns KindInvalid (invalid_json) with a message for the client.
 func JSONText(text io.Reader, contentType string) io.Reader {
 	decoder := encoding.UTF8Validator
 	if named := charsetOf(contentType); named != nil {
@@ -92,9 +92,9 @@ func encodingOf(label string) encoding.Encoding {
 	return named
 }
 
-// sender decodes a text with the charset that the client declared. Some clients declare another
-// charset but send UTF-8. So if the first non-ASCII character is valid UTF-8, the text is read as
-// UTF-8. In other charsets that hardly ever happens by chance.
+// sender converts text from the charset that the client declared to UTF-8. Some clients declare a legacy charset
+// but actually send UTF-8. So if the first non-ASCII character is valid UTF-8, which hardly ever happens by
+// chance, sender treats the whole text as UTF-8.
 type sender struct {
 	transform.NopResetter
 

@@ -158,8 +158,8 @@ const (
 	attributeMax  = 4 << 10 // bytes of a value
 )
 
-// token reads the next token and does the checks that all tokens need. It returns io.EOF itself
-// at the end of the body.
+// token reads the next XML token. It rejects a DOCTYPE, a misplaced XML declaration, and tags that have a
+// namespace prefix or exceed the limits. At the end of the body it returns io.EOF, unwrapped.
 func (x *xmlFields) token() (xml.Token, error) {
 	x.source.begin()
 	token, err := x.decoder.RawToken()
@@ -193,9 +193,9 @@ const (
 	tokenMax = 1 << 20  // bytes of a token that can't be cut: a tag, a comment
 )
 
-// xmlSource feeds a document to the XML decoder, byte by byte. The decoder keeps each token in memory,
-// and the content of a paste is one token. So the source cuts long text: it inserts an empty comment, or
-// it ends a CDATA section and opens the next one. The decoder then returns the text in several tokens.
+// xmlSource feeds a document to the XML decoder, byte by byte. The decoder buffers each token in memory, and one
+// text token may hold a whole uploaded file. So xmlSource splits long text into several tokens: it inserts an
+// empty comment, or closes and reopens a CDATA section.
 type xmlSource struct {
 	*bufio.Reader
 
@@ -219,8 +219,8 @@ const (
 
 const cdataOpen = "<![CDATA["
 
-// begin prepares the source for the next token. The decoder may have read the first byte of that
-// token already: text ends at a <, which belongs to the next token.
+// begin resets the per-token state before the decoder reads the next XML token. It keeps the state if the
+// decoder has already read that token's opening <, which happens because a < is what ends a run of text.
 func (s *xmlSource) begin() {
 	if s.kind == xmlText || s.taken > 1 {
 		s.kind, s.taken = xmlText, 0

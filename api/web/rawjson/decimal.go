@@ -14,8 +14,8 @@ type Decimal struct {
 	exp      int64
 }
 
-// exponentMax caps exponents. It is far above the number of digits that any JSON text can have, so
-// digits can never make up for a capped exponent.
+// exponentMax caps a parsed exponent to prevent overflow. It is far above the number of digits that any JSON
+// text can have, so a number with a capped exponent is still huge (or tiny), whatever its digits are.
 const exponentMax = 1 << 56
 
 // ParseDecimal parses the text of a JSON number.
@@ -94,7 +94,7 @@ func (d Decimal) IsMultipleOf(unit Decimal) bool {
 	return rest.Mul(rest, factor).Mod(rest, divisor).Sign() == 0
 }
 
-// remainder returns a number of many digits modulo divisor, in one pass.
+// remainder returns n modulo divisor, where n is given as decimal digits. It makes one pass and never builds n itself.
 func remainder(digits []byte, divisor *big.Int) *big.Int {
 	const atOnce = 18 // digits that an int64 holds
 	rest, part := new(big.Int), new(big.Int)

@@ -1,6 +1,5 @@
-// Package rawjson reads JSON without parsing it into Go values. Every token
-// keeps its spelling, members keep their order, and a name may occur twice.
-// Functions that take a text expect one that [Compact] has returned.
+// Package rawjson reads JSON without parsing it into Go values. It preserves the exact bytes of strings and numbers, the
+// order of members, and duplicate names. Functions with a `text` parameter expect the output of [Compact].
 package rawjson
 
 import (

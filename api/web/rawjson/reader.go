@@ -53,7 +53,7 @@ const (
 	inHex               // a hexadecimal digit of an escape
 	inWord              // a letter of true, false or null
 
-	// The states of a number. In the last four the number may end.
+	// The states inside a number, each with what may come next. The number may end in afterZero or a later state.
 	afterMinus // the first digit
 	afterPoint // the first digit of the fraction
 	afterE     // a sign, or the first digit of the exponent
@@ -98,7 +98,8 @@ func (c *Reader) Read(p []byte) (int, error) {
 	return 0, c.err
 }
 
-// end returns the error to report at the end of the input. That is the argument `eof` if the JSON text is complete.
+// end returns the error for Read to report when the input ends: the argument `eof` if the JSON is complete, and
+// ErrBlank or ErrInvalid otherwise.
 func (c *Reader) end(eof error) error {
 	switch c.next {
 	case afterText:
@@ -156,7 +157,7 @@ func (c *Reader) step(b byte) (significant bool, err error) {
 	return true, nil
 }
 
-// token reads the first byte of a token. It returns false if the token must not come here.
+// token handles the first byte of a JSON token. It returns false if the grammar does not allow that token here.
 func (c *Reader) token(b byte) bool {
 	switch c.next {
 	case beforeText:
