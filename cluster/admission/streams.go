@@ -13,9 +13,9 @@ import (
 // buffers a stream before it checks the sender's key. Real streams need only about 300 bytes per node.
 const streamBytesMax = 1 << 20
 
-// Streams is a transport for memberlist that limits incoming streams with a Limiter. memberlist itself reads
-// from any number of streams, and waits 10 s for each. It does not report when a stream's sender has proven
-// its membership. So a stream's slot in the Limiter can't be freed then, and is held until the stream closes.
+// Streams is a memberlist transport that limits the number of incoming streams with a Limiter. memberlist
+// itself accepts any number of streams, and waits 10 s for each. A stream holds its Limiter slot until it
+// closes, because memberlist does not report when the sender has authenticated.
 type Streams struct {
 	memberlist.NodeAwareTransport
 	limiter *Limiter
@@ -25,8 +25,8 @@ type Streams struct {
 	wg      sync.WaitGroup
 }
 
-// LimitStreams limits the streams of t, and serves the addresses in hosts first. The caller must
-// call Shutdown.
+// LimitStreams wraps t to limit its incoming streams. Streams from the addresses in hosts get priority.
+// The caller must call Shutdown.
 func LimitStreams(t memberlist.NodeAwareTransport, hosts *Hosts) *Streams {
 	s := &Streams{NodeAwareTransport: t, limiter: NewLimiter(hosts), passed: make(chan net.Conn)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -37,8 +37,8 @@ func LimitStreams(t memberlist.NodeAwareTransport, hosts *Hosts) *Streams {
 // StreamCh implements memberlist.Transport.
 func (s *Streams) StreamCh() <-chan net.Conn { return s.passed }
 
-// Shutdown implements memberlist.Transport. It closes all streams. It closes the wrapped transport first and
-// keeps receiving streams in that time, because that transport may block until its last stream is received.
+// Shutdown implements memberlist.Transport. It shuts down the wrapped transport, and then closes all streams.
+// The order matters: the wrapped transport may block until s has received its last stream.
 func (s *Streams) Shutdown() error {
 	err := s.NodeAwareTransport.Shutdown()
 	s.cancel()

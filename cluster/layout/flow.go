@@ -6,7 +6,7 @@ import (
 	"ringbin/storage"
 )
 
-// assign chooses the owners of each partition by a minimum-cost maximum flow
+// assign chooses the nodes that store each partition. It computes a minimum-cost maximum flow in this graph:
 //
 //	source -> partition -> zone of the partition -> node -> sink
 //

@@ -15,9 +15,9 @@ import (
 // would make writes slower.
 const votersMax = 5
 
-// VoterTarget returns how many nodes of a cluster should vote. For 1, 2, 3 ... nodes it is 1, 2, 3,
-// 3, 5, 5 ... In a cluster of two nodes both vote, because neither can know whether the other one
-// is dead or only unreachable.
+// VoterTarget returns how many nodes of a cluster should be Raft voters: all of up to three nodes, three
+// of four, and five of five or more. In a cluster of two nodes both vote, because neither can know
+// whether the other one is dead or only unreachable.
 func VoterTarget(nodes int) int {
 	switch {
 	case nodes <= 3:
@@ -86,8 +86,8 @@ func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (stora
 	return ring, nil
 }
 
-// rank returns a number by which the owners of partition p are sorted. Each node comes first in
-// about the same number of partitions. The order of two owners does not depend on the other nodes.
+// rank returns the sort key of a node among the owners of partition p. It is a hash, so each node comes
+// first in about the same number of partitions. The order of two owners does not depend on the other nodes.
 func rank(p int, id storage.NodeID) uint64 {
 	h := fnv.New64a()
 	_, _ = fmt.Fprintf(h, "%d/%s", p, id) // never fails
@@ -122,8 +122,8 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 		z.of[i] = at
 		z.in[at] = append(z.in[at], i)
 	}
-	// Find the lowest per-zone limit (z.cap) at which all copies of a partition fit. A zone can't
-	// hold more copies than it has nodes, so it may stay below the cap.
+	// Find the smallest z.cap (copies of a partition per zone) that leaves room for all copies.
+	// A zone with fewer nodes than z.cap holds only one copy per node.
 	for z.cap = 1; ; z.cap++ {
 		room := 0
 		for _, in := range z.in {
@@ -135,8 +135,8 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 	}
 }
 
-// quotas returns the number of copies for each node. It divides the copies among the zones first,
-// then among the nodes of each zone.
+// quotas returns how many partition copies each node should store. It divides the copies by capacity,
+// first among the zones, then among the nodes of each zone.
 func (z zones) quotas(nodes []storage.RingNode, copies int, load []int) []int {
 	weights := make([]uint64, len(z.in))
 	limits := make([]int, len(z.in))
@@ -162,8 +162,9 @@ func (z zones) quotas(nodes []storage.RingNode, copies int, load []int) []int {
 	return quota
 }
 
-// shares divides `total` copies in proportion to weights. No share exceeds its limit. Each share is rounded down or up.
-// A share is rounded up first if its node or zone already holds more copies (see `held`), so that fewer copies move.
+// shares divides total copies among nodes or zones in proportion to weights. Share i is at most limits[i].
+// held[i] is the number of copies that i stores now. Fractional shares are rounded up or down; those that
+// held exceeds the most are rounded up first, so that fewer copies move.
 func shares(total int, weights []uint64, limits, held []int) []int {
 	out := make([]int, len(weights))
 	open := make([]int, 0, len(weights))

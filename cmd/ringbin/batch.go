@@ -22,7 +22,7 @@ const (
 	// largeFile is a size in bytes. Files of at least this size are never transferred in parallel with others.
 	// If several such files shared a slow link, they would wait in buffers until their requests time out.
 	largeFile = 1 << 20
-	// resultsAhead is how many results may be queued behind an unfinished file, since results are reported in order.
+	// resultsAhead limits how many results can wait for an earlier file to finish. Results are reported in file order.
 	resultsAhead = 1024
 )
 

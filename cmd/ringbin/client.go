@@ -22,13 +22,13 @@ import (
 	"ringbin/node/optionfile"
 )
 
-// Limits of requests that commands send without a client.Client.
+// Limits for commands that read an HTTP response, or dial a node, without the help of client.Client.
 const (
 	answerMax     = 4 << 20
 	connectWithin = 5 * time.Second
 )
 
-// secretMax is the size of the largest secret on standard input, in bytes.
+// secretMax is the maximum size, in bytes, of a secret that is read from standard input.
 const secretMax = 64 << 10
 
 // clientOptions are the options of every command that sends requests to a cluster.
@@ -90,8 +90,8 @@ func bindOperator(cmd *cobra.Command) *clientOptions {
 	return o
 }
 
-// run sets the command's RunE. It gets a client from the argument `connect`, which is o.account or
-// o.operator, and passes it to the argument `action`.
+// run sets the command's RunE to a function that calls connect to get a client, and then calls action
+// with that client. Callers pass the method o.account or o.operator as connect.
 func (o *clientOptions) run(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
 	o.cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := connect()
@@ -224,7 +224,7 @@ func (o *clientOptions) operatorToken() (string, error) {
 	return t.AdminToken(), nil
 }
 
-// trust reads the cluster secret.
+// trust loads the cluster secret from the options or from its file, and parses it.
 func (o *clientOptions) trust() (*cluster.Trust, error) {
 	secret := []byte(o.secret)
 	if o.secret == "" {

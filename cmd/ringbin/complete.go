@@ -23,7 +23,7 @@ const completeWithin = 2 * time.Second
 // apis are the names of the HTTP APIs for which there are keys.
 var apis = []string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin, accounts.APIPasteWizard, accounts.APIS3}
 
-// flagValues lists the values for shell completion of the options that have a fixed set of values.
+// flagValues maps each option that has a fixed set of values to those values, for shell completion.
 var flagValues = map[string][]string{
 	"output":     {"text", "json"},
 	"log-level":  {"debug", "info", "warn", "error"},
@@ -62,11 +62,12 @@ func completeFlags(cmd *cobra.Command) {
 	}
 }
 
-// names fetches the shell completions for an argument from the cluster, each with a description.
+// A names function asks the cluster for the possible values of an argument, for shell completion.
+// Each value comes with a description.
 type names func(ctx context.Context, c *client.Client) ([]cobra.Completion, error)
 
-// complete returns a shell completion function that offers names from the cluster. It completes
-// only the first argument, unless `all` is true. The argument `connect` is o.account or o.operator.
+// complete returns a shell completion function that calls n to fetch candidates from the cluster. It completes
+// only the first argument, unless `all` is true. It calls connect (o.account or o.operator) to get a client.
 func (o *clientOptions) complete(connect func() (*client.Client, error), all bool, n names) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 && !all {

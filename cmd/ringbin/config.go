@@ -93,8 +93,9 @@ func mergeOptions(cmd *cobra.Command) error {
 	if err := apply(cmd, file, os.LookupEnv); err != nil {
 		return err
 	}
-	// Order matters. A node's configuration file has no user keys, so user commands prefer the stored login. Operator
-	// commands prefer the file's node, because the operator's secret in the file is meant for that node only.
+	// Whichever of applyLogin and applyNode runs first chooses the URL. User commands prefer the stored login,
+	// because a node's configuration file has no user keys. Operator commands prefer the node that the file
+	// configures, because the file's secret must be sent only to that node.
 	if takesKey(cmd) && cmd.Flags().Lookup("admin-token") == nil {
 		return errors.Join(applyLogin(cmd), applyNode(cmd, file))
 	}
@@ -263,8 +264,8 @@ func text(v any) (string, error) {
 	return "", fmt.Errorf("a string, a number, true or false, or a list of strings is wanted, not %T", v)
 }
 
-// optionsOf returns the options of a command and all its subcommands, because one
-// file may serve several commands.
+// optionsOf returns the option names of a command and all its subcommands. A configuration file
+// may set any of them, because several commands can share one file.
 func optionsOf(cmd *cobra.Command) map[string]bool {
 	all := optionsOfOne(cmd)
 	for _, c := range cmd.Commands() {

@@ -16,7 +16,7 @@ import (
 	"ringbin/node"
 )
 
-// packagedConfig is the configuration file of the service that the packages install.
+// packagedConfig is where the OS packages install the configuration file of the ringbin service.
 const packagedConfig = "/etc/ringbin/ringbin.toml"
 
 func configCommand() *cobra.Command {
@@ -90,7 +90,7 @@ func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err err
 	return true, serve.RunE(serve, nil)
 }
 
-// commandsWith returns the commands that take an option from the configuration file.
+// commandsWith returns the commands in cmd's tree that can read the given option from a configuration file.
 func commandsWith(cmd *cobra.Command, option string) (users []*cobra.Command) {
 	if f := cmd.LocalFlags().Lookup(option); f != nil && f.Annotations[annotationGiven] == nil {
 		users = append(users, cmd)

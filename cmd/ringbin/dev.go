@@ -185,8 +185,9 @@ func (d *devCluster) isMember(i int) (bool, error) {
 	return dir.Identity().Cluster != "", dir.Close()
 }
 
-// members returns the numbers of the nodes to start first: the members of the cluster or, if there is no
-// cluster yet, all nodes. If all nodes have lost their data, it also drops the saved account and its keys.
+// members returns the indexes of the nodes to start first: those whose data directory belongs to the cluster.
+// If there is no cluster yet, it returns all nodes. It does the same if all nodes have lost their data, and
+// then also forgets the saved account and its keys.
 func (d *devCluster) members() ([]int, error) {
 	var all, members []int
 	for i := range d.state.Nodes {
@@ -253,9 +254,9 @@ func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error 
 	}
 }
 
-// reap cleans up after the process of node i has exited. Normally err is the reason for the exit.
-// If the node was removed from the cluster, reap resets its directory for a new node instead. Then
-// `gone` is true, and err is the result of the reset.
+// reap cleans up after the process of node i has exited. If the node exited because it was removed from the
+// cluster, reap resets its data directory, and returns gone = true and any error from the reset.
+// Otherwise it returns the reason for the exit as err.
 func (d *devCluster) reap(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
@@ -352,7 +353,7 @@ func (d *devCluster) load() error {
 
 func (d *devCluster) save() error { return d.saveJSON(devFile, d.state) }
 
-// saveJSON writes a file beside the nodes' data that only this user can read.
+// saveJSON writes v to a file in the development cluster's directory. Only this user can read the file.
 func (d *devCluster) saveJSON(name string, v any) error {
 	if err := os.MkdirAll(d.o.dir, 0o700); err != nil {
 		return err
@@ -368,9 +369,9 @@ func (d *devCluster) saveJSON(name string, v any) error {
 	return os.Rename(path+".tmp", path)
 }
 
-// portChoices returns the base ports to try, in order. The argument `last` is the base port of the
-// previous run. The default port, which the manual uses, is normally tried before `last`. But if
-// the user chose `last`, it is tried first.
+// portChoices returns the candidates for the cluster's first port, in the order to try them. The default port
+// comes first, because the manual uses it. Next is `last`, the port of the previous run. The two are swapped
+// if the user chose `last` explicitly.
 func portChoices(last int) []int {
 	choices := []int{devHTTPPort, last}
 	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // the user chose it
@@ -419,7 +420,7 @@ func (d *devCluster) addr(i, offset int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.o.httpPort+portsPerNode*i+offset))
 }
 
-// allReady waits until the members are ready, then lets the remaining nodes join as new nodes.
+// allReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.
 func (d *devCluster) allReady(ctx context.Context) error {
 	err := d.await(ctx, stageReady, d.running())
 	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
@@ -473,8 +474,8 @@ func (d *devCluster) ready(ctx context.Context) error {
 	return d.save()
 }
 
-// devAccount returns the id of the developer's account, and creates it if there is none. An earlier run may
-// have ended between creating the account and its keys.
+// devAccount returns the id of the developer's account, and creates the account if necessary. It may exist
+// already, if an earlier run was interrupted after creating it.
 func devAccount(ctx context.Context, c *client.Client) (string, error) {
 	const path, email = "/api/admin/accounts", "dev@localhost"
 	var found struct {
@@ -496,8 +497,8 @@ func devAccount(ctx context.Context, c *client.Client) (string, error) {
 func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect string, secret *string) error {
 	in := map[string]any{"api": dialect, "name": "dev"}
 	if dialect != accounts.APIS3 {
-		// No rate limit: in the first minutes of a new cluster, each node would
-		// grant only its small share of a PasteWizard token's limit.
+		// Turn off the key's rate limit. In the first minutes of a new cluster, each node would allow
+		// a PasteWizard token only a small fraction of its limit.
 		in["rate_limit_per_minute"] = 0
 	}
 	var made struct {
@@ -524,8 +525,8 @@ Which API is for what:
   a secret for one reader   PasteWizard  POST /api/v1/paste_create.php, with $T
 `
 
-// tell prints the addresses, variables with the keys, and commands to try. The variables have the
-// names that the manual uses.
+// tell prints the nodes' addresses, shell export lines for the API keys, and commands to try. The exported
+// variables have the same names as in the manual.
 func (d *devCluster) tell(out io.Writer) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "\nringbin %s: %d nodes on loopback, data in %s\n\n", programVersion(), len(d.nodes), d.o.dir)

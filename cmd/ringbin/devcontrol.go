@@ -70,7 +70,8 @@ func devStart() *cobra.Command {
 func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 	var dir, exported string
 	cmd.Flags().StringVar(&dir, "data-dir", "./dev", "directory that \"ringbin dev\" was given")
-	// "ringbin dev" exports RINGBIN_DEV_DIR, because RINGBIN_DATA_DIR would also affect "ringbin serve".
+	// This second flag exists for its environment variable, RINGBIN_DEV_DIR, which "ringbin dev" tells the user
+	// to export. Exporting RINGBIN_DATA_DIR instead would also affect "ringbin serve".
 	cmd.Flags().StringVar(&exported, "dev-dir", "", "the same, unless data-dir is given; the export lines of \"ringbin dev\" set it")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) > devNodesMax {
@@ -96,7 +97,7 @@ func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// sendOrder sends an order to the "ringbin dev" that runs on a directory, and waits for the result.
+// sendOrder sends a stop or start request to the "ringbin dev" process that uses dir, and waits for the result.
 func sendOrder(ctx context.Context, dir string, o devOrder) (r devResult, err error) {
 	notRunning := exitcode.With(exitcode.Unavailable,
 		fmt.Errorf("no \"ringbin dev\" runs on %s: start it, paste its export lines, or name its directory with --data-dir", dir))
@@ -171,7 +172,7 @@ func takeOrder(ctx context.Context, conn net.Conn, token string, orders chan<- d
 	}
 }
 
-// carryOut stops or starts the nodes of an order. It skips nodes that are already in the requested state.
+// carryOut stops or starts the nodes that o lists. It skips nodes that are already in the requested state.
 func (d *devCluster) carryOut(ctx context.Context, o devOrder) devResult {
 	err := d.change(ctx, o)
 	r := devResult{Nodes: len(d.nodes), Running: []string{}, Code: exitcode.Of(err)}
@@ -210,7 +211,8 @@ func (d *devCluster) change(ctx context.Context, o devOrder) error {
 	return nil
 }
 
-// restart starts nodes that do not run: first the members, then those that have to join.
+// restart starts the given stopped nodes. Nodes that are still cluster members start first. The others
+// then join as new members.
 func (d *devCluster) restart(ctx context.Context, nodes []int) error {
 	ctx, cancel := context.WithTimeout(ctx, devReady)
 	defer cancel()

@@ -21,11 +21,11 @@ import (
 	"ringbin/node"
 )
 
-// Each node of "ringbin dev" is a child process that runs "ringbin dev serve NAME". Pipes connect the two:
+// Each node of "ringbin dev" is a child process that runs "ringbin dev serve NAME". Pipes connect it to its parent:
 //
-//   - The child's input has one line with a [devNode]. One more byte asks the child to close.
-//   - The input ends when the parent does, also by SIGKILL. The child then ends at once.
-//   - The child writes one byte for each stage that it reaches.
+//   - The parent writes one line with a [devNode] to the child's stdin. Any further byte asks the child to shut down.
+//   - If the parent dies, even by SIGKILL, the child's stdin closes, and the child exits at once.
+//   - The child writes one byte to its stdout for each startup stage that it reaches.
 
 // The startup stages that a node's process reports to "ringbin dev".
 const (
@@ -69,8 +69,8 @@ func devServe() *cobra.Command {
 	}
 }
 
-// serve runs the node until ctx ends or the node fails. A node that is no member any more ends with
-// exitcode.Removed.
+// serve runs the node until ctx ends or the node fails. If the node has left the cluster or was removed
+// from it, the error has the code exitcode.Removed.
 func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 	log, err := logger(errOut, "text", c.LogLevel)
 	if err != nil {

@@ -38,7 +38,7 @@ type diagnosis struct {
 	Text  string     `json:"text"`
 	Count int64      `json:"count,omitempty"`
 	Since *time.Time `json:"since,omitempty"`
-	// Members are the members that are down.
+	// Members lists the cluster nodes that are down, if that is the problem.
 	Members []health.DownMember `json:"members,omitempty"`
 
 	health.Advice
@@ -144,8 +144,8 @@ func examine(ctx context.Context, u string) examined {
 	return e
 }
 
-// wrongLink describes the problem if the link that a node returned points to another site than the
-// URL that was requested. Otherwise it returns "".
+// wrongLink compares the scheme and host of a link that a node returned with those of the requested URL.
+// It returns a description of the mismatch, or "" if there is none.
 func wrongLink(asked, link string) string {
 	site := func(text string) string {
 		u, err := url.Parse(text)
@@ -156,7 +156,8 @@ func wrongLink(asked, link string) string {
 		return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 	}
 	from, to := site(asked), site(link)
-	// Accept https for http: a node with --behind-tls returns https links even to an operator who bypasses the proxy.
+	// An https link is fine for an http request: a node with --behind-tls returns https links even when
+	// the request bypassed its TLS proxy.
 	if to == "" || to == from || to == strings.Replace(from, "http://", "https://", 1) {
 		return ""
 	}

@@ -62,8 +62,8 @@ download that broke off.`,
 	return cmd
 }
 
-// baseName returns the file name under which the target is saved in a folder. That is the last
-// element of its stored name or of its link, or else its CID.
+// baseName returns the local file name for downloading t into a folder. It is the last path element of
+// t's file name in the cluster, or of t's URL. If t has neither, it is the CID.
 func (t target) baseName() string {
 	switch {
 	case t.files != nil:

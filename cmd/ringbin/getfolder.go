@@ -23,7 +23,7 @@ func openFolder(dir string) (*os.Root, error) {
 	return os.OpenRoot(dir)
 }
 
-// getFolder downloads the files of a target into a folder.
+// getFolder downloads the files in t.files into the local directory dir.
 func getFolder(o *clientOptions, t target, dir string, parallel int) error {
 	root, err := openFolder(dir)
 	if err != nil {

@@ -30,9 +30,9 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// finish adds help topics, examples and shell completion to the command tree, from this package's
-// tables. The finished tree and [exitcode.Table] hold all texts that are needed to generate the
-// manual. The help heading of a flag is in the flag's Annotations, under the key annotationGroup.
+// finish adds help topics, examples and shell completion to the command tree. The manual
+// can then be generated from the tree and [exitcode.Table] alone. A generator finds each flag's
+// help heading in Annotations[annotationGroup].
 func finish(root *cobra.Command) {
 	root.AddCommand(exitCodesTopic(), configurationTopic())
 	width := widthOf(root.OutOrStdout())
@@ -165,7 +165,7 @@ func printUsage(cmd *cobra.Command, width int) {
 	}
 }
 
-// commandList describes the commands below cmd, under their headings if they have some.
+// commandList returns the help text that lists cmd's subcommands, under group headings if cmd has groups.
 func commandList(cmd *cobra.Command) string {
 	var b strings.Builder
 	for _, g := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Other"}}) {
@@ -181,7 +181,7 @@ func commandList(cmd *cobra.Command) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// flagUsages describes flags, below their headings if they have some.
+// flagUsages returns the help text for a set of flags, under group headings if there are several groups.
 func flagUsages(all *pflag.FlagSet, width int) string {
 	var titles []string
 	groups := map[string]*pflag.FlagSet{}

@@ -73,7 +73,8 @@ func inputLabel(name string) string {
 // encryptMax is the size of the largest file that a command encrypts or decrypts, in bytes. It does so in memory.
 const encryptMax = 1 << 30
 
-// encrypted encrypts the input and the given file name as a paste. It returns the result as a new input, and the key.
+// encrypted seals the input's content and the given file name into an encrypted paste. It returns that
+// paste as a new input, and the key that decrypts it.
 func (in *input) encrypted(ctx context.Context, name string) (out *input, key string, err error) {
 	if in.cid.Size() > encryptMax {
 		return nil, "", exitcode.Usagef("encrypt: %s is larger than %s", in.name, humanize.IBytes(encryptMax))
@@ -93,7 +94,7 @@ func (in *input) encrypted(ctx context.Context, name string) (out *input, key st
 	return out, key, err
 }
 
-// keep copies r to a temporary file, which becomes the path of the input.
+// keep copies r to a temporary file, and points in.path at that file.
 func (in *input) keep(ctx context.Context, r io.Reader) error {
 	tmp, err := os.CreateTemp("", "ringbin-*")
 	if err != nil {

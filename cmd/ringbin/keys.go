@@ -145,7 +145,7 @@ func keyRevoke() *cobra.Command {
 		var r revocation
 		err = c.Call(cmd.Context(), http.MethodDelete, path+"/"+url.PathEscape(id)+query, nil, &r)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && account == "" && !withCreated {
-			// Nodes of the first released version only have this route.
+			// The 404 may come from a node of ringbin's first release, so try that release's route.
 			err = c.Call(cmd.Context(), http.MethodDelete, "/api/auth/apikeys/"+url.PathEscape(id), nil, &r)
 		}
 		if err != nil {

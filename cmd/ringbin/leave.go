@@ -108,9 +108,9 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 	return node.MemberStatus{}, fmt.Errorf("several members have the name %q: give an id of %s", ref, strings.Join(ids, ", "))
 }
 
-// waitGone returns once the member is gone. The member itself stops answering
-// when it has left, and then another URL is queried. If no URL answers, the
-// member counts as gone, provided that it had handed over all its partitions.
+// waitGone polls the cluster's status until the member with this id has left. A member that has left stops
+// answering, so the client then tries its other URLs. If none answers, waitGone still succeeds, provided
+// that the last status showed the member leaving with no partitions left.
 func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
 	c.Waiting = nil // print no retry notice: a member that has left stops answering

@@ -76,8 +76,8 @@ func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 	return l
 }
 
-// nameOf returns the name in the cluster for an argument. A relative path below the working
-// directory keeps its folders, so that "put */*.jpg" gives each file a different name.
+// nameOf returns the name under which the local path arg is stored in the cluster. A relative path below the
+// working directory keeps its folders, so that "put */*.jpg" gives each file a different name.
 func nameOf(arg string) string {
 	if !filepath.IsLocal(arg) {
 		if whole, err := filepath.Abs(arg); err == nil {

@@ -143,8 +143,8 @@ func (o *clientOptions) logIn() error {
 	})
 }
 
-// login collects the values to store. It prompts for a key if no secret was given. If the argument
-// `again` is true, these URLs already have a login, and the user may enter nothing.
+// login collects the URLs and credentials that "ringbin login" stores. It prompts for a key if the options have
+// no credential. The user may skip the prompt if `again` is true, which means that a login is already stored.
 func (o *clientOptions) login(again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
 	for _, u := range o.urls {

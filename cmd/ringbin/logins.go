@@ -40,7 +40,7 @@ func readLogins(path string) (logins, error) {
 	return all, nil
 }
 
-// write replaces the file at path, which only this user can read.
+// write saves the logins to the file at path, replacing it. Only this user can read the file.
 func (all logins) write(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (all logins) write(path string) error {
 	return writeSecret(path, strings.TrimRight(b.String(), "\n"), true)
 }
 
-// split separates the latest login for any of the given URLs from all other logins. `same` is nil if none matches.
+// split returns the most recent login that has one of the given URLs, or nil, and all the other logins.
 func (all logins) split(urls []string) (same storedLogin, others logins) {
 	for _, l := range all {
 		if same == nil && slices.ContainsFunc(urls, l.has) {
@@ -81,8 +81,8 @@ func (l storedLogin) has(url string) bool {
 	return slices.Contains(l.urls(), strings.TrimRight(url, "/"))
 }
 
-// with merges a new login into the stored one. It also lists the kinds of keys that were kept and
-// those that were replaced. The user must learn of these, because the server shows a key only once.
+// with returns l updated with the values of a new login. It also lists which kinds of stored keys were kept and
+// which were replaced. The user needs to know, because the server can't show a replaced key again.
 func (l storedLogin) with(given login) (merged storedLogin, kept, replaced []string) {
 	merged = storedLogin{}
 	maps.Copy(merged, l)

@@ -66,8 +66,8 @@ func explainArguments(cmd *cobra.Command) {
 // underscores do not count.
 func similarOption(typed string, known map[string]bool) string {
 	plain := func(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
-	// Cobra suggests only command names, so wrap each option in a dummy command. Short names get a
-	// smaller edit distance, or they would all be similar.
+	// Cobra suggests only command names, so wrap each option in a dummy command. Allow a smaller edit
+	// distance for short names, which would otherwise all match each other.
 	typed = plain(typed)
 	names, options := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}, map[string]string{}
 	for _, option := range slices.Sorted(maps.Keys(known)) {

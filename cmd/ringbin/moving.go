@@ -115,7 +115,8 @@ func accountFetch() *cobra.Command {
 		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
 			"A run that was interrupted goes on where it was. The exit status is 1 if something was left out.",
 	}
-	// Do not use bindClient: the keys and URLs of the user's own cluster must not be used for the other service.
+	// Do not call bindClient here. It would load the URLs and keys of the user's own cluster, and those
+	// keys must not be sent to a third-party service.
 	o, options, f := &clientOptions{cmd: cmd}, bindMove(cmd, fetchPerMinute), cmd.Flags()
 	f.StringVar(&from, "from", "", "URL of the service (required)")
 	secretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
@@ -165,7 +166,7 @@ func sourceURL(text string) (string, error) {
 	return strings.TrimSuffix(strings.TrimSuffix(strings.TrimRight(text, "/"), "/v3"), "/api/v1"), nil
 }
 
-// readIDs returns the ids in the file of --ids, and nil without a file.
+// readIDs parses the file that the --ids flag names. It returns nil if file is "".
 func readIDs(file string) (ids []string, err error) {
 	if file == "" {
 		return nil, nil

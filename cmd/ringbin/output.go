@@ -29,7 +29,7 @@ func group(use, short string, subs ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// noSuchCommand returns an error for any argument, with the commands that have a similar name.
+// noSuchCommand rejects any argument as an unknown subcommand. The error suggests subcommands with similar names.
 func noSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

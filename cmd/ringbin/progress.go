@@ -54,7 +54,7 @@ func (p *progress) task(label string, total int64) *task {
 	return &task{p: p, label: printable(label), total: total}
 }
 
-// add adds to the bytes that are done, and to the total.
+// add increases the task's counts of finished and total bytes, and updates the progress bar.
 func (t *task) add(done, total int64) {
 	p := t.p
 	if p.terminal == nil {

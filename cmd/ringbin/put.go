@@ -219,8 +219,8 @@ func tooLarge(e *client.Error, size int64) error {
 
 var plainExtension = regexp.MustCompile(`^\.[A-Za-z0-9]{1,16}$`)
 
-// extension returns the extension of a file's name with its dot, if nodes accept it after a CID.
-// They derive the Content-Type from it.
+// extension returns a file name's extension, with the dot, or "" if nodes would reject it in a URL such as
+// /CID.ext. Nodes derive the Content-Type from that extension.
 func extension(name string) string {
 	if ext := filepath.Ext(name); plainExtension.MatchString(ext) {
 		return ext

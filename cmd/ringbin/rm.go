@@ -77,8 +77,8 @@ or the link that deletes it.`,
 	return cmd
 }
 
-// removals resolves all arguments to jobs, without duplicates. It runs first, so a mistyped
-// argument is found before anything is removed.
+// removals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes
+// nothing, so a mistyped argument is found before anything is removed.
 func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJob, err error) {
 	type thing struct {
 		removal

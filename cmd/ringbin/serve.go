@@ -190,14 +190,11 @@ const (
 	defaultAdmin = "127.0.0.1:8083"
 )
 
-// defaultPeerPorts sets the addresses of the RPC and gossip ports that were not given.
-// A new node listens on loopback until an option shows that other nodes have to reach
-// it.
+// defaultPeerPorts fills in the RPC and gossip listen addresses if they were not given. A new node
+// listens on loopback, unless it has an option that implies a cluster: --rpc, --join or a cluster secret.
 //
-// Earlier versions always listened on all interfaces. Other nodes may have joined a node
-// that was started without any of these options, with a copy of its secret. They must
-// still reach that node after an upgrade. So a node that has run with others keeps
-// listening on all interfaces.
+// A node that has already run with peers on other machines listens on all interfaces even without
+// these options. Earlier versions always did so, and its peers must still reach it after an upgrade.
 func defaultPeerPorts(c *node.Config) {
 	host := "127.0.0.1"
 	if c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0 || datadir.RanWithOthers(c.DataDir) {
@@ -218,8 +215,8 @@ func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
 }
 
-// isTrial reports whether a node is started with no option but its data directory. Such a node is only a trial, so it
-// creates no ballast file to reserve disk space. isTrial returns false if that file already exists.
+// isTrial reports whether the user is only trying ringbin out: no node option is set except the data directory.
+// A trial node does not reserve disk space with a ballast file. A node that already has that file is no trial.
 func isTrial(cmd *cobra.Command, dataDir string) bool {
 	trial := true
 	cmd.Flags().Visit(func(f *pflag.Flag) {

@@ -33,13 +33,13 @@ type target struct {
 	prefix string // common prefix of the file names in the folder
 }
 
-// download is content that can be fetched.
+// download describes one file or paste to fetch from a node: its URL path, and how to verify or decrypt it.
 type download struct {
 	path string
 	cid  storage.CID
-	// named reports whether the CID is known in advance. Otherwise the node sends it in its response.
+	// named is true if cid is known before the download. Otherwise the node's response supplies the CID.
 	named bool
-	// key decrypts a paste; "": the link has none.
+	// key is the decryption key from the fragment of a paste's URL, or "" if there is none.
 	key string
 }
 
@@ -47,8 +47,8 @@ func downloadOf(cid storage.CID) download {
 	return download{path: "/api/content/" + cid.String(), cid: cid, named: true}
 }
 
-// target resolves an argument. An argument that parses as a CID is treated as a CID. To mean a
-// file with such a name, the user writes ./NAME.
+// target resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
+// name looks like a CID, the user must write ./NAME.
 func (o *clientOptions) target(arg string) (target, error) {
 	if strings.HasPrefix(arg, "http://") || strings.HasPrefix(arg, "https://") {
 		return o.linked(arg)
@@ -61,7 +61,8 @@ func (o *clientOptions) target(arg string) (target, error) {
 	if err == nil {
 		return target{download: downloadOf(cid), client: c}, nil
 	}
-	// Refuse a link without a scheme: treated as a file name, it would leak the paste's encryption key to the node.
+	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
+	// which would send the decryption key after the # to the node.
 	if link, key, _ := strings.Cut(arg, "#"); encrypted.IsKey(key) && !strings.HasPrefix(arg, "./") {
 		return target{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
 	}
@@ -78,7 +79,7 @@ func (o *clientOptions) target(arg string) (target, error) {
 // likeCID matches text that was probably meant as a CID. CIDs of content below 1 GiB begin with AAA.
 var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
 
-// linked resolves a link. The target's client sends its requests to the host in the link.
+// linked resolves an argument that is a URL. The result has a client for the host in that URL.
 func (o *clientOptions) linked(link string) (target, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
@@ -160,7 +161,8 @@ func named(ctx context.Context, c *client.Client, arg string) (target, error) {
 
 func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
 
-// withoutNames explains the 404 of an older node that does not support file names. Other errors are unchanged.
+// withoutNames replaces a 404 error with one that says that the node is too old to look up files by name.
+// It returns other errors unchanged.
 func withoutNames(err error, arg string) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
 		return exitcode.With(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))

@@ -41,7 +41,7 @@ type Options struct {
 	S3Domain    string // host of links to objects of S3; "": none
 }
 
-// Service takes down items and stores the reports of abuse.
+// Service stores abuse reports, and lets the operator take down pastes, short links, bins and content.
 type Service struct{ o Options }
 
 // New returns a Service.
@@ -138,10 +138,9 @@ func contentOf(link string) (storage.CID, bool) {
 	return storage.CID{}, false
 }
 
-// find returns the item that a link shows, from up-to-date metadata. It also finds
-// private items and items that were taken down. find returns KindInvalid
-// (invalid_parameter) if the text is not a link of a cluster. It returns KindNotFound
-// (not_found) if the link shows nothing.
+// find returns the paste, short link, bin or content that a link points to, from up-to-date metadata.
+// It also finds items that are private or were taken down. It returns KindInvalid (invalid_parameter)
+// if the link has no known format, and KindNotFound (not_found) if no such item exists.
 func (s *Service) find(ctx context.Context, op, link string) (meta.Shown, error) {
 	items := itemsOf(link, s.o.State.Applied.Issued)
 	if len(items) == 0 {
@@ -160,7 +159,7 @@ func (s *Service) find(ctx context.Context, op, link string) (meta.Shown, error)
 // Open reports whether abuse reports are accepted. That needs a cluster feature level of at least LevelBuckets.
 func (s *Service) Open() bool { return s.o.State.Applied.Level() >= meta.LevelBuckets }
 
-// NewReport is a report from a stranger.
+// NewReport is an abuse report, as a visitor submits it.
 type NewReport struct {
 	Link    string
 	Reason  string
@@ -233,8 +232,8 @@ func (s *Service) Reports(ctx context.Context, c accounts.Caller, limit int, cur
 	})
 }
 
-// ReportsOf returns the item that a link shows, with its reports. It returns
-// KindNotFound (not_found) if no reports of the item wait for the operator.
+// ReportsOf returns the item that a link points to, with its open abuse reports. It returns
+// KindNotFound (not_found) if the item has none.
 func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string) (meta.Waiting, error) {
 	const op = "node.ReportsOf"
 	if err := accounts.RequireOperator(op, c); err != nil {
@@ -251,9 +250,8 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 	return meta.Waiting{Reported: r, Shown: shown}, err
 }
 
-// Dismiss removes the reports of the item that a link shows, because the operator has
-// decided not to take it down. It returns KindNotFound (not_found) if nobody has
-// reported the item.
+// Dismiss closes the abuse reports about the item that a link points to, without taking the item
+// down. It returns KindNotFound (not_found) if the item has no open reports.
 func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (meta.Shown, error) {
 	const op = "node.Dismiss"
 	if err := accounts.RequireOperator(op, c); err != nil {

@@ -11,7 +11,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Lengths of ids in links.
+// Lengths of the ids in URLs, in characters. A note is a paste of the PasteWizard API.
 const (
 	longID  = 8  // of pastes, and hashes of notes
 	shortID = 6  // of short links, and short codes of notes
@@ -72,7 +72,7 @@ func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
 	return append(items, itemOf(meta.ItemLink, id, shortID, issued)...)
 }
 
-// noneIssued reports that no id exists. With it, itemsOf recognizes ids only by their format.
+// noneIssued is an id lookup that never finds an id. Passing it makes itemsOf recognize ids by their format alone.
 func noneIssued(string) bool { return false }
 
 func withoutExtension(part string) string {

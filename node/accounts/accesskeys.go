@@ -55,7 +55,8 @@ func RequireMaster(op string, c Caller) error {
 	return nil
 }
 
-// Error codes of keys of JSONBin. They show which kind of key was refused, but not why.
+// Error codes for a refused JSONBin key. They show whether it was a master key or an access key, but not
+// why it was refused.
 const (
 	codeMaster = "master_invalid"
 	codeAccess = "access_invalid"
@@ -64,8 +65,8 @@ const (
 	codeKeyNeeded = "key_needed"
 )
 
-// KeyError translates the error of a command whose JSONBin key became invalid before the command was applied. The
-// result is the error for an unknown key: master_invalid or access_invalid. Other errors are returned unchanged.
+// KeyError handles a JSONBin key that became invalid while its Raft command was in flight. It replaces the command's
+// authentication error with master_invalid or access_invalid, as for an unknown key. Other errors are unchanged.
 func (c Caller) KeyError(err error) error {
 	if c.Operator || storage.KindOf(err) != storage.KindUnauthenticated || storage.CodeOf(err) == codeKeyNeeded {
 		return err
@@ -76,7 +77,7 @@ func (c Caller) KeyError(err error) error {
 	return Unauthenticated("node.KeyError", codeAccess)
 }
 
-// The format of a key. It looks like a bcrypt hash, but it is random: 53 characters
+// The format of a JSONBin key. It looks like a bcrypt hash, but it is random: 53 characters
 // of 6 bits each, 318 bits in all.
 const (
 	binKeyPrefix  = "$2b$10$"
@@ -194,8 +195,8 @@ func (s *Service) setMasterKey(ctx context.Context, c Caller, account, name stri
 	return k, secret, nil
 }
 
-// AccessKey is an access key as its account sees it. Created is in Unix
-// milliseconds.
+// AccessKey is a JSONBin key with limited rights, in the form that is shown to its owner. Created is in
+// Unix milliseconds.
 type AccessKey struct {
 	ID      string
 	Name    string
@@ -341,9 +342,8 @@ func SubmitAsMaster[T any](ctx context.Context, s *state.State, op string, c Cal
 	return SubmitWithKey[T](ctx, s, c, cmd)
 }
 
-// MissingRight returns the error for a caller without the right to a bin:
-// KindUnauthenticated (key_needed) for an anonymous one, KindForbidden
-// (not_authorized) for others.
+// MissingRight returns the error for a caller who may not access a bin: KindUnauthenticated
+// (key_needed) if the caller is anonymous, and KindForbidden (not_authorized) otherwise.
 func MissingRight(op string, c Caller) error {
 	if c == (Caller{}) {
 		return Unauthenticated(op, codeKeyNeeded)

@@ -30,14 +30,14 @@ type Caller struct {
 	Backups  bool  // the caller has the backup token, which only reads backups
 	Rate     int64 // the key's own limit in requests per minute; 0: the default of the cluster settings, or no limit for tokens of PasteWizard
 
-	// Master and `rights` apply to JSONBin keys; Master is also set for logins. A master key may do
-	// everything with its account's bins. An access key has only its own rights.
+	// Master is true if the caller may do everything with the account's bins: it has a JSONBin master
+	// key, or a login with the same rights. The field `rights` holds the limited rights of a JSONBin access key.
 	Master bool
 	rights binRights
 
 	objects *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
 
-	// Set for tokens of PasteWizard and for login sessions.
+	// The fields below hold the permissions of PasteWizard tokens and of login sessions.
 	Token   int64 // the token's number; 0: none
 	Scopes  TokenScopes
 	keys    bool // see ManagesKeys
@@ -48,8 +48,8 @@ type Caller struct {
 // Actor implements state.Actor.
 func (c Caller) Actor() meta.Actor { return meta.Actor{Account: c.Account, Key: c.Key} }
 
-// Scope implements state.Actor. Callers with different scopes may use the same
-// Idempotency-Key for different requests.
+// Scope implements state.Actor. It returns the namespace of the caller's Idempotency-Key headers, so
+// that different accounts can use the same header value.
 func (c Caller) Scope() string {
 	if c.Operator {
 		return "operator"
@@ -81,7 +81,7 @@ func (f secretForm) fits(secret string) bool {
 	return ok && len(random) == f.symbols && ids.IsAlphanumeric(random)
 }
 
-// maskedFrom is the minimum number of key characters after a known prefix for Mask to treat a text as a secret.
+// maskedFrom is how many key characters must follow a known key prefix before Mask hides them as a secret.
 const maskedFrom = 16
 
 // Mask replaces everything in a text that looks like a key of one of the HTTP APIs, or
@@ -188,10 +188,9 @@ func (s *Service) usable(op string, key meta.Key) (meta.Account, error) {
 	return account, nil
 }
 
-// waitFresh waits until this node's metadata is at most maxStale old. Callers check a key only
-// after waitFresh has returned, since older metadata may lack a revocation of the key (invariant
-// I4). Contact with a leader is not enough: a node that was frozen reaches the new leader before it
-// has the new leader's entries.
+// waitFresh waits until this node's metadata is at most maxStale old. Call it before checking a key,
+// because older metadata may miss that the key was revoked (invariant I4). Contact with a leader is not
+// enough: a node that was paused can reach a new leader before it has that leader's log entries.
 func (s *Service) waitFresh(ctx context.Context, op string) error {
 	if s.state.Leaderless() {
 		return state.NoLeader(op, nil)

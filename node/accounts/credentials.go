@@ -21,15 +21,15 @@ type Credential struct {
 	Token   int64    // number of a token of PasteWizard; 0 for others
 	Created int64
 	Expires int64 // 0: never
-	// LastUsed is 0 if the credential was never used. Its day (UTC) is exact. The time
-	// of day may be too early if the credential was used several times on that day.
+	// LastUsed is when the credential was last used, or 0 if never. Only the date (UTC) is exact: the
+	// time may be that of an earlier use on the same day.
 	LastUsed int64
 	// CreatedWith is the id of the key that created this key, directly or through a login session. For a login, it is
 	// the key that the user logged in with. It is empty if the operator created the key, or if the creator is unknown.
 	CreatedWith string
 }
 
-// createdMax is the maximum number of keys in Revocation.Created. It also limits how many of them one request revokes.
+// createdMax limits how many of the keys that a credential created are listed, or revoked with it, in one request.
 const createdMax = 100
 
 func (s *Service) credentialOf(k meta.Key) Credential {
@@ -83,8 +83,8 @@ type Revocation struct {
 	Created []Credential
 	// CreatedRevoked reports whether the keys and tokens in Created were revoked, too.
 	CreatedRevoked bool
-	// More reports whether the credential had created further keys or tokens that are
-	// still valid. Repeating the request continues with them.
+	// More is true if Created is incomplete: the credential created further keys or tokens that are still
+	// valid. If those in Created were revoked, repeating the request revokes the next batch.
 	More bool
 }
 
@@ -136,15 +136,15 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 			return Revocation{}, err
 		}
 	}
-	// A key may have created another one just before it was revoked.
+	// Search again: one of these keys may have created another key just before it was revoked.
 	left, _, err := s.createdWith(key, within, since)
 	res.More = len(left) > 0
 	return res, err
 }
 
-// endLogin ends a login of an account. It returns the key that opened the login and the
-// time in Unix milliseconds from which keys may have been created in this login. Ending
-// a login that has already ended is no error.
+// endLogin ends a login session of an account. It returns the key that the user logged in with, and a
+// time in Unix milliseconds just before the session began. Callers use both to find the keys that were
+// created in the session. Ending a session that has already ended is no error.
 func (s *Service) endLogin(ctx context.Context, account string, hash [32]byte) (key string, since int64, err error) {
 	login, found, err := state.LookUp(ctx, s.state, func() (meta.Session, bool, error) { return s.state.Applied.Session(hash) })
 	if err != nil || !found {
@@ -153,8 +153,8 @@ func (s *Service) endLogin(ctx context.Context, account string, hash [32]byte) (
 	if login.Account != account {
 		return "", 0, state.NotFound("node.endLogin")
 	}
-	// A key's creation time comes from the leader's clock, in whole seconds. The login's creation time may come from
-	// another node's clock. So the search for keys begins earlier, by the maximum allowed clock skew.
+	// Callers compare `since` with the creation times of keys, which come from the leader's clock in whole seconds.
+	// The login's time may come from another node's clock, so subtract the maximum clock skew and round down.
 	since = state.Second(login.Created - clock.SkewMax.Milliseconds())
 	return login.Key, since, s.state.Run(ctx, meta.CloseSession{Hash: hash})
 }

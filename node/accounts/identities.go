@@ -19,9 +19,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// A login through the OpenID Connect provider has the same result as a login with a secret: a session, or
-// the operator's cookie. While the person is at the provider, the browser keeps the login's state in an
-// encrypted ticket. So any node can finish the login, and unfinished logins store nothing in the cluster.
+// An OpenID Connect login ends like a login with a key or token: the browser gets a user's session cookie or
+// the operator's cookie. While the person is at the provider, the browser holds the login's state, encrypted
+// (see Ticket). So any node can finish the login, and unfinished logins store nothing in the cluster.
 
 // TicketLife is how long a person may take to log in at the OpenID Connect provider.
 const TicketLife = 15 * time.Minute
@@ -29,10 +29,10 @@ const TicketLife = 15 * time.Minute
 // loginTickets is the key derivation label from which [cluster.Trust] makes the keys that encrypt login tickets.
 const loginTickets cluster.SealInfo = "ringbin/accounts/login-tickets/v1"
 
-// Purpose is the aim of a login through the provider.
+// Purpose says why a person logs in at the OpenID Connect provider.
 type Purpose string
 
-// The purposes of logins.
+// The purposes of an OpenID Connect login.
 const (
 	AsUser     Purpose = "user"     // open a session
 	AsOperator Purpose = "operator" // open the operator's pages
@@ -127,11 +127,12 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 	return t, nil
 }
 
-// FinishLogin completes the login of a ticket from [Service.OpenTicket]. It returns the cookie of a session or of the
-// operator's login, and a name for the person. For ToConnect the caller must be logged in, and the cookie is empty.
+// FinishLogin completes an OpenID Connect login, given the ticket from [Service.OpenTicket]. It returns a user's
+// or the operator's login cookie, and a name for the person. If t.Purpose is ToConnect, the caller must already
+// be logged in, and the cookie is empty.
 //
-// Besides the errors of [openid.Provider.Finish] and [meta.AdmitIdentity] it returns KindForbidden (role_missing). The
-// operator's login writes nothing, so it works without a majority.
+// It returns the errors of [openid.Provider.Finish] and [meta.AdmitIdentity], and KindForbidden (role_missing).
+// Logging in as the operator writes nothing, so it works even if the cluster has no quorum.
 func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url.Values) (cookie, who string, err error) {
 	const op = "node.FinishLogin"
 	if t.Purpose != ToConnect {
@@ -191,8 +192,8 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 	return key, err
 }
 
-// roleMissing returns the error for a person who lacks a role. It also logs the refusal, because the operator may
-// have misspelled the role or its claim.
+// roleMissing returns the error for a person who lacks a required OpenID Connect role. It also logs the refusal,
+// because the operator may have misspelled the role, or the name of the token claim that lists roles.
 func (s *Service) roleMissing(person openid.Person, role string) error {
 	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
 	return &storage.Error{Op: "node.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
@@ -209,8 +210,8 @@ func addressOf(person openid.Person) (address string, verified bool) {
 	return person.Email, person.EmailVerified && !strings.ContainsFunc(person.Email, imitates)
 }
 
-// labelOf returns the name under which a person's actions are recorded for the operator: the verified address, or
-// else the OpenID subject. People can choose an unverified address, but not their subject.
+// labelOf returns the name that identifies a person in the operator's records: the verified e-mail address, or
+// else the OpenID subject. An unverified address is never used, because a person can set it to anything.
 func labelOf(person openid.Person) string {
 	if address, verified := addressOf(person); verified {
 		return address

@@ -20,15 +20,15 @@ const (
 	tokenLife  = 24 * time.Hour
 )
 
-// Values of the setting keys_mode: how a key is delivered without a mail server. Any
-// other value means that keys can't be requested.
+// Values of the setting keys_mode, which applies if there is no mail server. With "log" the node logs the
+// link to a requested API key, and with "open" it returns the key at once. Other values disable key requests.
 const (
 	keysLog  = "log"
 	keysOpen = "open"
 )
 
-// verifyPath is the path and query of the link that redeems a token. The base URL
-// precedes it and the token follows it.
+// verifyPath is the middle of the link at which a user collects a requested API key. The whole link is
+// the base URL, verifyPath, and a one-time token.
 const verifyPath = "/keys/verify?token="
 
 // KeyRequested describes how a requested key, or the link to it, was delivered.
@@ -37,8 +37,8 @@ type KeyRequested struct {
 	Secret   string // the key itself; set only if Delivery is "response"
 }
 
-// RequestKey starts the delivery of a Paste69 key to an e-mail address. With a mail
-// server the address gets a link to the key. Without one the setting keys_mode decides.
+// RequestKey handles a request for a Paste69 API key by e-mailing a link to the key. If there is no mail
+// server, the setting keys_mode decides whether it logs the link, returns the key, or refuses.
 // RequestKey returns KindUnavailable if keys can't be requested (key_requests_closed) or
 // the mail could not be sent (mail_failed).
 func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyRequested, error) {
@@ -69,8 +69,8 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	}
 	link := strings.TrimSuffix(s.pasteBaseURL, "/") + verifyPath + token
 	if !byMail {
-		// This is the only log line that may contain a token: the operator asked for it with
-		// keys_mode. It is logged as a warning, so that it is shown at the usual log levels.
+		// The link contains a secret token. Only this log line may show one, because the operator chose
+		// keys_mode "log". It is logged as a warning, so that it appears at the usual log levels.
 		s.logger.Warn("a key was requested; open this link to get it", "email", email, "link", link)
 		return KeyRequested{Delivery: "log"}, nil
 	}

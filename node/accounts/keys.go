@@ -168,8 +168,8 @@ func CleanText(op, field, text string, charsMax int) (string, error) {
 	return text, nil
 }
 
-// RevokeKey revokes a key of an account. Until the key would have expired, revoking it again
-// succeeds and changes nothing.
+// RevokeKey revokes a key of an account. Revoking it again succeeds and changes nothing, as long as
+// the key's expiry time has not passed.
 func (s *Service) RevokeKey(ctx context.Context, c Caller, account, id string) (meta.Key, error) {
 	if err := requireKeys("node.RevokeKey", c, account); err != nil {
 		return meta.Key{}, err

@@ -16,7 +16,7 @@ import (
 	"ringbin/storage"
 )
 
-// Limits of mail.
+// Timeouts and limits for sending e-mail.
 const (
 	// mailTimeout covers sending a mail, from the first byte. A server that checks mails for spam may
 	// take 10 minutes to accept one (RFC 5321, section 4.5.3.2.6).
@@ -89,9 +89,9 @@ func newMailer(cfg SMTPConfig, dial func(ctx context.Context, network, addr stri
 
 func (m *mailer) configured() bool { return m.cfg.Host != "" }
 
-// sendLink mails the link that delivers an API key. It returns nil once the mail server has accepted the
-// mail, or after mailReported at the latest. Sending then continues in the background, and a failure is
-// logged. The error is KindUnavailable (mail_failed) and contains neither the link nor the password.
+// sendLink e-mails the link to a requested API key. It waits until the mail server accepts the mail, but at
+// most for mailReported. After that it returns nil, and sending continues in the background, where a failure
+// is only logged. Its error is KindUnavailable (mail_failed), and contains neither the link nor the SMTP password.
 func (m *mailer) sendLink(ctx context.Context, to, link string) error {
 	const op = "node.sendLink"
 	failed := func(err error) error {

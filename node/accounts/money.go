@@ -53,10 +53,9 @@ func monthOf(millis int64) int64 {
 	return time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 }
 
-// Months sums the ledger entries of the caller's account by month, newest month first. The argument
-// `before` is how many months it covers besides the current one. It reads at most `limit` entries.
-// If it leaves older ones out, the result `more` is true, and the sums of the oldest month returned
-// are too low.
+// Months returns the monthly deposits and spending of the caller's account, newest first. It covers the
+// current month and `before` earlier months, but reads at most `limit` ledger entries. If that limit
+// cuts the ledger short, `more` is true, and the sums of the oldest month returned may be too low.
 func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all []Month, more bool, err error) {
 	if err := Require("node.Months", c, Spend); err != nil {
 		return nil, false, err

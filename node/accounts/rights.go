@@ -2,7 +2,7 @@ package accounts
 
 import "ringbin/storage/meta"
 
-// KeyKind is a kind of secret that works for an account.
+// KeyKind is the type of an account's credential, such as a HashBin key or a JSONBin master key.
 type KeyKind string
 
 // The kinds of secrets, as API responses name them.
@@ -45,8 +45,8 @@ type grant struct {
 	buckets bool        // full access to the account's buckets, except lifting object locks
 }
 
-// Act is a class of actions that a login session may be allowed. Requests that carry an API key are
-// not checked against acts: each API decides what its keys may do.
+// Act is a permission of a login session, such as viewing or changing pastes. It does not apply to
+// requests that carry an API key: each API decides what its keys may do.
 type Act uint8
 
 // The classes of actions that a login session may be allowed.
@@ -116,7 +116,7 @@ var grants = map[KeyKind]struct{ request, login grant }{
 	KindMasterKey:  {login: grant{scopes: scopeRead | scopeWrite, bins: true}},
 	KindAccessKey:  {},
 	KindS3Key:      {},
-	// These two entries are upper limits: callerOf keeps only the scopes that the identity or token itself has.
+	// For the next two kinds, the scopes are only a maximum. callerOf drops those that the key's own record lacks.
 	KindIdentity: {login: grant{scopes: scopeRead | scopeWrite | scopeAdmin, keys: true, money: true, bins: true, buckets: true}},
 	KindToken:    {request: grant{scopes: scopeRead | scopeWrite | scopeAdmin}, login: grant{scopes: scopeRead | scopeWrite | scopeAdmin}},
 }
@@ -132,8 +132,8 @@ func (s *Service) callerOf(k meta.Key, a meta.Account, login bool) Caller {
 	if k.API == APIPasteWizard || k.API == meta.APIIdentity {
 		allowed.scopes &= TokenScopesOf(k.Scopes)
 	}
-	// While the cluster's feature level is below LevelBuckets, tokens with the scope
-	// admin also work for accounts that are not administrators.
+	// Only an administrator's account may use the admin scope. This rule applies once the cluster has been
+	// upgraded to the feature level LevelBuckets; before that, any account's admin token works.
 	if !a.Admin && s.state.Applied.Level() >= meta.LevelBuckets {
 		allowed.scopes &^= scopeAdmin
 	}

@@ -26,7 +26,7 @@ const (
 	s3SecretSymbols = 40
 )
 
-// The format of S3 keys that people choose.
+// Limits for an S3 access key id and secret that the user supplies, instead of having them generated.
 const (
 	s3IDMin      = 3
 	s3IDMax      = 128
@@ -131,8 +131,8 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	return key, secret, err
 }
 
-// linkKeyName is the name of the key that signs links to files. People see it in the list of their keys: if they
-// revoke it, all their links stop working.
+// linkKeyName is the name of the S3 key that signs an account's download links. The key appears under this name
+// in the user's list of keys. Revoking it invalidates all those links.
 const linkKeyName = "Links to files"
 
 // LinkKey returns the access key id of the key that signs the account's links to files. It makes the key if there is
@@ -189,9 +189,9 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	return s.callerOf(key, account, false), secret, nil
 }
 
-// CountUse records the use of an S3 key, after the request's signature has been verified. Other
-// APIs record a use when they look up the key. For S3 that is too early: anybody who has seen a
-// signed URL knows the access key id.
+// CountUse updates the last-used time of an S3 key. Call it after verifying the request's signature.
+// Other APIs update that time when they look up the key. But an S3 access key id is not secret (it is in
+// every signed URL), so a lookup does not prove that the key's owner sent the request.
 func (s *Service) CountUse(c Caller) {
 	if key, found, err := s.state.Applied.Key(c.Key); err == nil && found {
 		s.counts.Use(key.ID, key.LastUsed, s.state.Now())

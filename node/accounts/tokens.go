@@ -12,7 +12,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The scopes of PasteWizard's tokens. TokenAdmin includes the others.
+// The scopes (permissions) of a token for the PasteWizard API. TokenAdmin implies the other two.
 const (
 	TokenRead  = meta.TokenRead
 	TokenWrite = meta.TokenWrite
@@ -139,8 +139,8 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 	return k, secret, nil
 }
 
-// createTokenKey makes a token on behalf of the operator. Name and scopes have
-// defaults.
+// createTokenKey creates a PasteWizard token on behalf of the operator. If k has no name or no scopes,
+// it uses a default name and the scopes read and write.
 func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "node.createTokenKey"
 	if err := RequireOperator(op, c); err != nil {

@@ -14,7 +14,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Special version numbers of a bin. The base is the record that precedes all versions, which are numbered from 1.
+// Special version numbers of a bin. Version 0, the base, is the bin's own JSON document. Versioned updates
+// add versions from 1 on.
 const (
 	BinBase   int64 = 0
 	BinLatest       = meta.Latest // the newest version, or the base if there is none
@@ -45,16 +46,16 @@ func (u *SchemaUsed) named() (doc string, revision uint64) {
 	return u.Doc, u.Revision
 }
 
-// IfMatch lists the revisions of a bin to which a change may be applied. Nil means any
-// revision. An IfMatch without revisions matches no bin, unless Any is set.
+// IfMatch is a parsed If-Match header: a change applies only if the bin's revision is in the list. A nil
+// *IfMatch sets no condition. An empty list never matches, unless Any is set.
 type IfMatch struct {
 	Any       bool // the client sent *
 	Revisions []uint64
 }
 
-// match converts m to the condition for an update command, which holds at most meta.MatchMax
-// revisions. It drops revisions below the argument `current`, and keeps the lowest of the rest.
-// Those are the next that can match, because a bin's revision grows by one with each change.
+// match converts m to the precondition of a Raft command, which can list at most meta.MatchMax revisions.
+// A bin's revision only counts up from `current`. So match drops lower revisions, which can never match,
+// and keeps the lowest of the rest.
 func (m *IfMatch) match(current uint64) *meta.Match {
 	if m == nil {
 		return nil
@@ -70,7 +71,7 @@ func (m *IfMatch) match(current uint64) *meta.Match {
 	return &meta.Match{Any: m.Any, Revisions: possible[:min(len(possible), meta.MatchMax)]}
 }
 
-// BinUpdate is a new record for a bin.
+// BinUpdate is a request to store a new JSON document (Record) in a bin.
 type BinUpdate struct {
 	Record     []byte      // compact JSON
 	Versioning *bool       // whether the client wants a new version for the record; nil: the client did not choose
@@ -78,7 +79,7 @@ type BinUpdate struct {
 	IfMatch    *IfMatch
 }
 
-// BinVersion is one version of a bin. Bin is the record of the bin, read at the same moment.
+// BinVersion is one version of a bin, together with the bin's metadata from the same moment.
 type BinVersion struct {
 	Bin     meta.Bin
 	Version int64 // its number; 0: the base
@@ -128,8 +129,8 @@ func (s *Service) BinVersion(ctx context.Context, id string, version int64) (Bin
 	return s.binVersion(ctx, id, version, false, binNotFound("node.BinVersion"))
 }
 
-// binVersion finds one version of a bin. The argument xl selects between extra-large (XL) and
-// ordinary bins. binVersion returns the argument `missing` if there is no such bin of that kind.
+// binVersion looks up one version of a bin. If xl is true it finds only extra-large (XL) bins, and otherwise
+// only ordinary ones. If it finds no such bin, it returns the error `missing`.
 func (s *Service) binVersion(ctx context.Context, id string, version int64, xl bool, missing error) (BinVersion, error) {
 	return state.LookUpLatest(ctx, s.state, missing, func() (BinVersion, bool, error) {
 		v, found, err := s.state.Applied.BinVersion(id, version)
@@ -152,7 +153,7 @@ func (s *Service) BinRecord(ctx context.Context, v BinVersion) ([]byte, error) {
 	return s.content.ReadAll(ctx, v.cid)
 }
 
-// readable returns the error for a version that does not exist or was taken down.
+// readable returns an error if the version does not exist or was taken down, and nil otherwise.
 func (v BinVersion) readable(op string) error {
 	switch {
 	case v.blocked:
@@ -194,9 +195,9 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 	})
 }
 
-// claimUpdate returns the quota claim for an update of the bin b. The new record either replaces
-// the latest one or becomes a further version, which is decided only when the command is applied.
-// The claim assumes a replacement, so that the quota check never refuses an update that would fit.
+// claimUpdate describes an update of the bin b for the quota check. Whether the update replaces the latest
+// version or adds one is decided only when its Raft command is applied. claimUpdate assumes a replacement,
+// which needs less space, so that the check never refuses an update that would fit.
 func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
 	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
 	latest, found, err := s.state.Applied.BinVersion(b.ID, BinLatest)

@@ -77,10 +77,9 @@ func (s *Service) AttachSchema(ctx context.Context, c accounts.Caller, collectio
 	return a.Collection, a.SchemaDoc, err
 }
 
-// BinsOfCollection returns a page of the bins of a collection, or of the bins without a
-// collection, in the caller's account. It returns KindNotFound (collection_not_found) if
-// the account has no such collection. It returns KindInvalid, field after, if the account
-// never had the bin w.After.
+// BinsOfCollection returns one page of the caller's bins in w.Collection, or in no collection if that
+// is "". It returns KindNotFound (collection_not_found) if the account has no such collection. It
+// returns KindInvalid (field "after") if w.After, the cursor, was never a bin of the account.
 func (s *Service) BinsOfCollection(ctx context.Context, c accounts.Caller, w CollectionBins) ([]meta.Bin, error) {
 	if err := s.checkCollection(ctx, c, w.Collection); err != nil {
 		return nil, err
@@ -165,10 +164,9 @@ func (s *Service) RenameSchemaDoc(ctx context.Context, c accounts.Caller, id, na
 	return accounts.SubmitAsMaster[meta.SchemaDoc](ctx, s.state, "node.RenameSchemaDoc", c, meta.UpdateSchemaDoc{Account: c.Account, ID: id, Name: &name})
 }
 
-// SchemaFor returns the current schema for the records of a collection's bins. Found is false
-// if collection is "", or if the collection was deleted or has no schema doc. A schema that
-// can't be read gives KindUnavailable. It is not reported as missing, so validation is never
-// skipped.
+// SchemaFor returns the JSON schema that the bins of a collection must satisfy. found is false if
+// collection is "", or if the collection was deleted or has no schema. If the schema exists but can't be
+// read, SchemaFor returns KindUnavailable, so that callers never skip validation by mistake.
 func (s *Service) SchemaFor(ctx context.Context, collection string) (doc meta.SchemaDoc, schema []byte, found bool, err error) {
 	if collection == "" {
 		return meta.SchemaDoc{}, nil, false, nil

@@ -11,8 +11,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// IncomingXL is the upload of an extra-large (XL) bin. Its record is never in memory as a
-// whole. After BeginXL the caller reads the record, commits the bin, and always closes it.
+// IncomingXL is an upload of an extra-large (XL) bin, whose JSON document is streamed to disk instead of
+// held in memory. After BeginXL, call Read and then Commit. Always call Close.
 type IncomingXL struct {
 	s        *Service
 	caller   accounts.Caller
@@ -42,8 +42,8 @@ func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, 
 	return &IncomingXL{s: s, caller: c, claim: claim}, nil
 }
 
-// Read writes a record of at most limit bytes to this node's disk, in place of an earlier one. If
-// the reader `record` fails with an error that has a [storage.Kind], Read returns it unchanged.
+// Read copies the bin's JSON document, at most limit bytes, from record to this node's disk. It discards
+// the data of any earlier Read. An error from record that has a [storage.Kind] is returned unchanged.
 // Read returns KindFull (insufficient_storage) if the disk has too little free space.
 func (in *IncomingXL) Read(ctx context.Context, record io.Reader, limit int64) error {
 	in.Close()
@@ -57,8 +57,8 @@ func (in *IncomingXL) Read(ctx context.Context, record io.Reader, limit int64) e
 // Size returns the length of the record in bytes. Read must have succeeded.
 func (in *IncomingXL) Size() int64 { return in.received.CID.Size() }
 
-// Commit sends the record to its owner nodes and makes the bin. Before it sends anything, it
-// checks whether the quota of the account has room.
+// Commit sends the uploaded document to the nodes that will store it, and creates the bin. Before it
+// sends anything, it checks that the account's quota has room.
 func (in *IncomingXL) Commit(ctx context.Context, name string, private bool) (meta.Bin, error) {
 	s := in.s
 	release, err := s.content.AcquireUpload(ctx)

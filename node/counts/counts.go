@@ -18,7 +18,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Intervals and other durations of counting.
+// Timing of flushes, and how long the cluster keeps visitor salts and request ids.
 const (
 	usesEvery     = 30 * time.Second // between writes if only keys were used
 	flushShortest = 10 * time.Millisecond
@@ -49,8 +49,8 @@ type Counts struct {
 	full chan struct{} // signals that there are so many new counts that Run should write them at once
 	turn chan struct{} // a lock for flushing; unlike mu it is held while a command is committed
 
-	// Counts from before the last flush began that are not committed yet. Protected by
-	// turn.
+	// The fields below hold the counts that a flush has started to write but has not committed yet.
+	// The lock `turn` protects them.
 	taken      *tally           // counts that still need the salts for hashing visitors; nil: none
 	takenNotes []meta.ViewCount // written together with taken
 	queue      []meta.AddCounts // commands to propose, in this order
@@ -61,12 +61,11 @@ type Counts struct {
 	NotesMade, NotesBurned     atomic.Int64
 }
 
-// sending tracks a command across the attempts to propose it. The command gets its request id at
-// the first attempt.
+// sending is the retry state of one Raft command. The command gets its request id at the first attempt.
 type sending struct {
 	header  meta.Header
-	since   int64 // the cluster's running time when it was first proposed
-	unknown bool  // it may have been carried out
+	since   int64 // time of the first attempt, by the cluster's replicated clock
+	unknown bool  // an earlier attempt may have been applied
 }
 
 // New returns Counts that commit their numbers through s. Call Run to commit them
@@ -166,7 +165,7 @@ func (c *Counts) ViewNote(hash string) (int64, error) {
 	return views, nil
 }
 
-// viewsOf returns the views of a note in the metadata, and whether the note can
+// viewsOf returns the committed view count of a note (a PasteWizard paste), and whether the note can
 // still be read.
 func (c *Counts) viewsOf(hash string) (views int64, open bool, err error) {
 	note, found, err := c.state.Applied.Note(hash)
@@ -225,8 +224,8 @@ func (c *Counts) FlushLast(ctx context.Context) {
 	c.flush(ctx)
 }
 
-// flush writes everything that was counted before the call, but views of notes only if they are
-// due. It reports whether all counts were written. If not, the next flush writes the rest.
+// flush commits everything that was counted before the call. It includes the views of notes only if
+// c.notesDue is set. It reports whether it committed all of it; if not, the next flush commits the rest.
 func (c *Counts) flush(ctx context.Context) bool {
 	select {
 	case c.turn <- struct{}{}:
@@ -234,7 +233,7 @@ func (c *Counts) flush(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
-	// Write the rest of the last flush first. New counts are collected in the meantime.
+	// First commit what the previous flush left unfinished. New counts keep accumulating in c.now.
 	if !c.drain(ctx) || !c.write(ctx) {
 		return false
 	}
@@ -294,8 +293,8 @@ func (c *Counts) salts(ctx context.Context, t *tally) (map[int32][32]byte, error
 	return salts, nil
 }
 
-// salt returns the salt for the visitors of a day. If the day has none yet, salt makes
-// one. ok is false for older days, whose salts were erased.
+// salt returns the salt with which visitors' addresses are hashed on a day, and creates it if necessary.
+// ok is false for a day more than saltDays ago whose salt has been erased.
 func (c *Counts) salt(ctx context.Context, day int32) (salt [32]byte, ok bool, err error) {
 	salt, ok, err = c.state.Applied.Salt(day)
 	if err != nil || ok || day < int32(c.state.Now()/state.DayMillis)-saltDays {
@@ -341,8 +340,8 @@ func (c *Counts) send(ctx context.Context) bool {
 		c.flushed.Add(events)
 		return true
 	case storage.CodeOf(res.Err) == "too_late" && (!f.unknown || c.state.Applied.Times().Running < f.since+outcomeKept.Milliseconds()):
-		// No earlier attempt was applied: otherwise the metadata would still have its request id.
-		// So it is safe to propose the command again under a new id.
+		// The command missed its deadline. No earlier attempt was applied either, or the state machine would
+		// have recognized the request id. So a retry under a new id can't count anything twice.
 		*f = sending{}
 		return false
 	}

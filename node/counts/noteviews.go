@@ -13,37 +13,37 @@ const (
 	viewedNotesMax = 100_000         // notes with views in memory
 )
 
-// noteViews counts the views of notes on one node until they are committed in the Raft
-// log with the other counts (see counts.go). It also decides which number each reader
-// sees.
+// noteViews buffers this node's views of notes (PasteWizard pastes) until they are committed in the
+// Raft log with the other counts (see counts.go). It also computes the view count that each reader
+// sees. On one node that count never falls, and never exceeds the true total.
 //
 // For one note, let
 //
-//   - R be the views in the metadata that this node has applied,
+//   - R be the committed views that this node has applied,
 //   - P the views counted here since the last write of note views began,
 //   - F the views in writes whose outcome is not yet known here,
-//   - S the highest number that a reader has seen here.
+//   - S the highest count that a reader has seen here.
 //
-// A new view is counted in P, and its reader sees
+// A new view is added to P, and its reader sees
 //
 //	max(S+1, R+P)
 //
-// While a note has an entry here, this holds:
+// These invariants hold while a note has an entry in the map:
 //
-//   - S <= R+P+f, where f is the part of F that is not in R. Counting adds one to both
+//   - S <= R+P+f, where f is the part of F that is not in R. A view adds one to both
 //     sides or sets S to R+P. Writing moves views from P to f and from f to R. R never
 //     falls.
-//   - No number is above the true total. R+P counts no view twice. It leaves out F, which
-//     may or may not be in R. S was a true number, and there is now one view more.
-//   - No number falls, since each is above S. An entry is removed only when P and F are
-//     zero and S <= R, so the next number is at least R+1.
+//   - No count exceeds the true total. R+P includes no view twice, since it leaves out F, which
+//     may or may not be in R. S did not exceed the total before this view, so S+1 does not now.
+//   - The count never falls, since each new one is above S. An entry is removed only when P and F
+//     are zero and S <= R, so the next count is at least R+1.
 //
-// R is read under the lock. So it is never older than the R with which an entry was
-// removed.
+// R is read under the lock, so a view never sees an older R than the one that allowed the entry's
+// removal.
 //
-// Some views never get into R: those that were dropped, and those counted after the note
-// had ended by the clock of the metadata. The entry then stays while the note is open, so
-// that no reader sees the number fall. The total lacks these views.
+// Some views never reach R: those that were dropped, and those counted after the note had ended
+// by the cluster's clock. The committed total lacks them. The entry then stays as long as the note
+// can be read, so that no reader sees the count fall.
 type noteViews struct {
 	applied func(hash string) (views int64, open bool, err error) // R
 
@@ -51,10 +51,10 @@ type noteViews struct {
 	all map[string]*viewed
 }
 
-// viewed is the entry of one note.
+// viewed holds this node's view counters for one note.
 type viewed struct {
-	fresh, pending int64 // P, F
-	shown          int64 // S
+	fresh, pending int64 // views not written yet (P), and views in writes that are in flight (F)
+	shown          int64 // the highest count shown to a reader (S)
 }
 
 func newNoteViews(applied func(hash string) (views int64, open bool, err error)) *noteViews {
@@ -101,8 +101,8 @@ func (v *noteViews) take() []meta.ViewCount {
 	return taken
 }
 
-// settle subtracts a command's views from each note's pending count. It is called once this node
-// has applied or dropped the command.
+// settle subtracts the views in a finished Raft command from each note's count of views in flight. It is
+// called once this node has applied or dropped the command.
 func (v *noteViews) settle(done []meta.ViewCount) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -113,9 +113,9 @@ func (v *noteViews) settle(done []meta.ViewCount) {
 	}
 }
 
-// forget removes a note's entry once none of its views is waiting to be written. The note must also
-// have ended, or its stored view count must have reached the highest count that a reader saw. If
-// the note's metadata can't be read, the entry stays.
+// forget removes a note's counters from memory if that can't make a reader see a lower view count. No views
+// may be waiting to be written. Also, the note must be gone, or its committed count must have reached the
+// highest count shown. If the note's metadata can't be read, the counters stay.
 func (v *noteViews) forget(hash string, e *viewed) {
 	if e.fresh+e.pending > 0 {
 		return

@@ -9,8 +9,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Limits of the counts in one node's memory. When one is reached, new pastes, links,
-// visitors and so on are not counted. Those already in memory are still counted.
+// Limits on the number of counters in one node's memory. Once a limit is reached, existing counters still
+// grow, but events that would need a new counter are dropped.
 const (
 	talliedViewsMax    = 100_000 // pastes
 	talliedClicksMax   = 20_000  // links and days
@@ -50,7 +50,7 @@ func newTally() *tally {
 	return &tally{views: map[string]int64{}, clicks: map[clickDay]*clicked{}, uses: map[string]int64{}}
 }
 
-// addView counts one view, and reports whether there was room.
+// addView counts one view of a paste. It returns false if the view was dropped because the tally is full.
 func (t *tally) addView(id string) bool {
 	if _, known := t.views[id]; !known && len(t.views) >= talliedViewsMax {
 		return false
@@ -65,8 +65,8 @@ type usesToday struct {
 	last map[string]int64 // by key or login, in Unix milliseconds
 }
 
-// add records a use, if there is room, and reports whether it is the first use of id on that
-// day.
+// add records that the key or login id was used at `now`, and reports whether that is its first use of the
+// day. If the map is full, add ignores a new id and returns false.
 func (u *usesToday) add(id string, now int64) (first bool) {
 	if day := now / state.DayMillis; day != u.day {
 		u.day = day
@@ -89,7 +89,7 @@ func (t *tally) addUse(key string, at int64) {
 	}
 }
 
-// addClick counts one click, and reports whether there was room.
+// addClick counts one click on a short link. It returns false if the click was dropped because the tally is full.
 func (t *tally) addClick(at clickDay, now int64, visitor string, k Click) bool {
 	c := t.at(at)
 	if c == nil {
@@ -104,8 +104,8 @@ func (t *tally) addClick(at clickDay, now int64, visitor string, k Click) bool {
 	return true
 }
 
-// at returns the counts for a link on a day, or nil if there is no room for another
-// entry.
+// at returns the counters for a short link on one day, and creates them if necessary. It returns nil if they
+// do not exist and the tally is full.
 func (t *tally) at(at clickDay) *clicked {
 	c := t.clicks[at]
 	if c == nil && len(t.clicks) < talliedClicksMax {
@@ -164,9 +164,8 @@ func (t *tally) command(salts map[int32][32]byte) meta.AddCounts {
 	return cmd
 }
 
-// visitorHash returns the hash under which a visitor of a day is stored. Its 64 bits
-// suffice to count different visitors. Without the salt it does not reveal the
-// address.
+// visitorHash returns the salted hash that is stored in place of a visitor's IP address. Its 64 bits
+// suffice to count distinct visitors. Without the salt, the hash does not reveal the address.
 func visitorHash(salt [32]byte, visitor string) (h [8]byte) {
 	mac := hmac.New(sha256.New, salt[:])
 	_, _ = mac.Write([]byte(visitor))

@@ -35,8 +35,8 @@ const (
 	Logs         = "logs"
 	Spool        = "spool"
 
-	// Formats of node.json. The first release of ringbin accepts only FormatReleased. Writing FormatLeveled
-	// keeps that release from starting in a cluster whose feature level it does not support.
+	// Format versions of node.json. A node writes FormatLeveled once its cluster uses features that ringbin's
+	// first release lacks. That release accepts only FormatReleased, so it then refuses to start.
 	FormatReleased = 1
 	FormatLeveled  = 2 // the cluster's feature level was raised
 )
@@ -56,17 +56,17 @@ type Identity struct {
 	Format      int            `json:"format"`
 	Node        storage.NodeID `json:"node_id"`
 	Incarnation uint64         `json:"incarnation"`
-	// Cluster is the cluster's id. It is set once this node's Raft log contains its membership. If it is set but the
-	// Raft log is gone, the node has forgotten its Raft vote. It then becomes a new node (invariant I15).
+	// Cluster is the cluster's id, set once this node's Raft log records it as a member. If Cluster is set but the
+	// log is gone, the node may have forgotten a Raft vote, so it must take a new node id (invariant I15).
 	Cluster string `json:"cluster_id,omitempty"`
-	// Promise is the only set of nodes with which this node will ever bootstrap a
-	// cluster.
+	// Promise lists the nodes with which this node has agreed to form a new cluster. It will never
+	// bootstrap a cluster with any other set of nodes.
 	Promise []storage.NodeID `json:"promise,omitempty"`
-	// Peers are the last known RPC addresses. They are used until the replicated
-	// addresses can be read.
+	// Peers are the last known RPC addresses of the cluster's members. The node uses them at startup,
+	// until it can read the current addresses from the replicated metadata.
 	Peers map[storage.NodeID]string `json:"peers,omitempty"`
-	// Join is the last value of --join that was accepted as pointing to this node's cluster. Nil:
-	// the node became a member before this was recorded.
+	// Join is the most recent --join value that the node accepted as belonging to its own cluster. It is
+	// nil if the node became a member under a version that did not record this.
 	Join *string `json:"join,omitempty"`
 	// WrongJoin is a --join option whose addresses belong to another cluster.
 	WrongJoin string `json:"wrong_join,omitempty"`
@@ -150,17 +150,16 @@ func (d *Dir) read() error {
 	return err
 }
 
-// checkLosses checks whether a member has lost directories. Without its Raft log it becomes a new
-// node. Without its blobs it increments its incarnation number, which invalidates its earlier
-// confirmations that it stores copies.
+// checkLosses handles a cluster member that has lost part of its data directory. If the Raft log is
+// missing, the node gets a new id. If the blob store is missing, the node increments its incarnation
+// number, so that the cluster no longer counts on the copies that the node had stored.
 func (d *Dir) checkLosses() error {
 	if d.id.Cluster == "" {
 		return nil
 	}
 	if !d.Exists(Raft) {
-		// Remove the metadata too, because its history (epoch) may differ from that of the cluster
-		// which the new node joins. A new epoch begins when an operator recovers a cluster without
-		// a majority, or restores a backup.
+		// Remove the metadata too. The cluster that this node joins next may have a different history, for
+		// example if an operator has restored a backup or recovered the cluster after it lost its majority.
 		if err := d.fs.RemoveAll(d.Path(Meta)); err != nil && !isNotExist(err) {
 			return storage.E("node.checkLosses", storage.KindInternal, err)
 		}
@@ -175,13 +174,11 @@ func (d *Dir) checkLosses() error {
 	return err
 }
 
-// RanWithOthers reports whether the node of a data directory has been a member of a
-// cluster that reaches beyond its machine. If node.json exists but can't be read, it
-// returns true. Open then reports the error.
+// RanWithOthers reports whether the node in a data directory has been in a cluster that spans several
+// machines. If node.json exists but can't be read, it returns true, and leaves reporting the error to Open.
 //
-// Every version copies the addresses of all members from the metadata to node.json
-// within seconds, so RanWithOthers does not open the metadata. If all of them are
-// loopback addresses, this node's own included, the cluster is a trial on one machine.
+// It looks only at the members' addresses in node.json, which every version of ringbin keeps up to date
+// within seconds. If they are all loopback addresses, this node's included, the cluster ran on one machine.
 func RanWithOthers(path string) bool {
 	d := &Dir{fs: vfs.Default, path: path}
 	if err := d.read(); err != nil {
@@ -212,13 +209,13 @@ func RejoinSteps(path string) string {
 	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/recovery.md)", path)
 }
 
-// Exists reports whether the directory contains a name.
+// Exists reports whether the data directory contains a file or subdirectory with this name.
 func (d *Dir) Exists(name string) bool {
 	_, err := d.fs.Stat(d.Path(name))
 	return err == nil
 }
 
-// Path returns the path of a name in the directory.
+// Path returns the path of a file or subdirectory of the data directory.
 func (d *Dir) Path(name string) string { return d.fs.PathJoin(d.path, name) }
 
 // Identity returns the node's identity. It is called often, so it does not copy maps and
@@ -229,8 +226,8 @@ func (d *Dir) Identity() Identity {
 	return d.id
 }
 
-// Update changes the identity and returns once the change is durable. After an error it restores
-// the old identity in memory, so that callers see that the change is still missing.
+// Update applies change to the node's identity, and writes node.json durably. If the write fails, it
+// also undoes the change in memory, so that callers do not take it for saved.
 func (d *Dir) Update(change func(*Identity)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package disk keeps a node working on a full or slow volume. It has a ballast file,
-// which frees space for the metadata when deleted, and a count of slow writes.
+// Package disk keeps a node working on a full or slow volume. It reserves space in a ballast file, which is
+// deleted to make room for metadata when the disk fills up. It also tracks slow writes.
 package disk
 
 import (
@@ -19,7 +19,7 @@ import (
 	"ringbin/storage"
 )
 
-// Sizes and times of the ballast.
+// Parameters of the ballast, a file that reserves disk space for when the disk fills up.
 const (
 	BallastFile     = "ballast"
 	ballastMax      = 1 << 30 // the default size is the lesser of this and 1 % of the volume
@@ -78,7 +78,7 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 	return b, nil
 }
 
-// Run adjusts the ballast every second until ctx ends.
+// Run checks the free disk space every second until ctx ends, and deletes or recreates the ballast file as needed.
 func (b *Ballast) Run(ctx context.Context, store *storage.Store) {
 	if b.bytes == 0 {
 		return
@@ -90,8 +90,8 @@ func (b *Ballast) Run(ctx context.Context, store *storage.Store) {
 	})
 }
 
-// adjust deletes the ballast when free space falls below the ballast's size, and creates it
-// again when there is plenty of space. Both parameters are in bytes.
+// adjust deletes the ballast file when free space falls below the file's size, and recreates it when there
+// is plenty again. free is the free space, and floor the minimum that uploads must leave, both in bytes.
 func (b *Ballast) adjust(free, floor int64) {
 	in := b.in.Load()
 	switch {
@@ -105,11 +105,11 @@ func (b *Ballast) adjust(free, floor int64) {
 	}
 }
 
-// RoomFrom returns how many bytes must be free before a node recreates its deleted ballast and
-// accepts content again. floor is the minimum free space that the node keeps, in bytes.
+// RoomFrom returns how many bytes must be free before the node recreates its ballast file (its reserve of
+// disk space) and accepts uploads again. floor is the free space, in bytes, that uploads must always leave.
 func (b *Ballast) RoomFrom(floor int64) int64 { return floor + ballastRoomFold*b.bytes }
 
-// Release deletes the ballast. Pebble calls it when a write finds the disk full.
+// Release deletes the ballast file to free its disk space. Pebble calls it when a write finds the disk full.
 func (b *Ballast) Release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -146,8 +146,8 @@ func (b *Ballast) report(in bool) {
 	b.set(in)
 }
 
-// set makes the store take content if the ballast file exists, and refuse it otherwise.
-// The caller holds mu.
+// set tells the blob store to accept new content if `in` is true (the ballast file exists), and to
+// refuse it otherwise. The caller holds mu.
 func (b *Ballast) set(in bool) {
 	if b.full != nil {
 		b.full(!in)
@@ -165,8 +165,8 @@ func (b *Ballast) Attach(full func(bool)) {
 	}
 }
 
-// IsOut reports whether the ballast is missing although the node should have one. It must not wait
-// for the disk, because it is called for each status that the node reports to its peers.
+// IsOut reports whether the node should have a ballast file but has none, as after the disk filled up. It
+// must not block on disk I/O, because it is called for each status that the node reports to its peers.
 func (b *Ballast) IsOut() bool { return b.bytes > 0 && !b.in.Load() }
 
 // Values of the last byte of the file. It records whether the file system reserved the
@@ -176,9 +176,9 @@ const (
 	ballastFilled   byte = 2
 )
 
-// write creates the ballast file. It writes the last byte last, so a file of the full size is
-// complete. Some file systems report a successful preallocation but reserve nothing. There it fills
-// the file with data.
+// write creates the ballast file. It writes the final byte last, so a file of the full size is known to be
+// complete. Some file systems report a successful preallocation but reserve nothing; on those, write
+// fills the file with data.
 func (b *Ballast) write() error {
 	f, err := b.fs.OpenReadWrite(b.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -214,8 +214,8 @@ func (b *Ballast) reserved(st vfs.FileInfo) bool {
 	return known && bytes >= b.bytes
 }
 
-// isFilled reports whether the existing ballast was filled with data, according to its last byte.
-// The file's block count can't show that, because some file systems update it late or never.
+// isFilled reports whether the ballast file was filled with data rather than preallocated. A marker in the
+// file's last byte records this. The block count is unreliable: some file systems update it late or never.
 func (b *Ballast) isFilled() bool {
 	f, err := b.fs.Open(b.path)
 	if err != nil {

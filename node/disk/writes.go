@@ -59,8 +59,8 @@ func (w *Writes) Usual() time.Duration {
 	return took[len(took)/2]
 }
 
-// Slow returns how many of the newest writes took at least writeSlow and ended in the last minute.
-// It returns 0 unless the median write is that slow, too.
+// Slow returns the number of slow writes (writeSlow or longer) among the recorded writes of the last minute.
+// It returns 0 if the median write is not slow, so that isolated slow writes do not count.
 func (w *Writes) Slow() (n int64) {
 	if w.Usual() < writeSlow {
 		return 0

@@ -15,7 +15,7 @@ import (
 	"ringbin/storage"
 )
 
-// The codes. Table explains them.
+// The program's exit codes. [Table] gives the meaning of each.
 const (
 	OK          = 0
 	Failed      = 1

@@ -1,4 +1,4 @@
-// Package loglines writes the log lines of many requests together.
+// Package loglines buffers a node's request log, so that many lines share one write.
 package loglines
 
 import (
@@ -11,7 +11,7 @@ import (
 	"ringbin/api"
 )
 
-// Limits of log lines that are written together.
+// Buffered log lines are flushed after linesPause, or as soon as they reach linesMax.
 const (
 	linesPause = 100 * time.Millisecond
 	linesMax   = 64 << 10 // bytes
@@ -29,11 +29,11 @@ type Lines struct {
 // New returns a Lines that writes to `to`.
 func New(to io.Writer) *Lines { return &Lines{to: to} }
 
-// Prompt wraps h so that l is flushed after each warning, error or record that is not about a
-// request. h must write to l.
+// Prompt returns a handler that passes each record to h, which must write to l. The handler then flushes l
+// at once, unless the record is a request log line below the warning level.
 func (l *Lines) Prompt(h slog.Handler) slog.Handler { return promptLines{h, l} }
 
-// Write implements io.Writer. It keeps p until the next Flush, which is soon.
+// Write implements io.Writer. It buffers p for at most linesPause.
 func (l *Lines) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,7 +47,7 @@ func (l *Lines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Flush writes all lines that wait.
+// Flush writes all buffered lines.
 func (l *Lines) Flush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package move moves accounts between hosts. Every move goes through a directory of ordinary files:
-// [Export] fills it from a ringbin, [Fetch] from a hosted service, and [Import] writes it into an
-// account. Each of the three can be repeated, and reports what it left out.
+// Package move moves accounts between hosts, by way of a local directory of ordinary files. [Export] fills
+// the directory from a ringbin cluster, and [Fetch] fills it from a third-party service. [Import] uploads it
+// to an account. All three are safe to repeat, and report the items that they skipped.
 package move
 
 import (
@@ -27,7 +27,7 @@ import (
 	"ringbin/storage"
 )
 
-// Bookkeeping files that a move's directory has besides the content.
+// Names of the bookkeeping files in an export directory.
 const (
 	headerFile  = "account.json"
 	indexFile   = "items.jsonl"
@@ -118,7 +118,7 @@ type directory struct {
 	journal *os.File // the index file, open for appending; an item's last line counts
 }
 
-// open reads a directory.
+// open opens an existing export directory, and loads its header and index.
 func open(dir string) (*directory, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -168,7 +168,8 @@ func (d *directory) readIndex(index io.Reader) error {
 		err := json.Unmarshal(lines.Bytes(), &e)
 		switch {
 		case err != nil && d.header.Finished.IsZero() && !lines.Scan():
-			// A crash has cut off the last line, perhaps inside a character.
+			// The export never finished and only its last line is malformed, so a crash cut that line off. Ignore
+			// the line, and also the read error that a cut inside a multi-byte character causes.
 			if storage.CodeOf(lines.Err()) == "invalid_json" {
 				return nil
 			}
@@ -188,8 +189,8 @@ func (d *directory) readIndex(index io.Reader) error {
 
 var errTooMany = fmt.Errorf("a move has at most %d items: move large buckets with rclone", entriesMax)
 
-// create opens a directory for a pass over the source that h describes. The directory must be
-// new, empty, or filled from the same source.
+// create opens dir to receive an export of the account that h describes. The directory must be
+// new or empty, or hold an earlier export of the same account.
 func create(dir string, h header) (*directory, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -217,7 +218,8 @@ func create(dir string, h header) (*directory, error) {
 	return d, nil
 }
 
-// reopen opens the directory of an earlier run, and sets the number of the pass in h.
+// reopen opens a directory that holds an earlier export, and sets h.Pass, the sequence number of this export.
+// The number stays the same if the earlier export was interrupted, and grows by one if it finished.
 func reopen(dir string, h *header) (*directory, error) {
 	d, err := open(dir)
 	if err != nil {
@@ -255,7 +257,7 @@ func (d *directory) reserveAll() error {
 	})
 }
 
-// begin marks the directory as unfinished, and opens the index for more lines.
+// begin writes a header that marks the export as unfinished, and opens the index file for appending.
 func (d *directory) begin() (err error) {
 	if err := cmp.Or(d.root.RemoveAll(partFolder), d.root.Mkdir(partFolder, 0o700), d.writeJSON(headerFile, d.header), d.writeIndex()); err != nil {
 		return err
@@ -264,8 +266,8 @@ func (d *directory) begin() (err error) {
 	return err
 }
 
-// finish ends a pass over the source. If `prune` is set, it drops the index entries of items that
-// the source no longer has. Their files stay.
+// finish writes the final index, and marks the export as finished. If `prune` is set, it first drops the
+// index entries of items that the source account no longer has. Their files stay on disk.
 func (d *directory) finish(prune bool, left []LeftOut) error {
 	folders := map[string]bool{".": true}
 	for id, e := range d.entries {
@@ -417,7 +419,7 @@ func (d *directory) save(e entry, content io.Reader, right func(storage.CID) boo
 	return d.add(e)
 }
 
-// saveFolder makes the folder that an entry stands for, and adds the entry.
+// saveFolder creates the local folder for an entry that represents a folder, and adds the entry to the index.
 func (d *directory) saveFolder(e entry) error {
 	d.mu.Lock()
 	folder := d.names.folder(strings.TrimSuffix(e.wish(), "/"))

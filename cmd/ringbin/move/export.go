@@ -16,8 +16,8 @@ import (
 	"ringbin/storage"
 )
 
-// Export writes everything of an account on a ringbin into a directory. It only downloads what the
-// directory lacks. The report is valid after an error, too.
+// Export downloads all data of an account on a ringbin cluster into a directory. It skips what the
+// directory already has. The report is valid even if Export returns an error.
 func Export(ctx context.Context, o Options) (Report, error) {
 	r := newRun(o)
 	c := r.connect(o.Client, nil)
@@ -131,20 +131,21 @@ func (r *run) exportItems(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// takeFolder saves an empty file or object whose name ends in a slash as a folder. Clients create
-// such items to represent empty folders.
+// takeFolder creates a local folder for e, an empty file or S3 object whose name ends in a slash. Clients
+// upload such items to represent empty folders.
 func (r *run) takeFolder(e entry) error {
 	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.saveFolder(e) })
 }
 
-// takeByCID downloads an item, unless the directory has it already, and checks it against the listed CID.
+// takeByCID downloads e's content and verifies it against e.CID. It skips content that the directory already has.
 func (r *run) takeByCID(ctx context.Context, c *client.Client, e entry, path string) error {
 	return r.take(e, func(was entry) bool { return was.CID == e.CID }, func() error {
 		return r.download(ctx, c, client.Request{Path: path}, e, func(cid storage.CID) bool { return cid == e.CID })
 	})
 }
 
-// download saves the response to a request as e's content, if the function `right` accepts its CID.
+// download sends a request, and saves the response body as e's content. It fails if the callback `right`
+// rejects the body's CID.
 func (r *run) download(ctx context.Context, c *client.Client, request client.Request, e entry, right func(storage.CID) bool) error {
 	return send(ctx, c, request, func(_ *http.Response, body io.Reader) error { return r.dir.save(e, body, right) })
 }

@@ -32,9 +32,9 @@ const (
 // listingsMax limits the attempts to read a Paste69 list that keeps changing between two pages.
 const listingsMax = 3
 
-// Fetch writes an account on a hosted service into a directory, through the service's public API.
-// ids are the items that the API can't list: PasteWizard's pastes, or JSONBin's extra-large (XL) bins.
-// The report is valid after an error, too.
+// Fetch downloads an account from a third-party service into a directory, through the service's public API.
+// ids names the items that the API can't list: PasteWizard's pastes, or JSONBin's extra-large (XL) bins.
+// The report is valid even if Fetch returns an error.
 func Fetch(ctx context.Context, o Options, service string, ids []string) (Report, error) {
 	r := newRun(o)
 	var read func() error
@@ -75,11 +75,11 @@ func ParseIDs(text []byte) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// thisPass reports whether the entry `was` was already saved in the current pass over the source, by a run
-// that was interrupted. Mutable items are read only once per pass, so that a resumed pass can finish.
+// thisPass reports whether an index entry was saved by the current fetch, counting its interrupted earlier runs.
+// Such an item is not downloaded again even though it may have changed, so that a resumed fetch can finish.
 func (r *run) thisPass(was entry) bool { return was.Pass == r.dir.header.Pass }
 
-// listed69 is a paste or link in a list of Paste69.
+// listed69 is a paste or short link, as the list endpoints of the Paste69 API return it.
 type listed69 struct {
 	ID, Filename, Title, URL string
 	Size, Views, Clicks      int64
@@ -144,7 +144,7 @@ func (r *run) fetchPaste69(ctx context.Context) error {
 			Kind: moving.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: moving.PrivacyOf(p.Private), Uses: p.Views,
 			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
 		}}
-		// The content of a paste never changes.
+		// A paste's content never changes, so a saved copy of the right size is up to date.
 		return r.take(e, func(was entry) bool { return was.Size == p.Size }, func() error {
 			raw := client.Request{Path: "/p/" + url.PathEscape(p.ID) + "/raw"}
 			return r.download(ctx, c, raw, e, func(cid storage.CID) bool { return cid.Size() == p.Size })
@@ -268,7 +268,7 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	return each(ctx, r, c, bins, r.fetchBin)
 }
 
-// listBins returns the bins of a collection, or those without one.
+// listBins returns the bins of a collection. If collection is "", it returns the bins that are in no collection.
 func listBins(ctx context.Context, c *client.Client, collection string) (all []entry, err error) {
 	seen := map[string]bool{}
 	for last := ""; len(all) <= entriesMax; last = "/" + url.PathEscape(all[len(all)-1].ID) {
@@ -319,8 +319,8 @@ func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, i
 	})
 }
 
-// fetchBin saves a bin with its versions. It saves the base (version 0) last. So if the base was
-// saved in this pass, the bin needs no further request.
+// fetchBin downloads all versions of a bin, newest first. So if an interrupted run of this fetch has
+// already saved version 0, the bin is complete and needs no request.
 func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error {
 	route, versions := "/v3/b/"+url.PathEscape(base.ID), r.savedVersions(base)
 	if was, found := r.dir.earlier(base); !found || !r.thisPass(was) {
@@ -343,7 +343,7 @@ func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error 
 	return nil
 }
 
-// missBin records that a bin could not be read, and keeps the versions that the directory has.
+// missBin reports each version of a bin as unreadable. Copies from earlier runs stay in the index.
 func (r *run) missBin(e entry, versions int64, reason error) error {
 	for ; e.Version <= versions; e.Version++ {
 		if err := r.miss(e, reason); err != nil {
@@ -353,8 +353,8 @@ func (r *run) missBin(e entry, versions int64, reason error) error {
 	return nil
 }
 
-// savedVersions returns the number of a bin's newest version in the directory. It ignores versions
-// left over from a pass before the one that saved version 0.
+// savedVersions returns the highest version number of a bin that the directory holds. It ignores stale
+// versions: those whose fetch number (Pass) is lower than that of the saved version 0.
 func (r *run) savedVersions(e entry) int64 {
 	base, _ := r.dir.earlier(e)
 	for {

@@ -21,7 +21,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Uploads are kept for whole months of 30 days.
+// An upload's retention is requested in whole months of 30 days, up to monthsMax.
 const (
 	monthDays = 30
 	monthsMax = 1216
@@ -35,7 +35,7 @@ type ImportOptions struct {
 	DryRun        bool   // only check the quota and the balance
 }
 
-// task is an item with all its versions, oldest first.
+// task is one item to import. Its entries are the item's versions, oldest first.
 type task struct {
 	entries []entry
 	had     []entry // the versions of this item that the destination account already has
@@ -51,9 +51,9 @@ type importer struct {
 	held   map[storage.CID]entry // the uploads that the account had when the import began
 }
 
-// Import copies a directory into the client's account. It adds what the account lacks, and replaces
-// nothing. Files are paid for from the account's balance; the exported ledger moves no money. Import
-// stores nothing if the quota or the balance is too small. The report is valid after an error, too.
+// Import uploads an export directory to the client's account. It adds what the account lacks, and replaces
+// nothing. The account's balance pays for the files; the old account's balance is not carried over. Import
+// stores nothing if the quota or the balance is too small. The report is valid even if Import returns an error.
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
 	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}}
 	err := im.importAll(ctx, o.DryRun)
@@ -99,8 +99,8 @@ func (im *importer) leaveOut(entries []entry, reason string) {
 	}
 }
 
-// plan groups the entries into tasks, and looks up which of them the account already has. It
-// leaves out entries that can't be imported.
+// plan returns one task for each item to import. A task lists the item's exported versions, and the versions that
+// the destination already has. It reports entries that can't be imported as skipped.
 func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
 	itemOf := func(e entry) identity {
 		e.Version, e.OldVersion = 0, ""
@@ -177,14 +177,14 @@ func ofKind(tasks []task, kind moving.Kind) []task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
 }
 
-// lasts reports whether the destination account already has a file's content, and keeps it as long as the old host
-// would. Expiring less than a day earlier is accepted, because an upload extends retention only by whole days.
+// lasts reports whether the destination account already has e's content, and will keep it until e.Expires.
+// A shortfall of less than a day is accepted, because an upload extends retention only by whole days.
 func (im *importer) lasts(e entry) bool {
 	held, found := im.held[e.CID]
 	return found && e.Expires.Sub(held.Expires) < 24*time.Hour
 }
 
-// months returns the retention, in months, that keeps a file at least as long as the old host would.
+// months returns how many months of retention to request, so that the file is kept at least until e.Expires.
 func (im *importer) months(e entry) int {
 	const month = monthDays * 24 * time.Hour
 	if im.lasts(e) { // the upload only adds a name; more months would be charged again
@@ -246,8 +246,8 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 		dollars(cents), dollars(has), im.limits.Account, cents-has))
 }
 
-// quotaItems returns the number of items that an entry uses up in a quota. An entry with long
-// metadata, such as a file name, a link target or object headers, counts as one item per KiB.
+// quotaItems returns how much e counts against an account's limit on the number of items. Most entries count
+// as one. An entry with a long file name, link target or object headers counts as one item per KiB of them.
 func (e entry) quotaItems() int64 {
 	length := 0
 	switch e.Kind { //nolint:exhaustive // the other kinds count as one item
@@ -268,8 +268,8 @@ func (e entry) quotaItems() int64 {
 
 func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
-// inOrder calls `put` for each version in a task. `had` is the account's version at the same position,
-// or nil. If a version is left out, so are all later ones, because they would get wrong numbers.
+// inOrder calls put for each version of t's item, oldest first. It passes the destination's existing version with
+// the same number as `had`, or nil. If a version is skipped, so are all later ones: they would get wrong numbers.
 func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, err error)) error {
 	for i, e := range t.entries {
 		var had *entry
@@ -297,7 +297,8 @@ func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, 
 func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []task) error {
 	operator := c.Clone()
 	operator.Key = im.token
-	// Items with ids come first: a wrong token then ends the import before it has cost anything.
+	// Import pastes, bins and the like before files. They need the operator's token and cost nothing,
+	// so a wrong token ends the import before any money is spent.
 	for _, kind := range moving.Kinds {
 		err := each(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
 			return im.inOrder(t, func(e entry, had *entry) (bool, error) {
@@ -351,7 +352,8 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 		query.Set("filename", e.Name)
 	}
 	header := map[string]string{"X-Content-Hash": e.CID.String()}
-	// If the content type has parameters, the old node guessed it. Omit it: the new node makes the same guess.
+	// A content type with parameters (such as a charset) was guessed by the old cluster. Do not send it:
+	// the new cluster makes the same guess.
 	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
 		header["Content-Type"] = e.ContentType
 	}

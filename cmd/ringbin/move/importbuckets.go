@@ -70,8 +70,9 @@ func (p *partSums) etag() string {
 	return fmt.Sprintf(`"%x-%d"`, all.Sum(nil), len(p.sums))
 }
 
-// importBucket creates a bucket and fills it. It applies the settings last, so that no lifecycle rule or
-// default lock acts on half of the versions. If the bucket can't be created, its objects are left out.
+// importBucket creates a bucket and uploads its objects. It applies the bucket's settings last, so that lifecycle
+// rules and default object locks do not act on a partial import. If the bucket can't be created, its objects
+// are skipped.
 func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket task, objects []task) error {
 	b := bucket.entries[0]
 	has, err := prepareBucket(ctx, s3, b, len(bucket.had) > 0)
@@ -115,7 +116,8 @@ func prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool)
 	return readSettings(ctx, s3, b.ID)
 }
 
-// applySettings sets those of b's settings that the bucket lacks. `has` holds the bucket's current settings.
+// applySettings copies the exported settings in b to the destination bucket, where that bucket lacks them.
+// `has` holds the destination bucket's current settings.
 func applySettings(ctx context.Context, s3 *client.Client, b entry, has map[string]string) error {
 	var refused []string
 	for _, name := range settings {
@@ -168,7 +170,8 @@ func (im *importer) compareObject(e, had entry) error {
 	return errOtherObject
 }
 
-// putObject adds a version of an object. wasPublic and isPublic report whether its old and its new bucket are public.
+// putObject uploads one version of an object. wasPublic is whether the source bucket was public, and isPublic
+// is whether the destination bucket is.
 func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, wasPublic, isPublic bool) error {
 	// This header makes the write idempotent: a retry gets the same response as the first attempt.
 	once := map[string]string{"Amz-Sdk-Invocation-Id": rand.Text()}
@@ -202,7 +205,8 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, w
 	return nil
 }
 
-// upload sends an object's content. The headers in `once` go only with the request that creates the version.
+// upload sends an object's content, in parts if it is large. The headers in `once` are added only to the
+// last request, which creates the object version.
 func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums *partSums, header, once map[string]string) error {
 	putPart := func(n int, query url.Values, header map[string]string) error {
 		offset := int64(n) * sums.size

@@ -49,8 +49,8 @@ func (n *names) reserveFolder(folder string) {
 // release frees the path of a file that was not written.
 func (n *names) release(file string) { delete(n.taken, fold(file)) }
 
-// folder reserves and returns a folder path, with a trailing slash, that is close to the preferred
-// path `wish`. The same `wish` always gets the same path.
+// folder reserves and returns a valid local folder path, with a trailing slash, for the preferred path `wish`.
+// It replaces unportable characters and numbers names that collide. The same `wish` always gives the same path.
 func (n *names) folder(wish string) (folder string) {
 	for part := range strings.SplitSeq(wish, "/") {
 		plain := folder + portable(part)
@@ -64,7 +64,8 @@ func (n *names) folder(wish string) (folder string) {
 	return folder
 }
 
-// choose reserves and returns a free path that is as close to `wish` as possible. `wish` must include a folder.
+// choose reserves and returns an unused local file path for the preferred path `wish`, which must include
+// a folder. If the name is taken, choose adds a number, as in "a (2).txt".
 func (n *names) choose(wish string) string {
 	folder, name := path.Split(wish)
 	plain := n.folder(strings.TrimSuffix(folder, "/")) + portable(name)

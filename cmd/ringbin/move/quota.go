@@ -22,7 +22,7 @@ type Limits struct {
 	Price   int64   `json:"price_cents_per_gib_month"`
 }
 
-// Quota is one quota of an account.
+// Quota is a limit on the bytes and the number of items that an account may store, with the current usage.
 type Quota struct {
 	Setting   *string `json:"setting"` // the cluster setting that sets the quota; nil: the account's own quota
 	FreeOnly  bool    `json:"free_only"`
@@ -40,7 +40,7 @@ func (q Quota) Name() string {
 	return *q.Setting
 }
 
-// Load is an amount of content.
+// Load is the size and number of items that will be added to an account, for checking its quotas.
 type Load struct {
 	Bytes int64 `json:"bytes"`
 	Items int64 `json:"items"`
@@ -55,8 +55,8 @@ func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
 	return limits, err
 }
 
-// Check returns an error if adding both loads would exceed a quota. `free` is content that costs nothing, and `paid` is
-// content that is charged for. The error names each exceeded quota, and a command that raises the account's quota.
+// Check returns an error if adding the given free and paid content to the account would exceed a quota.
+// The error names each exceeded quota, and shows the command that raises the account's quota.
 func (l Limits) Check(free, paid Load) error {
 	var full []string
 	var used Load

@@ -17,15 +17,15 @@ import (
 	"ringbin/node/moving"
 )
 
-// Limits of a run.
+// Limits of an export, fetch or import.
 const (
 	workersMax    = 8   // items under way at a time
-	perWorker     = 600 // one extra worker per this many allowed requests a minute; more would only wait
+	perWorker     = 600 // requests a minute that the rate limit must allow for each extra worker
 	attemptsMax   = 3   // for an item whose download breaks off or is wrong
 	progressEvery = 10 * time.Second
 )
 
-// Options are what all moves have in common.
+// Options are the options that [Export], [Fetch] and [Import] share.
 type Options struct {
 	Dir       string
 	Client    *client.Client // with the key of the account
@@ -49,7 +49,7 @@ type Count struct {
 	LeftOut   int         `json:"left_out"`
 }
 
-// LeftOut is an item that did not move.
+// LeftOut is an item that an export, fetch or import skipped, with the reason.
 type LeftOut struct {
 	Kind   moving.Kind `json:"kind"`
 	ID     string      `json:"id"`
@@ -73,7 +73,7 @@ func leaveOutf(format string, args ...any) error {
 // errWrongBytes means that a download's length or checksum is not the expected one.
 var errWrongBytes = itemError{error: errors.New("the bytes that came are not those that the source has listed"), again: true}
 
-// statusOf returns the status of the answer that an error reports, or 0.
+// statusOf returns the HTTP status code in err, or 0 if err is not an error response.
 func statusOf(err error) int {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.Status
@@ -148,7 +148,7 @@ func each[T any](ctx context.Context, r *run, c *client.Client, all []T, do func
 	return group.Wait()
 }
 
-// label names an entry for people.
+// label returns the name of an entry for reports and error messages.
 func (e entry) label() string {
 	switch {
 	case e.Kind == kindFile && e.Name != "":
@@ -163,7 +163,8 @@ func (e entry) label() string {
 	return e.ID
 }
 
-// record counts an entry as copied, unchanged or left out. It returns err only if that error ends the run.
+// record counts an entry in the report as copied, unchanged, or skipped because of err. If err affects more than
+// this entry, record returns it instead, which ends the run.
 func (r *run) record(e entry, copied bool, err error) error {
 	if err != nil && !concernsOne(err) {
 		return fmt.Errorf("%s %s: %w", e.Kind, e.label(), err)
@@ -207,8 +208,8 @@ func (r *run) outcome() Report {
 	return report
 }
 
-// take brings an item into the directory and records the outcome. It keeps an intact copy from an earlier run if
-// the function `current` reports that it is up to date. Otherwise it calls `download`, which must save the item.
+// take saves an item in the export directory, and counts it in the report. It calls download to do so, unless
+// the directory has an intact copy from an earlier run and the callback `current` finds that copy up to date.
 func (r *run) take(e entry, current func(was entry) bool, download func() error) error {
 	was, found := r.dir.earlier(e)
 	if found && current(was) && r.dir.verify(was) == nil {
@@ -231,7 +232,7 @@ func (r *run) take(e entry, current func(was entry) bool, download func() error)
 	return r.record(e, !found || !now.Same(was.Item), nil)
 }
 
-// describe adds an item that has no content to the index, and records the outcome.
+// describe adds an index entry for an item that has only metadata, and counts it in the report.
 func (r *run) describe(e entry) error {
 	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.add(e) })
 }
@@ -246,8 +247,8 @@ func (r *run) miss(e entry, reason error) error {
 	return r.record(e, false, reason)
 }
 
-// fill runs one pass over a source by calling `read`. With `prune` it then drops index entries
-// that the pass did not see. So `prune` must be false if `read` sees only a part of the source.
+// fill opens the export directory, and calls `read` to download the account into it. If `prune` is set, it then
+// drops the index entries that `read` did not visit. So `prune` must be false if `read` covers only some items.
 func (r *run) fill(h header, prune bool, read func() error) (_ Report, err error) {
 	if r.dir, err = create(r.Dir, h); err != nil {
 		return r.outcome(), err

@@ -23,11 +23,11 @@ const (
 	revokeWithin = 10 * time.Second
 )
 
-// settings lists the bucket settings (S3 subresources) that a move copies, in the order in which an import sets them.
+// settings lists the bucket settings (S3 subresources) that are exported. An import applies them in this order.
 var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "tagging", "notification", "policy", "acl", "publicAccessBlock"}
 
-// publicRead is stored as the "acl" setting of a public bucket. S3's ACL document is not stored,
-// because it names the owner, and a move changes the owner.
+// publicRead is what an export saves as the "acl" setting of a public bucket. It does not save S3's ACL
+// document, because that names the owner, and the imported bucket has another owner.
 const publicRead = "public-read"
 
 // withS3 calls the function `use` with an S3 client for the account. The client's key exists only during the call.

@@ -32,7 +32,7 @@ type pacer struct {
 	next time.Time  // no request begins earlier
 }
 
-// wait returns when a request may begin.
+// wait blocks until the next request may be sent.
 func (p *pacer) wait(ctx context.Context) error {
 	for {
 		p.mu.Lock()
@@ -104,8 +104,8 @@ func translate(resp *http.Response) {
 		other.Message = fmt.Sprintf("it redirects to %s://%s, and a move follows no redirect: give that URL", to.Scheme, to.Host)
 		resp.Header.Del("Location")
 	}
-	// S3 and JSONBin answer 403 when a quota is used up. Change that status, since a 403 would skip
-	// one item instead of ending the run.
+	// S3 and JSONBin answer 403 when a quota is used up. Callers skip one item after a 403 and go on,
+	// so replace it with a status that makes them stop.
 	switch {
 	case resp.StatusCode != http.StatusForbidden:
 	case strings.HasPrefix(other.Message, "Requests exhausted"):

@@ -101,7 +101,7 @@ type value[T any] struct {
 // String implements pflag.Value.
 func (v *value[T]) String() string { return v.text(*v.p) }
 
-// Type implements pflag.Value. Help shows it behind the name of the flag.
+// Type implements pflag.Value. The help text shows the result after the flag's name.
 func (v *value[T]) Type() string { return v.kind }
 
 // Set implements pflag.Value.
