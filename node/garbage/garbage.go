@@ -1,4 +1,4 @@
-// Package garbage determines why a node keeps each of its copies of blobs.
+// Package garbage reports why each blob is still on a node's disk: it is in use, or awaits garbage collection.
 package garbage
 
 import (
@@ -8,7 +8,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Holdings counts all copies on a node by the reason why the node has them.
+// Holdings counts the blobs on a node's disk, grouped by their garbage collection state.
 type Holdings struct {
 	Live    Holding // this node owns them, and a reference names them
 	Waiting Holding // without a live reference or taken down, and not yet marked for erasure on all nodes
@@ -16,7 +16,7 @@ type Holdings struct {
 	ToErase Holding // the next pass erases them; moved copies only after their new owners have confirmed good copies
 }
 
-// Holding sums up the copies of blobs that a node keeps for one reason.
+// Holding is the number and total size of a node's blobs that are in one garbage collection state.
 type Holding struct {
 	Blobs, Bytes int64
 	CIDs         []storage.CID // at most holdingMax
@@ -35,9 +35,8 @@ func (h *Holding) add(cid storage.CID) {
 	}
 }
 
-// Count checks all copies in the store of a node, and counts them by the reason why the node has
-// them. In a cluster that has been idle for long enough, only Holdings.Live and Holdings.Grace have
-// copies.
+// Count groups all blobs in a node's store by their garbage collection state. Once a cluster has been idle for long
+// enough, all blobs are in Holdings.Live or Holdings.Grace.
 func Count(ctx context.Context, self storage.NodeID, store *storage.Store, fsm *meta.FSM) (Holdings, error) {
 	var all Holdings
 	for after := (*storage.CID)(nil); ; {

@@ -209,8 +209,8 @@ const (
 	findNoBallast  = "no_ballast"
 )
 
-// openFilesMin is how many open files a node may need: databases keep their tables
-// open, and each client takes one.
+// openFilesMin is the lowest limit on open files that is enough for a node. The databases keep their table files open,
+// and each client connection takes a file descriptor.
 const openFilesMin = 8192
 
 // Finding is a problem of this machine that will affect a node.

@@ -19,13 +19,12 @@ type Health struct {
 	Status  string   `json:"status"` // ok, degraded, unavailable
 	Ready   bool     `json:"ready"`
 	Reasons []Reason `json:"reasons"`
-	// Lost are CIDs that this node owns and of which no node has a good copy. The
-	// list is limited in length.
+	// Lost lists blobs that this node should store, but of which no node has an intact copy. The list may be truncated.
 	Lost []string `json:"lost,omitempty"`
 }
 
-// Reason is one problem in a health report: the node is not ready, or a safety margin is lost
-// (invariant I18).
+// Reason is one problem in a health report. Either the node is not ready, or the cluster has lost a safety margin such
+// as a replica or free disk space (invariant I18).
 type Reason struct {
 	Code  string    `json:"code"` // one of the Code constants
 	Text  string    `json:"text"`
@@ -138,14 +137,14 @@ func OtherSecretReasons(down []DownMember) []Reason {
 	}}
 }
 
-// jumpShown is the threshold for reporting a clock jump. It is compared with how far the cluster's
-// date is ahead of its settled date, which lags behind jumps (see [clock.Times]). Restarts and
-// short outages of a whole cluster stay below it.
+// jumpShown is how far the clocks must jump ahead before the health report shows it. The jump is measured against
+// [clock.Times].Settled, which accepts jumps only after a delay. Restarts and short outages of a whole cluster also
+// look like jumps, but stay below this threshold.
 const jumpShown = time.Hour
 
 // JumpReasons returns a health reason if the nodes' clocks have jumped ahead together. The argument
-// `proof` is how long the clocks must agree on a new date before it is trusted. Records that
-// expired by the jump are removed within twice that time.
+// `proof` is how long the clocks must agree on a new date before it is trusted. Records that the jump
+// made expire are removed within 2*proof.
 func JumpReasons(now clock.Times, proof time.Duration) []Reason {
 	ahead := time.Duration(now.Date-now.Settled) * time.Millisecond
 	if ahead <= jumpShown {

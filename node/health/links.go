@@ -2,14 +2,15 @@ package health
 
 import "time"
 
-// WrongLinks describes a request that came through a proxy, and whose answer has links that don't
-// lead back to the proxy.
+// WrongLinks records that a response sent through a reverse proxy contained URLs that don't point to the proxy, so the
+// client probably can't follow them.
 type WrongLinks struct {
 	Why string
 	At  time.Time
 }
 
-// LinkReasons returns a health reason if a recent response had links that don't lead back to the proxy.
+// LinkReasons returns a health reason if a recent response through a reverse proxy contained URLs
+// that don't point to the proxy.
 func LinkReasons(w *WrongLinks, now time.Time) []Reason {
 	if w == nil || now.Sub(w.At) > forwarderKept {
 		return nil

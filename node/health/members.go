@@ -21,10 +21,9 @@ type Unreachable struct {
 // previous check was.
 const passedMax = 14 * time.Second
 
-// unreachableMember records how long one member has not answered. A new node may replace the member
-// once the field `watched` is long enough. A new leader counts that time from zero, since it may
-// reach members that its predecessor could not. Time without checks, as in a paused virtual
-// machine, does not count.
+// unreachableMember records how long one member has not answered. Once the field `watched` is large enough, a new node
+// may replace the member. Each new leader restarts `watched` at zero, since it may reach members that the old leader
+// could not. Time without health checks, as in a paused virtual machine, does not count.
 type unreachableMember struct {
 	since   time.Time     // when this node first had no answer
 	term    uint64        // Raft term in which this node led during the checks; 0: it did not lead
@@ -88,9 +87,9 @@ func (s *Unreachable) DeadFor(id storage.NodeID, term uint64) time.Duration {
 	return 0
 }
 
-// CompareStates detects diverged nodes, by comparing hashes of the replicated state at the same
-// Raft log index. The result `agree` counts the nodes with this node's hash, itself included.
-// `differ` counts the nodes of the largest group that has another hash.
+// CompareStates detects diverged nodes, by comparing hashes of the replicated state at the same Raft log
+// index. It groups the nodes by hash. The result `agree` is the size of this node's group, and `differ` is
+// the size of the largest other group.
 func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at uint64, agree, differ int) {
 	for _, pick := range []func(peer.Status) (uint64, [32]byte){
 		func(s peer.Status) (uint64, [32]byte) { return s.CheckIndex, s.CheckHash },

@@ -54,7 +54,7 @@ func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) 
 	return reasons
 }
 
-// ReportReasons returns a health reason if reported items await the operator's decision about abuse.
+// ReportReasons returns a health reason if any content that was reported for abuse awaits the operator's decision.
 func ReportReasons(open int64) []Reason {
 	switch open {
 	case 0:
@@ -83,10 +83,9 @@ func BackupReasons(since, last, now int64) []Reason {
 	return []Reason{{Code: CodeBackup, Count: days, Text: text}}
 }
 
-// MissingLimits returns how many limits are missing in the settings. It also returns the
-// command that sets them to the defaults of a new cluster with these members. A cluster
-// that was created before these limits existed has no limits until an operator sets
-// them.
+// MissingLimits returns how many of the recommended quotas and request limits are not set. It also returns a message
+// with the shell command that sets them to the defaults of a new cluster. Clusters that were created before these
+// limits existed lack them until an operator sets them.
 func MissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (missing int64, text string) {
 	if s.UnlimitedOK {
 		return 0, ""
@@ -129,7 +128,7 @@ var PrivateNetworks = []netip.Prefix{
 	netip.MustParsePrefix("fc00::/7"),
 }
 
-// forwarderKept is how long health reports an untrusted proxy after its last request.
+// forwarderKept is how long the health report warns about an untrusted proxy after that proxy's last request.
 const forwarderKept = 10 * time.Minute
 
 // Forwarder is a host that sent X-Forwarded-For and is no trusted proxy.

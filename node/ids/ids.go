@@ -61,11 +61,12 @@ func IsAlphanumeric(s string) bool {
 // malformed ids without asking the leader.
 func Fits(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
 
-// Possible reports whether id has n letters and digits, or is an imported id of another format. It looks for
-// imported ids only in this node's metadata, so that requests for arbitrary paths do not reach the leader.
+// Possible reports whether id could exist: it consists of n letters and digits, or it was imported in
+// another format. Imported ids are looked up only in this node's metadata, so that requests for arbitrary
+// URL paths do not reach the leader.
 func Possible(applied *meta.FSM, id string, n int) bool { return Fits(id, n) || applied.Issued(id) }
 
-// New returns a new id, with a prefix that names the kind of thing: user, key.
+// New returns a new random id. The prefix names the type of record, for example "user" or "key".
 func New(prefix string) string { return prefix + "_" + Random(idSymbols) }
 
 // Entry returns a new id of a ledger entry; now is in Unix milliseconds.
@@ -106,9 +107,9 @@ func Draw[T any](op string, n int, reserved func(id string) bool, create func(id
 	return v, err
 }
 
-// DrawPart calls `create` with the random part of an id that consists of a time and such a part. It
-// retries with a new part after the error id_taken. The first draw nearly always succeeds: the part
-// has 48 bits, and the account rarely has another id with the same time.
+// DrawPart calls `create` with random bits for an id that consists of a timestamp and a random part. If `create`
+// returns id_taken, DrawPart retries with new bits. That is rare: the part has 48 bits, and an account seldom has
+// two ids with the same timestamp.
 func DrawPart[T any](create func(part meta.RandomID) (T, error)) (v T, err error) {
 	for range drawsMax {
 		var part meta.RandomID

@@ -11,9 +11,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// block is a batch of requests that this node has reserved from a cluster-wide limit for one
-// key, and not used yet. For a limit per minute, the member that counts the key grants the
-// blocks (see windows.go). For a monthly quota, the metadata grants them (see AdmitBins).
+// block is a batch of requests that this node has reserved from a cluster-wide limit and not used yet. Batches of a
+// per-minute limit come from the one node that tracks that limit (see windows.go). Batches of a monthly quota are
+// reserved with a Raft command (see AdmitBins).
 type block struct {
 	turn chan struct{} // a lock for the fields below, which is also held while more is reserved
 
@@ -59,16 +59,14 @@ func (b *block) take(now time.Time, limit int64, reserve func() error) (admitted
 // request quota. Reserving a block costs one Raft command. A crash loses at most one block per account.
 const blocksPerNode = 100
 
-// requestBlocks holds, for each account, the requests to JSONBin that this node has reserved
-// from the monthly quota and not yet used. Above bucketsMax accounts the least recently used
-// blocks are evicted, and their requests are lost.
+// requestBlocks is an LRU cache of the JSONBin requests that this node has reserved from each account's monthly quota
+// and not yet used. It holds bucketsMax accounts. An evicted account loses its reserved requests.
 type requestBlocks = share.Recent[*block]
 
-// AdmitBins counts one request with a valid key against the limits of its account. It
-// returns KindRateLimited (rate_limited; with RetryAfter) if the account sent too many
-// requests in this minute. It returns KindForbidden (quota_exhausted) if it sent too
-// many in this month. One node counts the requests per minute for the whole cluster (see
-// windows.go). The monthly quota is never exceeded.
+// AdmitBins counts one authenticated JSONBin request against the limits of its account. Above the per-minute
+// limit it returns KindRateLimited (rate_limited) with RetryAfter. Above the monthly quota it returns
+// KindForbidden (quota_exhausted). One node tracks the per-minute limit for the whole cluster (see windows.go).
+// The monthly quota is never exceeded.
 func (s *Service) AdmitBins(ctx context.Context, c accounts.Caller) error {
 	limits := s.state.Settings().JSONBin
 	if limits.RequestsPerMinute > 0 {
@@ -105,8 +103,8 @@ func (s *Service) takeRequest(ctx context.Context, c accounts.Caller, quota int6
 			return err
 		}
 		b.left, b.until = got.Requests, time.UnixMilli(got.Until)
-		// This node's clock may enter the next month before the cluster's clock does. The reserved
-		// block of quota would then arrive expired, and each request would reserve another.
+		// Keep the reserved requests valid for at least a second. If this node's clock enters the next month before the
+		// cluster's does, they would otherwise expire at once, and every request would reserve a new batch.
 		if soon := now.Add(time.Second); b.until.Before(soon) {
 			b.until = soon
 		}

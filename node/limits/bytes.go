@@ -12,16 +12,15 @@ import (
 // Even small content takes room in the metadata of every node.
 const contentBytesMin = 1 << 10
 
-// TakeBytes charges `size` bytes to the daily upload allowance of an anonymous client on this node.
-// It returns KindRateLimited, with details limit and scope and with RetryAfter, if the day's
-// allowance is used up. The zero Customer has no limit. A client that has used none of its
-// allowance may store one piece of content of any size.
+// TakeBytes charges `size` bytes to the daily upload allowance of an anonymous client on this node. If the allowance is
+// used up, it returns KindRateLimited with RetryAfter and the details "limit" and "scope". The zero Customer has no
+// limit. A client that has used none of its allowance may make one upload of any size.
 func (s *Service) TakeBytes(customer share.Customer, size int64) error {
 	size = max(size, contentBytesMin)
 	return s.countBytes(customer, size, size)
 }
 
-// CheckBytes returns the error that TakeBytes would return, and counts nothing.
+// CheckBytes returns the error that TakeBytes would return, without charging the client's upload allowance.
 func (s *Service) CheckBytes(customer share.Customer, size int64) error {
 	return s.countBytes(customer, max(size, contentBytesMin), 0)
 }

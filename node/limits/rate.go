@@ -34,7 +34,8 @@ const reportsPerHour = 10
 // its own limits.
 type RateClass int
 
-// The rate classes. A request is counted in RateWrongSecrets only after its secret was refused.
+// The classes of requests that have separate rate limits. RateWrongSecrets counts only requests whose
+// secret turned out to be wrong.
 const (
 	RateReads RateClass = iota
 	RateWrites
@@ -56,8 +57,7 @@ type rates struct {
 
 type buckets = share.Recent[*bucket]
 
-// bucket is a token bucket. It stores how much of its allowance a customer has used. The
-// remainder are the available tokens.
+// bucket is a token bucket for rate limiting. It stores the number of used tokens, not of available ones.
 type bucket struct {
 	mu   sync.Mutex // protects the fields below
 	a    allowance
@@ -94,9 +94,8 @@ func newRates() *rates {
 	return r
 }
 
-// AdmitCaller takes one request from the bucket of the caller's key. The operator has no
-// limit. If the bucket is empty, it returns KindRateLimited with details limit and
-// scope, and with RetryAfter.
+// AdmitCaller counts one request against the rate limit of the caller's API key. The operator has no limit. Above the
+// limit it returns KindRateLimited with RetryAfter and the details "limit" and "scope".
 func (s *Service) AdmitCaller(c accounts.Caller) (Rate, error) {
 	limit := s.state.Settings().RateKeyPerMinute
 	if c.Rate > 0 {
@@ -115,9 +114,9 @@ func (s *Service) AdmitAddr(a netip.Addr) (Rate, error) {
 	return admit(s.rates.addrs, share.Client(a), perSpan(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
 }
 
-// Admit takes one request to Paste69 from the bucket of its class. Reads and writes with
-// a key are counted by key, all others by address. If the bucket is empty, it returns
-// KindRateLimited with details limit and scope, and with RetryAfter.
+// Admit counts one request to the Paste69 API against the rate limit of its class. Reads and writes with an API key are
+// counted per key, and all other requests per IP address. Above the limit it returns KindRateLimited with RetryAfter
+// and the details "limit" and "scope".
 func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error {
 	r := s.state.Settings().Paste69.Rates
 	byKey, byAddr := r.ReadKey, allowanceOf(r.ReadAddr)
@@ -141,17 +140,16 @@ func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error 
 	return err
 }
 
-// CheckWrongSecrets returns KindRateLimited if an address has reached its limit of wrong secrets.
-// It counts nothing. Call it before verifying a secret, and do not verify the secret if it fails.
-// Then nobody gets more guesses than the limit.
+// CheckWrongSecrets returns KindRateLimited if an IP address has sent too many wrong secrets. The check itself does not
+// count as a guess. Call it before verifying a secret, and skip the verification if it returns an error. Then nobody
+// gets more guesses than the limit.
 func (s *Service) CheckWrongSecrets(a netip.Addr) error {
 	_, err := count(s.rates.pasteAddrs[RateWrongSecrets], share.Client(a), perSpan(time.Minute, s.state.Settings().Paste69.Rates.WrongSecretsPerMinute), "ip", 1, 0)
 	return err
 }
 
-// AdmitEmail limits how many keys are requested for one e-mail address in a day. It
-// counts by e-mail address, since anybody can request keys for another person's address.
-// It returns the same errors as Admit.
+// AdmitEmail limits how many API keys can be requested for one e-mail address in a day. The limit is per recipient,
+// since anybody can enter another person's address. It returns the same errors as Admit.
 func (s *Service) AdmitEmail(email string) error {
 	_, err := admit(s.rates.emails, share.Account(strings.ToLower(email)), perSpan(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail), "email")
 	return err
@@ -161,9 +159,9 @@ func admit(cache *buckets, who share.Customer, a allowance, scope string) (Rate,
 	return count(cache, who, a, scope, 1, 1)
 }
 
-// count checks that each token bucket of a customer is full or has at least `need` tokens. If so,
-// it removes `take` tokens from each. Otherwise it removes none and returns KindRateLimited. It
-// also returns the state of the bucket with the fewest tokens left.
+// count applies a rate limit to a customer, who may have several token buckets. If every bucket is full or has at least
+// `need` tokens, count removes `take` tokens from each. Otherwise it removes none and returns KindRateLimited. The
+// returned Rate describes the bucket with the fewest tokens left.
 func count(cache *buckets, who share.Customer, a allowance, scope string, need, take int64) (Rate, error) {
 	if a.perSecond <= 0 || a.burst <= 0 {
 		return Rate{}, nil

@@ -40,27 +40,26 @@ func New(st *state.State, self func() storage.NodeID, peers Peers) *Service {
 	return s
 }
 
-// The functions below are for tests. A counter is the member that counts the
-// requests with a key for the whole cluster. A new counter grants no requests at first,
-// and tests of clusters can't wait for minutes until it does.
+// The functions below are for tests of per-minute limits. One node counts each API key's requests for the whole
+// cluster. A node that is new in that role grants no requests at first, and tests can't wait minutes for that to end.
 
-// SkipCounterDelay is for tests. A member that begins to count a key's requests for the cluster normally
-// grants none at first. This call skips that delay, as if this node had counted for an hour.
+// SkipCounterDelay is for tests. One node counts each API key's requests for the whole cluster, and a
+// node that is new in that role grants no requests at first. SkipCounterDelay ends that delay, as if this
+// node had had the role for an hour.
 func (s *Service) SkipCounterDelay() {
 	s.counter.mu.Lock()
 	defer s.counter.mu.Unlock()
 	s.counter.applied = []applied{{time.Now().Add(-time.Hour), math.MaxUint64}}
 }
 
-// CountsFor reports whether this node is the member that counts a token's requests for the whole
-// cluster.
+// CountsFor reports whether this node is the one that tracks an API token's per-minute limit for the whole cluster.
 func (s *Service) CountsFor(token int64) bool {
 	id, _ := s.state.Applied.Counter(keyPartition(tokenWindow(token)))
 	return id == s.self()
 }
 
-// AdmittedWithoutCounter returns how many of a token's requests this node has admitted on its own
-// in the current minute. It does so while the member that counts them for the cluster grants none.
+// AdmittedWithoutCounter returns how many of an API token's requests this node has admitted in fallback mode in the
+// current minute. The fallback applies while the node that tracks the token's cluster-wide limit is unavailable.
 func (s *Service) AdmittedWithoutCounter(token int64) int64 {
 	w := s.windows
 	w.mu.Lock()

@@ -12,20 +12,19 @@ import (
 	"ringbin/storage/clock"
 )
 
-// A limit per minute is counted in windows: minutes since 1970 by the clock of the node that
-// counts. Each key has a counter: the one member that counts its requests for the whole
-// cluster ([meta.FSM.Counter]). The nodes that serve requests ask it (see windows.go). The
-// constants below are the times and limits of counting.
+// Per-minute limits are counted in fixed one-minute windows of the cluster's monotonic clock. For each rate-limited
+// key, one node, called its counter, counts the requests of the whole cluster ([meta.FSM.Counter]). The nodes that
+// serve requests ask the counter for permission (see windows.go).
 const (
 	windowLength = time.Minute
 	windowsMax   = 100_000 // keys in a node's memory for one window
 	windowKeyMax = 256     // bytes
 
-	// counterStale is how stale the metadata of a counting member may be. Beyond that the member
-	// grants no requests, since another member might have taken over the counting.
+	// counterStale is how stale a node's metadata may be while it tracks a cluster-wide rate limit. With older metadata
+	// the node grants no requests, since another node might have taken over the limit.
 	counterStale = 5 * time.Second
-	// counterLag is how long a member may still grant requests after another has taken over the
-	// counting. It is the time until its metadata is too stale, plus the skew of both clocks.
+	// counterLag is how long a node may keep granting requests after another node has taken over its rate limit. The
+	// old node stops after counterStale at the latest, and both nodes' clocks may be skewed.
 	counterLag = counterStale + 2*clock.SkewMax + time.Second/2
 	// recordEvery is how often a node records its applied Raft log index.
 	recordEvery = time.Second / 2
@@ -33,10 +32,9 @@ const (
 
 func windowOf(wall int64) int64 { return wall / windowLength.Milliseconds() }
 
-// windowCounter counts requests in the current minute (window), for the keys that this node counts
-// for the whole cluster. It grants nothing in a window in which another node may have granted too.
-// So it skips a window that began before this node started or took over the key, or while its
-// predecessor could still grant.
+// windowCounter counts the requests of the current minute (window), for those keys whose cluster-wide limit this node
+// tracks. Two nodes must never grant requests for a key in the same window. So after a restart or a takeover,
+// windowCounter grants nothing until a window begins in which the previous node can no longer grant.
 type windowCounter struct {
 	mu      sync.Mutex         // protects the fields below
 	window  int64              // the newest; older ones are over even if the clock goes back
@@ -56,7 +54,7 @@ type grants struct{ limit, sum int64 }
 
 func newWindowCounter() *windowCounter { return &windowCounter{granted: map[string]*grants{}} }
 
-// record notes that this node has applied a log entry by now.
+// record stores the current time together with the Raft log index that this node has applied, and drops old records.
 func (c *windowCounter) record(index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,9 +65,9 @@ func (c *windowCounter) record(index uint64) {
 	c.applied = append(c.applied, applied{now, index})
 }
 
-// grant allows up to q.Want requests from a key's limit per minute. `entry` is the Raft log index at
-// which this node became the member that counts the key. `wall` is the time in Unix milliseconds. grant
-// returns KindUnavailable (counting_begins) if another node may have granted requests in this minute.
+// grant allows up to q.Want requests from a key's per-minute limit. `entry` is the Raft log index at which this node
+// became responsible for that limit. `wall` is the current time in milliseconds. grant returns KindUnavailable
+// (counting_begins) if another node may have granted requests in this minute.
 func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (peer.WindowReply, error) {
 	const op = "node.grant"
 	c.mu.Lock()
@@ -95,9 +93,9 @@ func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (p
 	return peer.WindowReply{Granted: n, Window: c.window, EndsMillis: (c.window+1)*windowLength.Milliseconds() - wall}, nil
 }
 
-// CountWindow grants requests from a key's limit per minute. It runs on the key's counter, the member that
-// counts for the whole cluster. The asking node may be this one. CountWindow returns KindConflict
-// (not_the_counter) if another node is the counter. It returns KindUnavailable if this node can't grant now.
+// CountWindow grants requests from a key's cluster-wide per-minute limit. Only the one node that tracks the key's limit
+// can grant them; its callers are any nodes, including itself. On other nodes CountWindow returns KindConflict
+// (not_the_counter). It returns KindUnavailable if this node can't grant requests now.
 func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
 	const op = "node.CountWindow"
 	if q.Key == "" || len(q.Key) > windowKeyMax || q.Limit < 1 || q.Want < 1 {
@@ -113,8 +111,8 @@ func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.W
 	return s.counter.grant(q, entry, s.state.Running())
 }
 
-// RunWindows periodically records this node's applied log index, until ctx ends. The records show
-// since when this node has been the member that counts a key's requests.
+// RunWindows periodically records this node's applied Raft index with the time, until ctx ends. From these records the
+// node can tell how long ago a log entry made it responsible for a cluster-wide rate limit.
 func (s *Service) RunWindows(ctx context.Context) {
 	duty.Repeat(ctx, recordEvery, nil, func(context.Context) { s.counter.record(s.state.Applied.AppliedIndex()) })
 }

@@ -14,11 +14,11 @@ import (
 	"ringbin/storage"
 )
 
-// Times and limits for nodes that ask a counter, the member that counts the requests
-// with a key for the whole cluster.
+// Constants for per-minute limits. One node, the counter, counts a key's requests for the whole cluster, and the
+// other nodes ask it for permission.
 const (
-	// While the member that counts a key does not answer, all nodes together admit 1/shareParts of
-	// the key's limit.
+	// shareParts sets the fallback for when the node that tracks a key's rate limit does not answer. All nodes together
+	// then admit 1/shareParts of the limit.
 	shareParts = 4
 
 	counterTimeout = 200 * time.Millisecond // timeout of a request to the counter
@@ -29,18 +29,18 @@ const (
 	counterPause  = time.Second
 )
 
-// windows enforces limits per minute (window) for the whole cluster. For each key it asks one
-// member, the key's counter. While the counter answers, exactly the limit is admitted in a window.
-// Without the counter each node admits a small share of the limit. After any failure other than a
+// windows enforces cluster-wide rate limits in one-minute windows. For each key it asks one node, the
+// key's counter, for permission. While the counter answers, exactly the limit is admitted in a window.
+// While it does not, each node admits a small share of the limit on its own. After any failure other than a
 // restart, the limit is exceeded by at most the sum of these shares:
 //
 //   - A counter never grants more than the limit in a window.
 //   - No two counters grant in the same window.
 //   - Without the counter a node admits no more than its share.
 //
-// Granted requests expire when the counter's window ends. This node computes that end from the
-// time when it asked, so that the result is never later than the real end. Shares belong to
-// windows of this node's own clock.
+// Unused grants expire when the counter's window ends. This node counts the window's remaining time from
+// the moment when it asked, so a grant never outlives its window. The shares are counted in windows
+// of this node's own clock.
 type windows struct {
 	ask   func(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error)
 	wall  func() int64 // Unix milliseconds
@@ -65,9 +65,9 @@ type keyState struct {
 
 var errUnanswered = errors.New("the counter did not answer")
 
-// admit counts one request. Above the limit it returns KindRateLimited (rate_limited) with the
-// detail limit_per_minute, and with RetryAfter. For each key, only one call at a time asks the
-// member that counts the key. It asks on behalf of all requests that are waiting.
+// admit counts one request against a key's cluster-wide per-minute limit. Above the limit it returns KindRateLimited
+// (rate_limited) with RetryAfter and the detail limit_per_minute. Concurrent calls for one key share a single request
+// to the node that tracks the limit.
 func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	k, err := w.enter(key)
 	if err != nil {
@@ -103,8 +103,8 @@ func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	return nil
 }
 
-// admitAlone admits a request when the member that counts the key can't be asked. It admits at most
-// this node's share of the limit per minute.
+// admitAlone is the fallback for when the node that tracks a key's cluster-wide limit is unavailable. It admits
+// requests locally, up to this node's share of the per-minute limit.
 func (w *windows) admitAlone(k *keyState, limit int64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,15 +143,15 @@ func (w *windows) leave(k *keyState) {
 	k.requests--
 }
 
-// waiting returns how many requests with a key are being decided.
+// waiting returns how many requests for a key are waiting to be admitted or refused.
 func (w *windows) waiting(k *keyState) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return k.requests
 }
 
-// advance moves to the next window when a new minute has begun. Only then does it delete idle keys,
-// since otherwise the node could use its share of a limit twice in one minute. The caller holds mu.
+// advance moves to the next window when a new minute has begun, and deletes the state of idle keys. Deleting that state
+// within a minute would reset its count, so this node could admit too many requests. The caller holds mu.
 func (w *windows) advance() {
 	now := windowOf(w.wall())
 	if now <= w.window {

@@ -10,9 +10,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Order selects a page of a list and its order. Sort is created_at (newest
-// first), or expires_at, size, filename, views, clicks or modified (ascending). Any
-// other value means created_at, and for objects their name.
+// Order selects a page of a list, and the sort order. Sort may be expires_at, size, filename, views,
+// clicks or modified, all ascending. Any other value selects the default: by name for S3 objects, and
+// otherwise by created_at, newest first.
 type Order struct {
 	Page, Limit int // Page counts from 1
 	Sort        string
@@ -20,14 +20,14 @@ type Order struct {
 	Search      string // only entries with this text in their name, in any case; "": all
 }
 
-// pageMax is a page number beyond the end of every list.
+// pageMax caps the page number that a client asks for. No list has that many pages.
 const pageMax = 1 << 32
 
 // SortKey returns the value by which an entry is sorted: a number, or else a text.
 type SortKey func(meta.Listed) (number int64, text []byte)
 
-// Pastes, Links and Objects map the values of Order.Sort to sort keys. Notes use the map Pastes,
-// too. The default order of a list is not in these maps.
+// Pastes, Links and Objects map each value of Order.Sort to its sort key, for one type of list each. Lists of notes use
+// Pastes, too. The maps have no entry for the default order.
 var (
 	Pastes  = map[string]SortKey{"expires_at": byExpiry, "size": bySize, "filename": byFilename, "views": byUses}
 	Links   = map[string]SortKey{"expires_at": byExpiry, "clicks": byUses}
@@ -40,8 +40,8 @@ func byChange(l meta.Listed) (int64, []byte)   { return l.Modified, nil }
 func byUses(l meta.Listed) (int64, []byte)     { return l.Uses, nil }
 func byFilename(l meta.Listed) (int64, []byte) { return 0, l.Filename }
 
-// selection finds the entries of one page. It gets the entries of the whole list, newest
-// first, and keeps only those that may be on the page or before it.
+// selection finds one page of a sorted list without keeping the whole list in memory. It receives all entries, newest
+// first, and drops those that sort after the page.
 type selection struct {
 	key         SortKey // nil: created_at
 	search      []byte  // in lower case
@@ -83,7 +83,7 @@ func (s *selection) compare(a, b listed) int {
 	return cmp.Or(by, cmp.Compare(a.at, b.at))
 }
 
-// add takes the next entry of the list.
+// add offers the list's next entry to the selection, which drops it if it can't be on the requested page.
 func (s *selection) add(l meta.Listed) {
 	if len(s.search) > 0 && !bytes.Contains(bytes.ToLower(l.Filename), s.search) {
 		return

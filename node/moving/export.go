@@ -1,8 +1,8 @@
-// Package moving exports and imports the items of an account that have an id: pastes, short links,
-// notes, bins, collections and schema docs. Files and buckets move through their own APIs.
+// Package moving exports and imports an account's pastes, short links, notes, JSON bins, collections
+// and schemas, and keeps their ids. Files and S3 buckets are transferred through their own APIs.
 //
-// Exporting needs the account's HashBin key, since a login with that key shows the same items.
-// Only the operator may import, because an import chooses ids.
+// Exporting needs the account's key for the HashBin API, which already gives access to the same items
+// through a web login. Only the operator may import, because the importer chooses the ids.
 package moving
 
 import (
@@ -18,7 +18,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Service exports and imports items.
+// Service exports and imports an account's pastes, short links, notes, JSON bins, collections and schemas.
 type Service struct {
 	state    *state.State
 	accounts *accounts.Service
@@ -36,10 +36,11 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *notes.Serv
 // paths. A paste with such an id could not be read. Call SetReserved before the first request.
 func (s *Service) SetReserved(reserved func(id string) bool) { s.reserved = reserved }
 
-// PageMax is the usual number of items in a page. A page is longer if needed to hold all versions of its last bin.
+// PageMax is the usual number of items in a page of an export. Each version of a JSON bin is one item. A bin's versions
+// are never split across pages, so a page can be longer.
 const PageMax = 500
 
-// The values of Item.Withheld: why an item's content can't be exported.
+// The reasons why content can't be exported, as reported in Item.Withheld.
 const (
 	withheldBurn  = "only its one reader gets a note that burns"
 	withheldTaken = "the operator took it down"
@@ -48,7 +49,7 @@ const (
 // notePrivacies has the word for each meta.Privacy.
 var notePrivacies = []string{meta.PrivacyPublic: Public, meta.PrivacyUnlisted: Unlisted, meta.PrivacyPrivate: Private}
 
-// admit checks that the caller may export its account, and brings this node up to date.
+// admit checks that the caller may export its account. It then waits until this node has applied all committed writes.
 func (s *Service) admit(ctx context.Context, op string, c accounts.Caller, kind Kind) error {
 	if c.Account == "" || !c.ManagesKeys(c.Account) {
 		return accounts.Unauthenticated(op, "auth_invalid")
@@ -67,8 +68,8 @@ func invalid(op, field, want string) error {
 	return storage.Invalid(op, "invalid_parameter", field, want)
 }
 
-// Items returns a page of the caller's items of one kind. The cursor is the last id of the page
-// before. So creating or deleting items between two requests never causes others to be skipped.
+// Items returns a page of the caller's items of one kind, such as pastes, sorted by id. The cursor is the last id of
+// the previous page. So creating or deleting items between two requests never causes others to be skipped.
 func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, cursor string) (page state.Page[Item], err error) {
 	if err := s.admit(ctx, "node.Items", c, kind); err != nil {
 		return page, err
@@ -108,7 +109,7 @@ func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, curso
 	return page, nil
 }
 
-// eachID calls `each` with the id of every item of one kind in an account, in any order.
+// eachID calls `each` with the id of every item of the given kind (paste, link, etc.) in an account, in any order.
 func (s *Service) eachID(account string, kind Kind, each func(id string)) error {
 	applied, now := s.state.Applied, s.state.Now()
 	listed := func(l meta.Listed) { each(string(l.ID)) }
@@ -148,8 +149,8 @@ func (s *Service) item(account string, kind Kind, id string, version int64) (ite
 	return item, true, nil
 }
 
-// describe returns an item's kind-specific fields, and the account that owns it. The account is ""
-// if there is no such item.
+// describe looks up a paste, link or other record, and returns it as an Item with the fields of its kind filled in. The
+// result `owner` is the record's account, or "" if there is no such record.
 func (s *Service) describe(kind Kind, id string, version int64) (item Item, owner string, err error) {
 	applied, now := s.state.Applied, s.state.Now()
 	switch kind {
@@ -200,8 +201,9 @@ func reasonIf(applies bool, reason string) string {
 	return ""
 }
 
-// Content opens the content of one of the caller's items, without counting a view. Close the result. The error
-// is KindNotFound (not_found) if the account has no such item, or if the item burns or was taken down.
+// Content opens the content of one of the caller's items for export, without counting a view. The caller must close
+// the result. Content returns KindNotFound (not_found) if the account has no such item, if it is a burn-after-read
+// note, or if the operator took it down.
 func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id string, version int64) (*content.Content, error) {
 	const op = "node.ItemContent"
 	if err := s.admit(ctx, op, c, kind); err != nil {

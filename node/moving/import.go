@@ -31,8 +31,8 @@ type idForm struct {
 	words string
 }
 
-// Incoming is an item that is being imported into an account. The HTTP layer has already validated its
-// texts and content by the rules of the API that will serve them.
+// Incoming is a paste, note or other item that is being imported into an account. The HTTP layer has already validated
+// its text fields and content, by the rules of the API that will serve the item.
 type Incoming struct {
 	Item
 
@@ -43,8 +43,8 @@ type Incoming struct {
 	UTF8      bool              // a paste is text
 }
 
-// Check makes all checks of an import that need no content, and returns how many bytes the content may
-// have. It returns KindInvalid with the field at fault, or KindNotFound if there is no such account.
+// Check validates an import before its content is read, and returns the maximum size of the content in bytes. It
+// returns KindInvalid with the name of the invalid field, or KindNotFound if there is no such account.
 func (s *Service) Check(ctx context.Context, c accounts.Caller, account string, i Item) (sizeMax int64, err error) {
 	if err := accounts.RequireOperator(opImport, c); err != nil {
 		return 0, err
@@ -74,7 +74,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, account string, 
 	}[i.Kind], nil
 }
 
-// checkID refuses ids under which no client could read the item.
+// checkID refuses an imported id that is malformed or collides with a URL route, since no client could read the item.
 func (s *Service) checkID(i Item) error {
 	form, known := idForms[i.Kind]
 	switch {
@@ -94,9 +94,9 @@ func (s *Service) checkID(i Item) error {
 	return nil
 }
 
-// Import creates an item under its id, and reports whether it is new. It changes no item that exists,
-// so a request can be repeated. It returns KindConflict (id_taken) if another item has or ever had
-// the id.
+// Import creates a paste, note or other item with the id in.ID, and reports whether it was new. It never
+// overwrites an existing item, so a request can be repeated. It returns KindConflict (id_taken) if a
+// different item has or ever had the id.
 func (s *Service) Import(ctx context.Context, c accounts.Caller, in Incoming) (created bool, err error) {
 	if _, err := s.Check(ctx, c, in.Account, in.Item); err != nil {
 		return false, err
@@ -123,7 +123,7 @@ func conflict(text string) error {
 	return &storage.Error{Op: opImport, Kind: storage.KindConflict, Code: "id_taken", Text: text}
 }
 
-// explain adds a message for the client to errors from the state machine's Apply, which have none.
+// explain adds a message for the client to an error from the replicated state machine, whose errors have no text.
 func explain(err error) error {
 	switch storage.CodeOf(err) {
 	case "id_taken":
@@ -143,7 +143,7 @@ func explain(err error) error {
 func (s *Service) create(ctx context.Context, c accounts.Caller, in Incoming) error {
 	created, expires := millisOf(in.Created), millisOf(in.Expires)
 	origin := &meta.Origin{ID: in.ID, Created: created}
-	// An item without a delete key keeps a hash of zeros, which no key matches.
+	// If the import has no delete key, the stored hash stays all zeros, which no key matches.
 	var deleteKey [32]byte
 	hash, err := hex.DecodeString(in.DeleteKey)
 	if err != nil || len(hash) != 0 && len(hash) != len(deleteKey) {
@@ -194,7 +194,7 @@ func (s *Service) create(ctx context.Context, c accounts.Caller, in Incoming) er
 	})
 }
 
-// addVersion adds the next version to a bin of the account.
+// addVersion imports one more version of an existing JSON bin. Versions must be imported in order.
 func (s *Service) addVersion(ctx context.Context, c accounts.Caller, in Incoming) error {
 	b, found, err := s.state.Applied.Bin(in.ID)
 	if err != nil {
@@ -215,8 +215,8 @@ func (s *Service) addVersion(ctx context.Context, c accounts.Caller, in Incoming
 	})
 }
 
-// schemaOf returns the schema doc of a collection. Commands that write the collection's bins must name it.
-// Imported records are not validated against it, because a stored record may be older than the schema.
+// schemaOf returns the JSON schema of a collection of bins. Every command that writes one of these bins must name the
+// schema. Imported bins are not validated against it, because a bin may be older than the schema.
 func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
 	l, _, err := s.state.Applied.Collection(collection)
 	if err != nil || l.SchemaDoc == "" {
@@ -226,8 +226,8 @@ func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
 	return d, err
 }
 
-// commit stores the content of an item, and proposes the command that the argument `with` builds. T
-// is the type of the command's result.
+// commit stores the content of an imported item, and then proposes the Raft command that creates its record. The
+// callback `with` builds that command. T is the type of the command's result.
 func commit[T any](ctx context.Context, s *Service, c accounts.Caller, in Incoming, with func(storage.CID, []storage.Receipt) meta.Command) error {
 	claim := content.Claim{Account: in.Account}
 	if in.Received == nil {

@@ -6,7 +6,7 @@ import (
 	"ringbin/storage"
 )
 
-// Kind is a kind of item.
+// Kind is the type of an exported or imported item, such as a paste or a short link.
 type Kind string
 
 // The kinds of items that have an id of their own.
@@ -22,8 +22,8 @@ const (
 // Kinds lists all kinds in dependency order: an item refers only to items of earlier kinds.
 var Kinds = []Kind{Paste, Link, Note, Schema, Collection, Bin}
 
-// Item describes a paste, short link, note, schema doc, collection, or one version of a bin. Its JSON is the
-// same in the API and in the directory of an export, so fields may be added but never changed or removed.
+// Item describes one exported record: a paste, short link, note, schema, collection, or one version of a JSON bin. The
+// API and the files of an export both use its JSON form, so fields may be added but never changed or removed.
 type Item struct {
 	Kind    Kind        `json:"kind"`
 	ID      string      `json:"id"`
@@ -67,11 +67,11 @@ func PrivacyOf(private bool) string {
 	return Public
 }
 
-// HasContent reports whether items of this kind have bytes beside their description.
+// HasContent reports whether items of this kind have content. Links and collections have only metadata.
 func (k Kind) HasContent() bool { return k != Link && k != Collection }
 
-// Same reports whether two descriptions of one item have the same content and target. Two
-// burn-after-read notes count as the same, because their content is not exported.
+// Same reports whether i and o have the same content and, for short links, the same target URL. The content of
+// burn-after-read notes is not compared, because it is never exported.
 func (i Item) Same(o Item) bool {
 	return i.Target == o.Target && (i.CID == o.CID || i.Burn && o.Burn)
 }

@@ -24,14 +24,13 @@ const burnRetryTimeout = 5 * time.Second
 //   - The replicated state machine decides which burn succeeds. The note must be
 //     open, unexpired and still have the revision whose content was fetched. The same
 //     step burns the note, so only one of several burns succeeds.
-//   - All attempts of one reader use the same request id. The state machine carries an
-//     id out once and answers later attempts with the first result. The note's record
+//   - All attempts of one reader use the same request id. The state machine runs the
+//     command once, and answers later attempts with the first result. The note's record
 //     also keeps the id that succeeded, for ever.
-//   - The result counts once this node has applied it. A reader whose result is unknown
-//     gets no content. The view is then lost, and nobody else gets it.
+//   - The reader gets the content only after this node has applied the burn. If the outcome
+//     stays unknown, the note may be destroyed without anybody having read it.
 //
-// burn returns errNoteChanged if another burn succeeded, or if the note was edited or
-// has ended.
+// burn returns errNoteChanged if another burn succeeded, or if the note was edited or has expired.
 func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (views int64, err error) {
 	h := s.state.Log.Named(meta.Header{Actor: c.Actor()})
 	cmd := meta.BurnNote{Hash: n.Hash, Revision: n.Revision}
@@ -60,9 +59,9 @@ func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (vie
 	return b.Note.Views, nil
 }
 
-// burnAgain finds out whether a burn with an unknown outcome succeeded. It proposes the command
-// again under the same request id. Before and after that it checks the note's record, because this
-// node may have applied the burn even if the leader is unreachable.
+// burnAgain finds out whether an attempt to destroy a burn-after-read note succeeded, when its outcome is unknown. It
+// proposes the command again with the same request id. Before and after proposing, it also checks the note's record,
+// because this node may have applied the first attempt even if the leader is now unreachable.
 func (s *Service) burnAgain(ctx context.Context, h meta.Header, cmd meta.BurnNote, unknown error) (meta.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, burnRetryTimeout)
 	defer cancel()
@@ -78,8 +77,8 @@ func (s *Service) burnAgain(ctx context.Context, h meta.Header, cmd meta.BurnNot
 	return meta.Result{}, unknown // even if this attempt certainly failed, the first one may have succeeded
 }
 
-// burnedBy reports whether the note's record shows that the request with this id burned it. If so,
-// it also returns that request's result.
+// burnedBy reports whether the request with this id is the one that destroyed a burn-after-read note. If so, it also
+// returns that request's result.
 func (s *Service) burnedBy(id meta.RequestID, hash string) (meta.Result, bool) {
 	n, found, err := s.state.Applied.Note(hash)
 	if err != nil || !found || n.Burned == 0 || n.BurnedBy != id {
@@ -88,9 +87,9 @@ func (s *Service) burnedBy(id meta.RequestID, hash string) (meta.Result, bool) {
 	return meta.Result{Value: meta.Burn{Note: n, Won: true}}, true
 }
 
-// The content of a burn-after-read note is encrypted everywhere: on its owner nodes and, if it is
-// short, in its CID. Its key is in the note's record, encrypted too. Burning the note removes the
-// key, and then no copy that was left anywhere can be decrypted.
+// The content of a burn-after-read note is stored only in encrypted form. That includes its content id (CID), which
+// embeds short content. The key is in the note's record, and is itself encrypted. Burning the note deletes the key, so
+// leftover copies of the content can't be decrypted.
 
 // noteKeyBytes is the length of the key of a note's content, for AES-256.
 const noteKeyBytes = 32

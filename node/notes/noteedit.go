@@ -116,8 +116,8 @@ func (s *Service) guessEditedLanguage(ctx context.Context, op string, n meta.Not
 	return s.guessLanguage(title, text), nil
 }
 
-// editedPassword returns the new password hash for an edit; empty: no password; nil:
-// no change.
+// editedPassword returns the password hash that an edit sets. It returns a pointer to "" if the edit removes the
+// password, and nil if the password stays unchanged.
 func (s *Service) editedPassword(ctx context.Context, e NoteEdit) (*string, error) {
 	switch {
 	case e.ClearPassword:

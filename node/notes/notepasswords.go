@@ -111,9 +111,9 @@ func (p *passwords) check(ctx context.Context, note string, reader share.Custome
 	return nil
 }
 
-// attempts counts one reader's passwords for one note: recent wrong ones, and those being
-// checked. Together they never exceed the field `max`. Sending many passwords at the same time
-// therefore gives no more guesses than sending them one by one.
+// attempts limits one reader's password guesses for one note. It counts recent wrong guesses plus guesses that are
+// still being checked, and keeps the sum at or below the field `max`. So sending many guesses in parallel gives no more
+// tries than sending them one by one.
 type attempts struct {
 	max int // never changes
 
@@ -123,8 +123,8 @@ type attempts struct {
 	checked  chan struct{} // closed when the next check ends; nil: nobody waits
 }
 
-// begin starts an attempt. If the passwords being checked could use up the remaining
-// attempts, it waits until one of the checks ends.
+// begin reserves one of the reader's remaining password guesses. If checks in progress have reserved them all, it waits
+// until one of those checks ends.
 func (a *attempts) begin(ctx context.Context) error {
 	for {
 		taken, checked, err := a.take(time.Now())
@@ -139,9 +139,9 @@ func (a *attempts) begin(ctx context.Context) error {
 	}
 }
 
-// take starts an attempt if there is room for one. If not, the caller may try again when the
-// channel `checked` is closed. take returns KindRateLimited (password_attempts) after too many
-// wrong passwords.
+// take tries to reserve one of the reader's remaining password guesses. If checks in progress have reserved them
+// all, the caller may retry once the channel `checked` is closed. take returns KindRateLimited (password_attempts)
+// after too many wrong passwords.
 func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -53,8 +53,8 @@ type NewNote struct {
 	Reserved func(hash string) bool // reports note ids that must not be used; may be nil
 }
 
-// NoteExpiry is the lifetime that a client asked for. At most one field is set. The
-// zero value means never for a new note, and no change for an edited one.
+// NoteExpiry is the lifetime that a client asked for. At most one field is set. With the zero value, a new note never
+// expires, and an edited note keeps its expiry.
 type NoteExpiry struct {
 	Keep, Never bool
 	Span        time.Duration // counted from the creation or the edit
@@ -104,18 +104,17 @@ type NoteOwner struct {
 	Name   string
 }
 
-// Close ends the reservation of memory for the content.
+// Close returns the memory that was reserved for the note's content to the node's memory budget.
 func (v *NoteView) Close() { v.release() }
 
-// SetLanguageGuess sets the function that guesses the language of a note. guess returns
-// "" if it can't. Call SetLanguageGuess before the first request.
+// SetLanguageGuess sets the function that detects a note's programming language. That function returns ""
+// if it recognizes none. Call SetLanguageGuess before the first request.
 func (s *Service) SetLanguageGuess(guess func(title string, text []byte) string) {
 	s.guessLanguage = func(title string, content []byte) string { return cmp.Or(guess(title, content), plainLanguage) }
 }
 
-// NoteBodyLimit returns the largest size in bytes of a request body with a note. The
-// limit leaves room for content of the maximum length with escapes, and for the other
-// fields.
+// NoteBodyLimit returns the maximum size in bytes of a request body that contains a note. The limit leaves room for the
+// longest allowed content, for escape sequences in it, and for the other fields.
 func (s *Service) NoteBodyLimit() int64 {
 	return noteBodyFactor*s.state.Settings().PasteWizard.ContentMaxBytes + noteBodyExtra
 }
@@ -208,9 +207,8 @@ type preparedContent struct {
 	release func() // ends the reservation of memory for the encrypted copy
 }
 
-// prepareContent checks the size of a note's content and encrypts it if the note burns.
-// The encrypted copy has a memory reservation of its own, which the caller must
-// release.
+// prepareContent checks the size of a note's content, and encrypts it for a burn-after-read note. It reserves memory
+// for the encrypted copy, so the caller must call the result's release function.
 func (s *Service) prepareContent(ctx context.Context, op string, burn bool, text []byte) (preparedContent, error) {
 	if err := content.CheckSize(op, s.state.Settings().PasteWizard.ContentMaxBytes, int64(len(text))); err != nil {
 		return preparedContent{}, err
@@ -416,9 +414,8 @@ func (s *Service) decrypt(n meta.Note, sealed []byte) ([]byte, error) {
 	return openContent(sealed, key)
 }
 
-// NoteByCode returns the note with a short code, even a burned or expired one. It
-// returns KindNotFound (not_found) if there is no such note, or if it is somebody else's
-// private note.
+// NoteByCode looks up a note by the code in its short URL. It also returns burned and expired notes. It returns
+// KindNotFound (not_found) if there is no such note, or if it is somebody else's private note.
 func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (meta.Note, error) {
 	const op = "node.NoteByCode"
 	if !ids.Fits(code, noteCodeSymbols) && !ids.Possible(s.state.Applied, code, longCodeSymbols) {
@@ -430,8 +427,8 @@ func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (me
 	})
 }
 
-// Found is the kind of item that an id refers to, as seen by one reader. Notes and Paste69's
-// pastes share one id space.
+// Found says whether an id refers to a note, to a paste, or to nothing that the reader may see. Notes
+// and pastes share one id space.
 type Found uint8
 
 // The values of Found.
@@ -441,12 +438,12 @@ const (
 	FoundPaste
 )
 
-// Find returns whether an id refers to a note, a paste or nothing, as seen by the reader r. If
-// this node has a public note or paste, the answer comes without asking the leader.
+// Find returns whether an id refers to a note, a paste or nothing that the reader r may see. It asks
+// the leader only if this node's metadata has no such note or paste.
 //
 // For a private note that the reader may not see, Find does the same work as for an unknown id. So
 // the response time does not reveal that the note exists. Private pastes are treated like unknown
-// ids too, even for their owners, because Find does not check Paste69's API keys.
+// ids too, even for their owners, because Find does not check the paste API's keys.
 func (s *Service) Find(ctx context.Context, r NoteReader, id string) (Found, error) {
 	if !ids.Possible(s.state.Applied, id, noteHashSymbols) {
 		return FoundNothing, nil

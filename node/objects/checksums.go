@@ -36,7 +36,7 @@ var Hashes = map[string]func() hash.Hash{
 	"sha512":    sha512.New,
 }
 
-// nvme is the polynomial of CRC-64/NVME, in the form of hash/crc64.
+// nvme is the polynomial of CRC-64/NVME, in the bit-reversed form that package hash/crc64 expects.
 const nvme = 0x9a6c9329ac4bc9b5
 
 // joined lists the CRC algorithms. They can compute the checksum of a whole object from the checksums of its parts.

@@ -27,7 +27,7 @@ func IsOpen(b Bucket, o Object) bool {
 	return b.Shows("", meta.Object{Key: o.Key, Traits: o.Traits}, "")
 }
 
-// Entry is an object, or a folder that has only a Key.
+// Entry is one entry of a folder listing: an object or a subfolder. For a subfolder, only Bucket and Key are set.
 type Entry struct{ Object }
 
 // IsFolder reports whether the entry is a folder.
@@ -120,9 +120,9 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 	return all, false, nil
 }
 
-// Move renames objects within their bucket. The function `rename` returns the new name for a key. That name must
-// be free. Old versions stay under the old names. After an error some objects have their new names, and Move can
-// be called again for the others.
+// Move renames objects within their bucket. The function `rename` maps an old key to the new one, which
+// must be unused. Old versions stay under the old keys. After an error, some objects may already be
+// renamed; call Move again for the rest.
 func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, rename func(key string) string) error {
 	var group errgroup.Group // one that fails does not stop the others
 	group.SetLimit(movesAtOnce)
@@ -148,8 +148,8 @@ func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key str
 	return err
 }
 
-// checkMoved returns nil if an earlier attempt has already copied o to key. Otherwise it returns
-// KindConflict (name_taken).
+// checkMoved lets an interrupted rename continue. It returns nil if the object at the new key already has
+// o's content, as after an earlier attempt. Otherwise it returns KindConflict (name_taken).
 func (s *Service) checkMoved(o Object, key string) error {
 	now := s.state.ClusterTime()
 	from, err := s.state.Applied.Object(o.Bucket, o.Key, "", now)

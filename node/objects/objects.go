@@ -63,8 +63,8 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 // listMax is how many names and common prefixes a page of a list has at most.
 const listMax = 1000
 
-// find returns an up-to-date object that the caller may read, with its parts. It returns
-// access_denied if any of its content was taken down.
+// find looks up an object and its parts in up-to-date metadata, and checks that the caller may read it. It returns
+// access_denied if the operator has taken down any of its content.
 func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
 	if err := s.visitor(ctx, op, c, meta.ActGet, n.Bucket, n.Key); err != nil {
 		return meta.ObjectState{}, err
@@ -201,8 +201,8 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 	return s.content.CheckRoom(ctx, claimOf(c, found), size)
 }
 
-// claimOf returns the quota claim for content that replaces the object `old`. The content counts
-// against the quota of the bucket's owner.
+// claimOf describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
+// charged, and is credited with any space that the old object frees.
 func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
 	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account)}
 	switch {
@@ -275,7 +275,7 @@ func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finis
 	return in, nil
 }
 
-// commit sends a received body to its owners and proposes the command that refers to it.
+// commit sends a received body to the nodes that store it, and then proposes the Raft command that `with` builds.
 func commit(
 	ctx context.Context, s *Service, c accounts.Caller, claim content.Claim, in incoming, with func([]storage.Receipt) meta.Command,
 ) (meta.ObjectWritten, error) {
@@ -295,9 +295,9 @@ func commit(
 // copyTries is how often a copy is tried while its source is being replaced.
 const copyTries = 5
 
-// Copy makes a new object that refers to the source's content, so no bytes are moved. Unless
-// replaceHeader is set, the new object has the source's header. Copy returns the error code
-// other_owner for a multipart object if the buckets belong to different accounts.
+// Copy makes a new object that shares the source's content, so no bytes are copied. The new object gets the source's
+// HTTP headers unless replaceHeader is set. A multipart object can't be copied to a bucket of another account; Copy
+// then returns the error code other_owner.
 func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
 	const op = "node.CopyObject"
 	if err := s.checkWrite(op, c, to); err != nil {
@@ -355,9 +355,9 @@ func (s Source) check(op string, o meta.Object) error {
 	return nil
 }
 
-// versionIn returns the version id to put into a command. In a bucket that never had versioning, it
-// replaces the id "null", which clients use for an object's only version, with "". Members that run
-// an older release accept no version id.
+// versionIn returns the version id to put into a Raft command. In a bucket that never had versioning, S3 clients
+// call an object's only version "null". versionIn replaces that id with "", because nodes that run an older
+// release accept no version ids.
 func (s *Service) versionIn(b meta.Bucket, id string) string {
 	if b.Versioning == meta.VersionsNever && id == meta.VersionNull {
 		return ""

@@ -4,7 +4,7 @@ import "ringbin/storage/meta"
 
 // Aliases of metadata records, for the packages that implement the HTTP APIs.
 type (
-	// Bucket is a space of names that one account owns.
+	// Bucket is an S3 bucket. It belongs to one account.
 	Bucket = meta.Bucket
 	// Rule is an S3 lifecycle rule for the names that begin with Prefix. It says when such objects
 	// expire, and when unfinished uploads to such names end. Both happen at the midnight (UTC) after the
@@ -23,7 +23,7 @@ type (
 	Deletion = meta.ObjectDeletion
 	// Lock is an S3 object lock. It says until when a version can't be deleted.
 	Lock = meta.ObjectLock
-	// BucketLock says how the versions of a bucket are locked.
+	// BucketLock is a bucket's S3 object lock configuration, with the default retention for new versions.
 	BucketLock = meta.BucketLock
 	// Traits is what a client sets for an object besides its header: a lock, tags, and who may
 	// read it.
@@ -54,9 +54,8 @@ type Object struct {
 	Traits  Traits
 }
 
-// Condition is a condition of a write or deletion. It is checked when the command is
-// applied, so that one of several concurrent writers succeeds. The zero value is no
-// condition.
+// Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
+// only one of several competing writers succeeds. The zero value imposes no condition.
 type Condition struct {
 	Absent bool   // there must be no object of that name (If-None-Match: *)
 	ETag   string // the object must have this ETag (If-Match); "": any
@@ -92,7 +91,7 @@ type List struct {
 	Limit          int    // names and common prefixes together, at most 1000
 }
 
-// Listing is a page of a list, in the order of the names' bytes.
+// Listing is one page of a bucket's objects, sorted bytewise by name.
 type Listing struct {
 	Objects  []Object
 	Prefixes []string
@@ -140,8 +139,8 @@ type Deleted struct {
 type Content interface {
 	Read(p []byte) (int, error)
 	Seek(offset int64, whence int) (int64, error)
-	// Prepare opens a stored copy of the bytes before the response begins, so that a client gets
-	// an error instead of a response that breaks off.
+	// Prepare opens a replica of the content. Call it before the response begins, so that a failure gives the client an
+	// error instead of a truncated response.
 	Prepare() error
 	Close() error
 }

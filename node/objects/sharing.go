@@ -8,11 +8,11 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Aliases for the package that reads policies and ACLs.
+// Aliases of metadata types, for the code that parses S3 bucket policies and ACLs.
 type (
 	// Grant lets an account, or everybody, do something in a bucket.
 	Grant = meta.Grant
-	// Acts are things that a [Grant] allows, as bits.
+	// Acts is a bit set of the actions that a [Grant] allows.
 	Acts = meta.ObjectActs
 	// PublicBlock says whether public access to a bucket is blocked.
 	PublicBlock = meta.PublicBlock
@@ -65,8 +65,9 @@ func permitted(op string, c accounts.Caller, b meta.Bucket, acts Acts, name stri
 	return nil
 }
 
-// traits returns the traits (lock, tags, ACL) to store with an object that is written to b. Members below the feature
-// level LevelDates do not support them. While the cluster has such members, an ACL that equals the bucket's is omitted.
+// traits returns the lock, tags and ACL to store with an object that is written to b. Nodes of older releases
+// (below LevelDates) can't store these. While the cluster has such nodes, an ACL that equals the bucket's is
+// left out, since it is redundant.
 func (s *Service) traits(w Write, b meta.Bucket) Traits {
 	t := w.Traits
 	if s.state.Applied.Level() < meta.LevelDates && (t.Access == AccessPublic) == b.Public {

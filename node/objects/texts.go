@@ -14,7 +14,8 @@ const (
 	TextPolicy = meta.TextPolicy // only SetPolicy writes it
 )
 
-// Text returns a configuration of a bucket, or nil if it has none of this kind.
+// Text returns one of a bucket's configuration documents, such as its CORS rules. It returns nil if the
+// bucket has no document of this kind.
 func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error) {
 	b, err := s.Bucket(ctx, c, bucket)
 	if err != nil {
@@ -23,7 +24,7 @@ func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind stri
 	return s.state.Applied.BucketText(b, kind)
 }
 
-// SetText replaces a configuration of a bucket, or removes it if text is empty.
+// SetText replaces one of a bucket's configuration documents, such as its CORS rules. An empty text removes it.
 func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error {
 	if err := s.may("node.SetBucketText", c, meta.ActManage, bucket, ""); err != nil {
 		return err
@@ -41,7 +42,7 @@ func (s *Service) CORS(bucket string) ([]byte, error) {
 	return s.state.Applied.BucketText(b, TextCORS)
 }
 
-// LatestCORS is like CORS, and first waits until this node has applied all that was committed when it was called.
+// LatestCORS is like CORS, but first waits until this node has applied all writes committed before the call.
 func (s *Service) LatestCORS(ctx context.Context, bucket string) ([]byte, error) {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err

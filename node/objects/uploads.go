@@ -87,8 +87,8 @@ func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, 
 	return err
 }
 
-// checkPart makes all checks of a new part that need no body. It returns the part's claim on the
-// quota, and which checksum the part should have. size is the announced size of the part in bytes, or negative.
+// checkPart validates a new part of a multipart upload before its body is read. It returns the quota to charge, and the
+// kind of checksum that the upload uses. size is the announced size of the part in bytes, or negative if unknown.
 //
 //nolint:revive // the arguments name one part; a struct of them would have no other use
 func (s *Service) checkPart(
@@ -147,9 +147,9 @@ func (s *Service) PutPart(
 	return writtenPart(number, written), nil
 }
 
-// CopyPart stores bytes of an object as a part of an upload. It returns KindRange
-// (invalid_range) if the object has fewer bytes. If the range is exactly one stored blob,
-// CopyPart usually need not read the bytes. It sends them only if their owner nodes lack them.
+// CopyPart copies a byte range of an object into a part of a multipart upload. It returns KindRange (invalid_range) if
+// the range exceeds the object. If the range is exactly one stored blob, CopyPart usually reuses that blob without
+// reading it. It transfers bytes only if the nodes that should store them lack them.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
@@ -181,8 +181,8 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	if known.sum.Algorithm != sums.Algorithm {
 		known.sum = Checksum{}
 	}
-	// If a part has no checksum, the object gets none. Reading the bytes to compute it is worthwhile
-	// only if the client wants a checksum of the whole object.
+	// Read the bytes if their ETag is unknown, or if the client wants a whole-object checksum and this part's checksum
+	// is unknown. Other checksums are not worth a read: the part, and so the object, then gets none.
 	if err == nil && (known.etag == "" || sums.Whole && known.sum.Value == "") {
 		known, err = s.sum(ctx, length, sums.Algorithm, open)
 	}
@@ -232,8 +232,8 @@ func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed
 	if at < 0 || end != offset+length || o.Parts[at].Size() != length {
 		return summed{}, nil
 	}
-	// Look the part up by its position, which is right if the part numbers have no gaps. A wrong
-	// part nearly always has another CID. The result is then zero, and the caller reads the bytes.
+	// Fetch the part's record, assuming that the part numbers have no gaps. With gaps this may fetch another part,
+	// which nearly always has a different CID. In that case return the zero value, so that the caller reads the bytes.
 	u, err := s.state.Applied.Upload(o.Object.Upload, int64(at), 1)
 	if err != nil || len(u.Parts) == 0 || u.Parts[0].CID != o.Parts[at] {
 		return summed{}, err
@@ -253,9 +253,8 @@ func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, len
 	}{io.LimitReader(bytes, length), bytes}, nil
 }
 
-// sum reads length bytes. It computes their CID, their ETag, and their checksum unless algorithm is
-// empty. Each account gets only a few such reads at a time, because one small copy request can make
-// the nodes read 5 GiB.
+// sum reads length bytes and computes their CID and ETag, plus their checksum if algorithm is set. It limits each
+// account to a few concurrent calls, because one small copy request can make the nodes read 5 GiB.
 func (s *Service) sum(
 	ctx context.Context, length int64, algorithm string, open func(context.Context) (io.ReadCloser, error),
 ) (known summed, err error) {
@@ -333,9 +332,8 @@ func (s *Service) Uploads(
 	return uploads, more, nil
 }
 
-// Complete joins the listed parts of a multipart upload into an object, in their order. It drops
-// the other parts, unless it fails. Completing an upload again returns the first answer while the
-// object exists.
+// Complete joins the listed parts of a multipart upload into an object, in the given order. On success it deletes the
+// parts that are not listed. A repeated call returns the same result as the first, as long as the object exists.
 //
 //nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
 func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
@@ -398,8 +396,8 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 		cmd.Drop = unnamed
 		return nil
 	}
-	// Members of the older version can't drop parts while they complete an upload, so drop them first. Check the
-	// write's precondition before that: a client can make it fail at any time, and the parts must then stay.
+	// Nodes of older releases can't drop unlisted parts in the command that completes the upload, so drop them first.
+	// Before that, check the write's precondition: if it fails, the upload must keep all its parts.
 	old, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
 	if err == nil {
 		err = cmd.Match.Check(old)
@@ -443,9 +441,9 @@ func invalidPart(op string, number int) error {
 	}
 }
 
-// comparedParts compares the parts that a client lists (`named`) with those that the upload has
-// (`has`). The argument `least` is the minimum size in bytes of each listed part except the last.
-// It returns the parts of the object, and the numbers of all others.
+// comparedParts checks the client's list of parts (`named`) against the parts that were uploaded (`has`). Each
+// listed part except the last must have at least `least` bytes. It returns the listed parts, and the numbers of the
+// uploaded parts that are not listed.
 func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
 	for _, p := range partsOf(has) {
 		if len(named) == 0 || named[0].Number > p.Number {

@@ -11,7 +11,7 @@ import (
 type (
 	// Versioning says whether a bucket keeps old versions.
 	Versioning = meta.Versioning
-	// LockMode says who may shorten a lock.
+	// LockMode is the mode of an S3 object lock (governance or compliance). It decides who may shorten the lock.
 	LockMode = meta.LockMode
 )
 
@@ -39,7 +39,7 @@ type VersionList struct {
 	Limit          int // versions and common prefixes together, at most 1000
 }
 
-// VersionListing is a page of a list of versions: by name, and the newest first.
+// VersionListing is one page of object versions, sorted by object name and then from newest to oldest.
 type VersionListing struct {
 	Versions []Version
 	Prefixes []string

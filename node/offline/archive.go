@@ -104,8 +104,9 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 	return a, nil
 }
 
-// hold locks the backup, creates the temporary directory a.work inside `parent`, and runs the callback `work`. If
-// `parent` is empty, a default is used. Unencrypted metadata never goes into the directory of an encrypted backup.
+// hold locks the backup and runs the callback `work`, with a.work set to a new temporary directory inside `parent`. If
+// `parent` is empty, an unencrypted local backup uses its own tmp/, and all others use the system's. That keeps
+// unencrypted metadata out of the directory of an encrypted backup.
 func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
 	if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
 		parent = d.join(archiveTmp)
@@ -118,7 +119,7 @@ func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx 
 	})
 }
 
-// readArchive opens a backup that must exist, and calls work.
+// readArchive opens an existing backup, locks it for reading, and runs the callback `work` on it.
 func readArchive(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
 	a, err := openArchive(address, access, logger)
 	if err != nil {
@@ -179,7 +180,7 @@ func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
 	return true, nil
 }
 
-// stored returns the name under which a file is stored.
+// stored returns a file's name in the backup's storage, which has an extra suffix if the backup is encrypted.
 func (a *archive) stored(name string) string {
 	if a.key == nil {
 		return name
@@ -280,7 +281,8 @@ func isDamage(err error) bool {
 	return storage.KindOf(err) == storage.KindNotFound || storage.KindOf(err) == storage.KindCorrupt
 }
 
-// sourceErrors keeps read errors, so that they can be distinguished from write errors.
+// sourceErrors is a reader that remembers its last error. After a failed copy, the caller can then tell a
+// read error from a write error.
 type sourceErrors struct {
 	r   io.Reader
 	err error
@@ -307,7 +309,7 @@ func (a *archive) readJSON(ctx context.Context, name string, v any) error {
 	})
 }
 
-// manifest reads the manifest of the backup at an index; 0: the newest one.
+// manifest reads the manifest of the backup that was taken at a Raft index. Index 0 selects the newest backup.
 func (a *archive) manifest(ctx context.Context, index uint64) (Manifest, error) {
 	var m Manifest
 	if err := a.readJSON(ctx, manifestName(index), &m); err != nil {
@@ -348,7 +350,7 @@ func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
 	return fsm, nil
 }
 
-// describe returns the fields of a manifest that follow from the metadata.
+// describe returns a backup manifest with those fields filled in that can be derived from the metadata in fsm.
 func describe(fsm *meta.FSM) Manifest {
 	m := Manifest{
 		Format: datadir.FormatOf(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: time.UnixMilli(fsm.Now()).UTC(),

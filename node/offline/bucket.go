@@ -67,7 +67,8 @@ type bucket struct {
 	client    *minio.Client
 	transport *http.Transport
 	lease     time.Duration // of locks
-	// The name and CID of the S3 object that is this process's lock. They are set while it adds to the backup.
+	// ownName and ownLock are the name and content hash of the lock object that this process wrote to the bucket. They
+	// are set while the process adds to the backup.
 	ownName string
 	ownLock storage.CID
 }
@@ -190,7 +191,8 @@ func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return objectBody{body, func(err error) error { return b.failure(ctx, "node.open", err) }}, nil
 }
 
-// objectBody reports a body that breaks off as a failure of the store.
+// objectBody wraps the body of an S3 download. It reports read errors as failures of the
+// S3 store, not as damaged files.
 type objectBody struct {
 	io.ReadCloser
 
@@ -212,7 +214,7 @@ func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int6
 	return b.failure(ctx, "node.put", err)
 }
 
-// sync has nothing to do: a store answers a write once the object is durable.
+// sync does nothing, because an S3 store acknowledges a write only once the object is durable.
 func (*bucket) sync() error { return nil }
 
 func (b *bucket) list(ctx context.Context, folder string, each func(name string, size int64) error) error {

@@ -17,8 +17,8 @@ import (
 // content under a given file name. So a new leader need not wait for a dead leader's lock. Pruning
 // needs exclusive access, because it could remove blobs that another process relies on.
 //
-// A process writes its lock first, and then lists all locks. Of two that begin at once, at least one
-// sees the other. Ages of locks are compared by the store's clock.
+// A process writes its lock first, and then lists all locks. So if two processes start at once, at least
+// one sees the other's lock. The age of a lock is measured by the S3 store's clock.
 const (
 	locksDir    = "locks"
 	pruneSuffix = ".prune"
@@ -96,8 +96,8 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 	return write(ctx)
 }
 
-// checkLocks returns KindConflict if another process holds a lock that rules out u (adding or
-// pruning). It removes the locks of dead processes.
+// checkLocks returns KindConflict if another process holds a lock that conflicts with the operation u. Pruning
+// conflicts with every other lock. checkLocks also removes the locks of dead processes.
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "node.checkLocks"
 	written := map[string]time.Time{}

@@ -27,7 +27,7 @@ const (
 // BackupSource provides the data of a backup. It is the API of a node. Its methods are
 // called from several goroutines.
 type BackupSource interface {
-	// Snapshot opens the metadata and returns the id of its cluster.
+	// Snapshot opens a snapshot of the cluster's metadata for reading. It also returns the cluster's id.
 	Snapshot(ctx context.Context) (body io.ReadCloser, clusterID string, err error)
 	// Blob opens the bytes of a blob. It returns KindNotFound if no copy in the cluster
 	// can be read. Any other error ends the backup.
@@ -45,8 +45,8 @@ type BackupOptions struct {
 	// Prune removes files that the new backup does not need: older snapshots, and
 	// blobs without a live reference. Nothing is removed while blobs are missing.
 	Prune bool
-	// Keep is the retention period. Prune keeps snapshots that are at most this much older than
-	// the new one, and their blobs.
+	// Keep is the retention period for pruning. A snapshot and its blobs are kept if it was taken at
+	// most Keep before the new snapshot.
 	Keep time.Duration
 	// WorkDir is a directory with room for two copies of the metadata. The default is the backup's own
 	// directory. For a backup that is encrypted or in a bucket, it is the system's temporary directory.
@@ -56,7 +56,7 @@ type BackupOptions struct {
 	Progress func(done, total int64)
 }
 
-// BackupReport is the manifest of a new backup and the work that it took.
+// BackupReport has the manifest of a new backup, and statistics about the run that made it.
 type BackupReport struct {
 	Manifest
 
@@ -149,7 +149,8 @@ func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 			Text: "backup-key-file: this key does not open the backup in " + b.address + ": give its key, or use another place",
 		}
 	}
-	// There is no manifest that shows whether the backup is encrypted. An earlier run may have left blobs.
+	// No manifest shows whether the backup is encrypted. But an interrupted run may have left blobs, so check that they
+	// are encrypted if and only if this run has a key.
 	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
 		if isBlob, encrypted := classify(name); isBlob && encrypted != (b.key != nil) {
 			return badOption("backup-key-file", "%s has an unfinished backup that was begun with another setting of this option: use that, or another place", b.address)
@@ -174,8 +175,8 @@ func classify(name string) (isBlob, encrypted bool) {
 	return err == nil, false
 }
 
-// takeSnapshot fetches the metadata and checks it by opening and auditing it. The argument `was` is the
-// cluster id in the existing backup, or "".
+// takeSnapshot downloads a snapshot of the metadata, opens it, and checks its consistency. The snapshot must come from
+// the cluster with the id `was`, which made the existing backup. For a first backup, `was` is "".
 func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error) {
 	const op = "node.takeSnapshot"
 	body, clusterID, err := b.o.Source.Snapshot(ctx)
@@ -208,8 +209,8 @@ func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error
 	return fsm, nil
 }
 
-// OtherCluster returns the error for a backup location that holds a backup of the cluster `was`, not of the
-// cluster `is`.
+// OtherCluster returns the error for a backup location that belongs to a different cluster. `was` is the cluster id in
+// the existing backup, and `is` is the id of the cluster being backed up.
 func OtherCluster(was, is string) error {
 	return &storage.Error{
 		Op: "node.CreateBackup", Kind: storage.KindConflict,
@@ -217,9 +218,9 @@ func OtherCluster(was, is string) error {
 	}
 }
 
-// refuseItself returns an error if the bucket is in the cluster that is backed up. Each backup
-// would then contain all earlier ones, and be lost with the cluster. The sign is that the cluster's
-// metadata contains the lock object which this process wrote to the bucket.
+// refuseItself returns an error if the destination bucket is hosted by the very cluster that is backed up. Each backup
+// would then contain all earlier ones, and be lost with the cluster. To detect this, it searches the cluster's metadata
+// for the lock object that this process wrote to the bucket.
 func (b *backup) refuseItself(fsm *meta.FSM) error {
 	in, remote := b.files.(*bucket)
 	if !remote {
@@ -393,8 +394,9 @@ func (b *backup) publish(ctx context.Context, was uint64) error {
 	if err := b.writeJSON(ctx, manifestName(m.Index), m); err != nil {
 		return err
 	}
-	// If another process finished a later backup during this run, that one stays the newest. A backup from
-	// before this run is replaced even if its index is higher, because a recovery may lower the index.
+	// Update the manifest of the newest backup, unless another process finished a later backup during
+	// this run. A backup from before this run is replaced even if its Raft index is higher, because
+	// disaster recovery can lower the index.
 	switch is, err := b.manifest(ctx, 0); {
 	case err != nil && !isDamage(err):
 		return err

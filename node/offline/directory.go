@@ -102,7 +102,8 @@ func (d *directory) remove(_ context.Context, name string) error {
 	return storage.Wrap("node.remove", storage.KindInternal, os.Remove(d.join(name)))
 }
 
-// hold takes an exclusive lock on the backup, even for reading, because all processes share the folder archiveTmp.
+// hold runs `work` under an exclusive lock on the backup. Even readers need that lock, because all processes share one
+// temporary folder. For pruning, the caller already holds the lock.
 func (d *directory) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
 	const op = "node.hold"
 	if u == pruning {

@@ -13,9 +13,10 @@ import (
 // Access holds the settings for opening a backup, other than its address. It has only the paths of secrets, not
 // their values. The files are read whenever a backup is opened, so a node notices new credentials without a restart.
 type Access struct {
-	// KeyFile has the key that the backup is encrypted with; "": it is not encrypted.
+	// KeyFile is the path of the file with the backup's encryption key. It is "" for an unencrypted backup.
 	KeyFile string
-	// CredentialsFile has the access key id and the secret for S3; "": they are in the AWS_ variables.
+	// CredentialsFile is the path of the file with the access key id and the secret for S3. If it is "", they are read
+	// from the AWS_* environment variables.
 	CredentialsFile string
 	Region          string // of the bucket; "": the store is asked
 	CAFile          string // certificates to trust besides those of the system; "": none
@@ -28,7 +29,7 @@ type Access struct {
 type files interface {
 	// open returns KindNotFound if there is no such file.
 	open(ctx context.Context, name string) (io.ReadCloser, error)
-	// put writes size bytes. The file appears under its name only if body has returned all of them.
+	// put writes size bytes from body to a file. The write is atomic: the file appears only if all bytes could be read.
 	put(ctx context.Context, name string, body io.Reader, size int64) error
 	// sync returns once all files that were put survive power loss.
 	sync() error
@@ -41,7 +42,7 @@ type files interface {
 	close()
 }
 
-// use is what a process does with a backup.
+// use is the purpose for which a process locks a backup: reading, adding or pruning.
 type use int
 
 const (
@@ -53,8 +54,8 @@ const (
 // bucketScheme begins the address of a backup in S3.
 const bucketScheme = "s3:"
 
-// isDirectory reports whether the address of a backup is a path. A URL never counts as a path,
-// since a mistyped S3 address would then leave the backup on this machine.
+// isDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise
+// a mistyped S3 address would silently put the backup into a local directory.
 func isDirectory(address string) bool {
 	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
 }

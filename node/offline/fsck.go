@@ -71,7 +71,7 @@ type fsck struct {
 	o      FsckOptions
 	d      *datadir.Dir
 	report FsckReport
-	// cutShort is set if the list of copies ended early at damaged data.
+	// cutShort is set if listing the blob store stopped early because of damaged data.
 	cutShort bool
 }
 
@@ -153,11 +153,11 @@ func (f *fsck) metadata(ctx context.Context) (*meta.FSM, error) {
 	return fsm, nil
 }
 
-// listedAtOnce is the number of copies that the store lists in one call.
+// listedAtOnce is the page size for listing the blobs in the store.
 const listedAtOnce = 1000
 
-// blobs hashes every copy that the store lists. Damage in the store can cut that list short. So
-// this method also looks up each blob that the ring assigns to this node.
+// blobs verifies the hash of every blob that the store lists. Damage in the store can end that listing early. So this
+// method also looks up each blob that the hash ring assigns to this node.
 func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
@@ -208,7 +208,8 @@ func (f *fsck) listed(ctx context.Context, store *storage.Store, fsm *meta.FSM) 
 	}
 }
 
-// hash reads and checks a copy. It returns an error only if the check was cancelled.
+// hash reads a stored blob and checks it against its CID. Damage goes into the report; hash returns an
+// error only if ctx was cancelled.
 func (f *fsck) hash(ctx context.Context, store *storage.Store, info storage.BlobInfo) error {
 	if info.Corrupt {
 		f.report.Quarantined++
@@ -237,7 +238,7 @@ func (f *fsck) hash(ctx context.Context, store *storage.Store, info storage.Blob
 	return nil
 }
 
-// owned looks up the blobs that the ring assigns to this node.
+// owned checks that the store has each blob that the hash ring assigns to this node, and counts the missing ones.
 func (f *fsck) owned(ctx context.Context, store *storage.Store, fsm *meta.FSM) error {
 	cur, _ := fsm.Ring()
 	if cur == nil {

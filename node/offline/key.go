@@ -70,8 +70,8 @@ func readKey(file string) (*backupKey, error) {
 	return k, storage.Wrap(op, storage.KindInternal, err)
 }
 
-// hide returns the HMAC of text, for use as a file name that does not reveal the text. A CID must not
-// be visible: it identifies content, and is enough to download an upload.
+// hide returns the HMAC of text, for use as a file name that does not reveal the text. File names must not show a
+// blob's content hash (CID), because anybody who knows the hash can download the content.
 func (k *backupKey) hide(text string) string {
 	h := hmac.New(sha256.New, k.names)
 	_, _ = io.WriteString(h, text) // never fails

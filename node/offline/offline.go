@@ -13,8 +13,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// openMeta opens the metadata in a directory. An error that would halt a running
-// node is logged, and the current call returns it.
+// openMeta opens the metadata database in a directory. Fatal errors, which would halt a running node, are only logged
+// here and returned by the database call that hit them.
 func openMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
 	return meta.Open(dir, meta.Options{FS: vfs.Default, Logger: logger, OnHalt: func(err error) {
 		logger.Error("metadata can't be applied", "err", err)

@@ -17,8 +17,8 @@ import (
 // Limits of pruning.
 const (
 	snapshotFilesMax = 1_000_000
-	// keepSlack delays pruning until the oldest snapshot is a quarter (1/keepSlack) older than the retention
-	// period. Pruning reads every snapshot that stays, which is too expensive to do after each backup.
+	// keepSlack delays pruning until the oldest snapshot's age exceeds the retention period by 25 % (1/keepSlack).
+	// Pruning reads every snapshot that stays, which is too expensive to do after each backup.
 	keepSlack = 4
 )
 
@@ -99,8 +99,8 @@ func (b *backup) keptBackups(ctx context.Context, names []string) (kept map[uint
 		if err != nil {
 			return nil, false, err
 		}
-		// A single wrong clock must not delete backups. So measure the age both by this machine's clock
-		// and by the cluster's settled date, which lags behind clock jumps, and take the lower one.
+		// A single wrong clock must not delete backups. So measure the age twice and take the lower value: by this
+		// machine's clock, and by the cluster's clock that ignores recent jumps (b.settled).
 		age := min(b.report.Created.Sub(m.Created), b.settled.Sub(m.Time))
 		if oldest = max(oldest, age); age <= b.o.Keep {
 			kept[index] = m
@@ -109,7 +109,7 @@ func (b *backup) keptBackups(ctx context.Context, names []string) (kept map[uint
 	return kept, oldest > b.o.Keep+b.o.Keep/keepSlack, nil
 }
 
-// strikeBlobs removes the blobs that the backup m needs from an inventory of candidates for deletion.
+// strikeBlobs protects the blobs of the backup m from pruning, by taking them off `from`, the list of files to delete.
 func (b *backup) strikeBlobs(ctx context.Context, m Manifest, from inventory) error {
 	if err := b.copySnapshot(ctx, m); err != nil {
 		return err

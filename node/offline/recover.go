@@ -163,9 +163,8 @@ func (r *recovery) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The removed members are also in the Raft log, but the node needs them before it has applied
-	// the log. So write them to node.json too. If power is lost before that, running the recovery
-	// again writes both.
+	// Also write the removed members to node.json, because at startup the node needs that list before it has replayed
+	// the Raft log. If power is lost before this write, running the recovery again completes it.
 	err = r.d.Update(func(id *datadir.Identity) { id.Removed = removed })
 	r.report.Done = err == nil
 	return err
@@ -230,9 +229,9 @@ func (r *recovery) listOthers() {
 	slices.SortFunc(rep.Removed, func(a, b RemovedMember) int { return strings.Compare(string(a.ID), string(b.ID)) })
 }
 
-// askOthers finds out which of the other members still run. It asks at all addresses that this node
-// knows, since a member may have moved. A member counts even if its cluster secret differs from this
-// node's. An unrelated node at an old address has another id, and does not count.
+// askOthers finds out which of the other members are still running. It probes every address that this node knows, since
+// a member may have moved. Members are recognized by their node id, even if their cluster secret differs. So an
+// unrelated node at an old address is ignored.
 func (r *recovery) askOthers(ctx context.Context) {
 	id := r.d.Identity()
 	addrs := slices.Collect(maps.Values(id.Peers))
@@ -322,8 +321,8 @@ func (r *recovery) look(store *storage.Store, cid storage.CID, lost io.Writer) e
 	return err //nolint:wrapcheck // wrapped by its caller
 }
 
-// eachAlive calls `each` for every stored blob that has a live reference at the cluster's settled
-// date. That date lags behind clock jumps, so content that expired only by a wrong clock is included.
+// eachAlive calls `each` for every stored blob that has an unexpired reference. It judges expiry by a clock that
+// ignores recent jumps ([clock.Times].Settled), so a wrong clock can't make it skip blobs.
 func eachAlive(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) error {
 	var after *storage.CID
 	for ctx.Err() == nil {
@@ -373,7 +372,7 @@ func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry [
 	if err != nil {
 		return nil, e, err
 	}
-	// Stamp the entry with the cluster's current running time, because only a leader may advance that clock.
+	// Reuse the cluster's last monotonic timestamp for the entry, because only a leader may advance that clock.
 	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, [][]byte{command})
 	pending := fsm.Expect(h.ID)
 	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
@@ -414,8 +413,8 @@ func Forget(path string) (was, is storage.NodeID, err error) {
 		return "", "", err
 	}
 	was = d.Identity().Node
-	// Remove the metadata first and then the Raft log, each in one step. A node that
-	// starts in between replays its log, or finds no log and takes a new id itself.
+	// Remove the metadata first and then the Raft log, each with an atomic rename. So a crash here is safe: at its next
+	// start the node replays the log if it is still there, and otherwise takes a new id by itself.
 	for _, name := range []string{datadir.Meta, datadir.Raft} {
 		if err == nil && d.Exists(name) {
 			err = errors.Join(os.RemoveAll(d.Path(name+forgotten)), storage.RenameDurably(vfs.Default, d.Path(name), d.Path(name+forgotten)))

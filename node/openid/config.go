@@ -12,7 +12,7 @@ import (
 	"ringbin/node/optionfile"
 )
 
-// Values of [Config].FirstLogin: how a person whose identity is unknown gets an account.
+// Values of [Config].FirstLogin. They decide how a person gets an account at their first OpenID Connect login.
 const (
 	FirstRefuse = "refuse" // only by linking the identity while logged in with a key
 	FirstMatch  = "match"  // also by a verified email address that matches an account

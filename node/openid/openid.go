@@ -56,7 +56,7 @@ func New(c Config, dial func(ctx context.Context, network, addr string) (net.Con
 	}
 	return &Provider{
 		Config: c.withDefaults(), now: now, steps: make(chan struct{}, stepsMax),
-		// Logins are rare. Without idle connections there is nothing to close when the node stops.
+		// Disable keep-alives: logins are rare, and the node then has no idle connections to close when it stops.
 		transport: &http.Transport{DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: answerMax},
 	}
 }
@@ -88,8 +88,8 @@ func (a Attempt) Answers(query url.Values) bool {
 	return a.State != "" && subtle.ConstantTimeCompare([]byte(query.Get("state")), []byte(a.State)) == 1
 }
 
-// Finish redeems the code in the query of a callback and returns the person. The provider accepts a code once, so a
-// repeated callback fails. The errors have the codes of this package.
+// Finish completes a login. It redeems the authorization code in the callback's query and returns the authenticated
+// person. A code works only once, so a repeated callback fails. Every error has one of this package's Code constants.
 func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who Person, err error) {
 	const op = "openid.Finish"
 	switch refusal := query.Get("error"); {

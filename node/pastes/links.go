@@ -23,7 +23,7 @@ const (
 	endingMax = 64
 )
 
-// IsEnding reports whether a text can be the id of a short link, which is the end of its URL.
+// IsEnding reports whether id is valid as the custom id of a short link, the last part of the link's URL.
 func IsEnding(id string) bool {
 	return len(id) >= endingMin && len(id) <= endingMax && ids.IsAlphanumeric(strings.NewReplacer("-", "", "_", "").Replace(id))
 }
@@ -110,7 +110,7 @@ func (s *Service) findLink(ctx context.Context, op, id string, allowed func(owne
 
 func ofLink(l meta.Link) owned { return owned{account: l.Account, deleteKey: l.DeleteKey} }
 
-// OwnLink returns a short link to its owner. Other callers get an error.
+// OwnLink returns a short link if the caller owns it, and an error otherwise.
 func (s *Service) OwnLink(ctx context.Context, c accounts.Caller, id string) (meta.Link, error) {
 	return s.managedLink(ctx, "node.OwnLink", c, id, "", accounts.See)
 }
@@ -186,8 +186,8 @@ type LinkStats struct {
 	Days []meta.LinkDay // in the order of time; days without clicks are left out
 }
 
-// LinkStats returns the clicks of a short link to its owner, for the days in the interval [from,
-// to]. Days are counted from 1970-01-01 in UTC.
+// LinkStats returns a short link's clicks per day, for the days in the interval [from, to]. The caller must own the
+// link. Days are counted from 1970-01-01 in UTC.
 func (s *Service) LinkStats(ctx context.Context, c accounts.Caller, id string, from, to int32) (LinkStats, error) {
 	l, err := s.OwnLink(ctx, c, id)
 	if err != nil {

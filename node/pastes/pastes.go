@@ -36,8 +36,8 @@ type NewPaste struct {
 	Reserved      func(id string) bool // reports ids that must not be used; may be nil
 }
 
-// Incoming is a paste in progress. After Begin the caller reads the content, commits
-// the paste, and always closes it.
+// Incoming is a paste that is being uploaded. The caller gets one from Begin, calls Read and then
+// Commit, and must always call Close.
 type Incoming struct {
 	s        *Service
 	caller   accounts.Caller
@@ -104,8 +104,8 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) (err error) {
 // Head returns the first 3072 bytes of the content.
 func (in *Incoming) Head() []byte { return in.received.Head }
 
-// Commit stores the paste and returns it with its delete key, which can't be shown
-// again.
+// Commit stores the paste. It returns the paste and the secret key for deleting it. Only a hash of that key is
+// stored, so it can't be shown again.
 func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string, error) {
 	s, c := in.s, in.caller
 	// The options may have changed since Begin, so they are checked again.
@@ -185,8 +185,8 @@ func (s *Service) findPaste(ctx context.Context, op, id string, allowed func(own
 	return find(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(ofPaste(p)) })
 }
 
-// OwnsPaste reports whether the caller owns the paste with this id. It reads local state, which may
-// be stale. So callers use it only to tell pastes from short links.
+// OwnsPaste reports whether the caller owns the paste with this id. It reads local state, which may be stale. So use it
+// only to decide whether an id means a paste or a short link, not for access control.
 func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 	p, found, err := s.state.Applied.Paste(id, s.state.Now())
 	return err == nil && found && ofPaste(p).ownedBy(c)
@@ -286,7 +286,7 @@ type Stats struct {
 	Blobs, Bytes  int64 // stored on this node
 }
 
-// Stats returns numbers that the node keeps up to date anyway, so a call is cheap.
+// Stats returns the numbers of pastes, links and blobs. It is cheap, because it only reads existing counters.
 func (s *Service) Stats() Stats {
 	counts, store := s.state.Applied.Counts(), s.store.Stats()
 	return Stats{Pastes: counts.Pastes, Links: counts.Links, Blobs: store.Blobs, Bytes: store.Bytes}

@@ -80,8 +80,8 @@ func retention(p meta.Paste69Settings, withKey bool, size int64) int64 {
 	return 24*daysMin + int64(more)
 }
 
-// retentionDays returns the range of retention in days. The largest pastes are kept for daysMin,
-// and the smallest for daysMax.
+// retentionDays returns the bounds of how long pastes are kept, in days. Retention shrinks with size: the smallest
+// pastes get daysMax, and the largest get daysMin.
 func retentionDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64) {
 	if withKey {
 		return p.KeyMinDays, p.KeyMaxDays

@@ -74,9 +74,9 @@ func (p owned) matches(deleteKey string) bool {
 	return subtle.ConstantTimeCompare(hash[:], p.deleteKey[:]) == 1
 }
 
-// manage checks whether the caller may manage a paste or short link. It returns nil for the right
-// delete key, and for the owner if the owner's login allows the action. Other callers get an error,
-// which is not_found if the paste is private.
+// manage returns nil if the caller may manage a paste or short link. The caller needs the right delete key,
+// or must be the owner with credentials that allow the action. Other callers get an error, which is
+// not_found if the paste is private.
 func (p owned) manage(op string, c accounts.Caller, deleteKey string, act accounts.Act) error {
 	switch {
 	case deleteKey != "" && p.matches(deleteKey):

@@ -15,14 +15,14 @@ import (
 
 // Each connection to the public port takes a file descriptor. A client that opens
 // many could take them all. The databases would then stop when they can't create
-// their next log file. This node could also not connect to the others, and without
-// them nothing is written.
+// their next log file. Writes would fail too, because this node could not connect to
+// the other nodes.
 //
-// So the public port gets only a share of the descriptors, and one address only a
-// part of that share. Further clients wait in the kernel's queue. Further connections
-// of that address are closed.
+// So the public port gets only a share of the descriptors, and each IP address only a
+// part of that share. Above the port's limit, new connections wait in the kernel's queue.
+// Above an address's limit, its new connections are closed.
 //
-// One request every two minutes is enough to keep a connection open. So when a limit is near (see
+// A client can hold a connection with just one request every two minutes. So when a limit is near (see
 // [Crowded]), connections of clients without a known key are closed after each response. That keeps
 // the remaining connections free for other clients.
 const (
@@ -87,8 +87,8 @@ func (l *limitListener) Accept() (net.Conn, error) {
 	}
 }
 
-// clientAt returns the client that a connection counts for. It returns the zero Customer
-// for proxies and for programs on this machine, which have no limit.
+// clientAt returns the client whose connection limit applies to a remote address. It returns the zero Customer for
+// proxies and for programs on this machine, which have no limit.
 func (l *limitListener) clientAt(from net.Addr) share.Customer {
 	tcp, isTCP := from.(*net.TCPAddr)
 	if !isTCP {

@@ -22,9 +22,9 @@ const (
 	streamsMax        = 100     // requests that one HTTP/2 connection may have open
 )
 
-// TakeCookies raises the server's header size limit, so that all cookies that a browser stores fit. The
-// handler must limit the other headers. Use it only for a server without TLS, whose clients are local or
-// behind a proxy that buffers headers. Direct clients could exhaust the memory by sending incomplete headers.
+// TakeCookies raises the server's header size limit, so that a browser can send all its cookies. The handler must then
+// limit the other headers itself. Use it only for a server without TLS, whose clients are local or behind a proxy that
+// buffers headers. Otherwise clients could exhaust the memory by sending large, incomplete headers.
 func TakeCookies(s *drain.Server) { s.MaxHeaderBytes = cookieBytesMax }
 
 // NewServer returns a server for an HTTP port. ctx is the context of all its requests. Errors of

@@ -130,9 +130,8 @@ func (s *Service) logQuery(op string, q Query) (apilog.Query, bool, error) {
 // keep paging while the oldest entries are deleted.
 const cursorGrace = 24 * time.Hour
 
-// wasCursor reports whether id is plausible as a cursor. Its time must be within the log's
-// retention period plus cursorGrace. It must not be in the future by more than the clock skew
-// between two nodes.
+// wasCursor reports whether id is plausible as a paging cursor, judging by its timestamp. The timestamp may be at most
+// cursorGrace older than the log's retention cutoff. It may be in the future only by the clock skew between two nodes.
 func (s *Service) wasCursor(id ulid.ULID) bool {
 	at := int64(id.Time())
 	return at >= s.oldestRequest(s.state.Applied.Now())-cursorGrace.Milliseconds() && at <= s.state.ClusterTime()+2*clock.SkewMax.Milliseconds()

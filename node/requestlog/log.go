@@ -86,8 +86,8 @@ type requestLog struct {
 	reported bool      // whether the current failure was logged
 }
 
-// openLog returns a node's log of requests. If it can't be opened, run tries again
-// later.
+// openLog opens this node's log of API requests. If that fails, it still returns a requestLog,
+// whose Run method retries later.
 func openLog(fs vfs.FS, dir string, self storage.NodeID, o apilog.Options, now func() int64, room func() error) *requestLog {
 	o.FS = fs
 	l := &requestLog{
@@ -168,7 +168,7 @@ func (l *requestLog) Run(ctx context.Context) {
 	}
 }
 
-// gather returns an entry together with those that follow within logGather. If ctx
+// gather collects a batch for one write: `first`, plus the entries that arrive within the duration logGather. If ctx
 // has ended, it does not wait and takes only what is in the queue.
 func (l *requestLog) gather(ctx context.Context, first apilog.Entry) []apilog.Entry {
 	entries := []apilog.Entry{first}
@@ -241,9 +241,9 @@ func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, us
 	})
 }
 
-// oldestRequest returns the retention cutoff at the given date, both in Unix milliseconds. Readers
-// see no entries from before the cutoff. To delete entries, callers pass the settled date, which
-// ignores brief clock jumps (see package clock). So a wrong clock deletes nothing.
+// oldestRequest returns the time before which log entries are expired, given the current date. Both are in Unix
+// milliseconds. Callers that delete entries pass a date that ignores recent clock jumps (see package clock), so that
+// a wrong clock deletes nothing.
 func (s *Service) oldestRequest(date int64) int64 {
 	return date - s.state.Settings().PasteWizard.LogRetentionDays*state.DayMillis
 }

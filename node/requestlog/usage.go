@@ -55,8 +55,8 @@ func (s *Service) AddUse(u Use) {
 	s.add(e)
 }
 
-// usageCounts counts the requests that this node has logged today, by the owner of the bins. It
-// starts at zero when the node starts.
+// usageCounts counts, for each account, how many requests to its JSON bins this node has logged today. The counts
+// start at zero when the node starts.
 type usageCounts struct {
 	mu     sync.Mutex // protects the fields below
 	day    int64
@@ -74,7 +74,7 @@ func (c *usageCounts) admit(owner string, day int64) bool {
 	return c.logged[owner] <= usageDayMax
 }
 
-// oldestUsage returns the retention cutoff for requests on bins at the given date: the first day that is kept.
+// oldestUsage returns the oldest day for which logged JSONBin requests are still kept, given the current date.
 func (s *Service) oldestUsage(date int64) int64 {
 	return apilog.DayOf(date) - s.state.Settings().JSONBin.LogRetentionDays
 }

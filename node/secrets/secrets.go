@@ -32,8 +32,8 @@ type Sealer struct {
 	keys []key
 }
 
-// Source returns the node's sealer for a kind of secrets. It returns KindUnavailable
-// (no_leader) if the node is in no cluster yet.
+// Source returns the [Sealer] that encrypts and decrypts one kind of secret on this node. It returns KindUnavailable
+// (no_leader) if the node has not joined a cluster yet.
 type Source func(kind cluster.SealInfo) (*Sealer, error)
 
 type key struct {
@@ -54,7 +54,7 @@ func New(keys []cluster.SealKey) (*Sealer, error) {
 	return s, nil
 }
 
-// AEAD returns AES-GCM with a key.
+// AEAD returns an AES-GCM cipher that uses the key k.
 func AEAD(k []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(k)
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err e
 	return nil, false, err
 }
 
-// NotOpened is the error of a secret that does not decrypt.
+// NotOpened returns the error for a secret that can't be decrypted.
 func NotOpened(why string) error {
 	return storage.E("node.open", storage.KindInternal, fmt.Errorf("%w: %s", errNotOpened, why))
 }

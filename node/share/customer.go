@@ -27,10 +27,11 @@ var networks = [...]struct {
 // subscriber chooses the remaining bits of an address.
 const customerBits = 64
 
-// Account returns the customer for the id of an account or a key, or for any other id that is not an address.
+// Account returns a Customer that is identified by an account id, an API key id, or any
+// other id that is not an IP address.
 func Account(id string) Customer { return Customer{ID: id} }
 
-// Client returns the customer at an address.
+// Client returns a Customer that is identified by its IP address. All IPv6 addresses in a /64 are one Customer.
 func Client(a netip.Addr) Customer {
 	a = a.Unmap().WithZone("")
 	if !a.Is6() {
@@ -45,9 +46,8 @@ func Client(a netip.Addr) Customer {
 
 func network(a netip.Addr, bits int) string { return netip.PrefixFrom(a, bits).Masked().String() }
 
-// Counted yields each name under which a customer's resources are counted, with a multiplier for
-// the per-customer limit. The customer's ID comes first. The IPv6 networks that contain its address
-// follow, the smallest first.
+// Counted yields the names that a customer's usage is charged to: first its ID, then its enclosing IPv6 networks from
+// smallest to largest. The limit for each name is the per-customer limit multiplied by `times`.
 func (c Customer) Counted(yield func(name string, times int64) bool) {
 	if !yield(c.ID, 1) {
 		return

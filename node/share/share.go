@@ -16,8 +16,8 @@ import (
 	"ringbin/storage"
 )
 
-// Pool is a limited amount of a resource, for example memory. Each customer, and each
-// IPv6 network around a client's address, gets at most a fixed part of it.
+// Pool shares a limited resource, for example memory, among customers. Each customer may use at most a fixed part of
+// it. Clients in the same IPv6 network also have a common limit.
 type Pool struct {
 	all         *semaphore.Weighted
 	total, each int64
@@ -36,10 +36,9 @@ func New(total, each int64) *Pool {
 	return &Pool{all: semaphore.NewWeighted(total), total: total, each: min(each, total), parts: map[string]*part{}}
 }
 
-// Take takes n units for the customer in ctx. It blocks for at most the duration `wait`. If n is
-// above the per-customer limit, it takes the customer's whole part. The node's own work is limited
-// only by the total. Take returns KindUnavailable (overloaded) if the units do not become free in
-// time.
+// Take reserves n units of the pool for the customer in ctx. If they do not become free within the duration `wait`, it
+// returns KindUnavailable (overloaded). If n exceeds the per-customer limit, Take does not fail, but uses up that whole
+// limit. Without a customer in ctx, only the pool's total size applies.
 func (p *Pool) Take(ctx context.Context, op string, n int64, wait time.Duration) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -131,10 +130,9 @@ type Counter struct {
 	open map[string]int64
 }
 
-// Enter counts one more open item for a customer, and returns false if a limit is reached. The
-// argument `each` is the limit per customer; 0 means no limit. An IPv6 network that contains the
-// customer's address may have a multiple of that, capped by `most`. The caller must call leave when
-// the item is closed.
+// Enter counts one more open resource, such as a connection, for a customer. It returns false if a limit is reached.
+// `each` is the limit per customer; 0 means no limit. The customer's IPv6 networks are limited to a multiple of `each`,
+// capped by `most`. The caller must call leave when it closes the resource.
 func (c *Counter) Enter(customer Customer, each, most int64) (leave func(), ok bool) {
 	if each == 0 {
 		return func() {}, true

@@ -21,9 +21,8 @@ type Log interface {
 	// command, the refusal is in Result.Err. The error is KindUnavailable when the command was
 	// certainly not carried out, and KindUnknown when that is not known.
 	Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error)
-	// Named adds a request id to a header, and the time after which the command is
-	// refused. A command that is proposed several times with the same id is carried out
-	// only one time.
+	// Named returns h with a new request id and a deadline, after which the command is refused. The id makes retries
+	// safe: a command that is proposed several times with the same id runs only once.
 	Named(h meta.Header) meta.Header
 }
 
@@ -31,8 +30,8 @@ type Log interface {
 type Options struct {
 	Applied *meta.FSM
 	Log     Log
-	// CatchUp returns once this node has applied all that was committed when CatchUp was called
-	// (invariant I4). The error is KindUnavailable (no_leader).
+	// CatchUp waits until this node has applied every write that was committed before the call. Reads after it are
+	// linearizable (invariant I4). Its error is KindUnavailable (no_leader).
 	CatchUp func(ctx context.Context) error
 	// Within returns once this node's state lags behind the committed log by at most the duration `age`.
 	Within func(ctx context.Context, age time.Duration) error
@@ -59,11 +58,11 @@ func New(o Options) *State {
 	return &State{Options: o, inFlight: map[requestKey]struct{}{}}
 }
 
-// Settings returns the cluster's settings that this node has applied.
+// Settings returns this node's copy of the cluster's settings.
 func (s *State) Settings() meta.Settings { return s.Applied.Settings() }
 
-// ClusterTime returns this node's date or the date of the newest log entry, whichever is
-// later, in Unix milliseconds.
+// ClusterTime returns the current time in Unix milliseconds, but never a time before that
+// of the newest applied log entry.
 func (s *State) ClusterTime() int64 { return max(s.Now(), s.Applied.Now()) }
 
 // Run executes a command on behalf of the node itself, not of a client. If the FSM refuses the
@@ -144,8 +143,8 @@ func ReadPage[T any](ctx context.Context, s *State, limit int, read func(limit i
 // DayMillis is a day in milliseconds.
 const DayMillis = 86_400_000
 
-// Second cuts a time in milliseconds to whole seconds. Clients see only whole seconds,
-// so lifetimes are counted from a whole second.
+// Second rounds a time in milliseconds down to a whole second. Lifetimes start at such a time, because
+// clients see only whole seconds.
 func Second(millis int64) int64 { return millis / 1000 * 1000 }
 
 //revive:disable:exported the aliased types are documented in package meta

@@ -22,15 +22,14 @@ type Idempotency struct {
 	Request string
 }
 
-// requestKey is an Idempotency-Key in its scope.
+// requestKey identifies a request by the hash of its Idempotency-Key header and the caller's namespace for such keys.
 type requestKey struct {
 	scope string
 	key   [32]byte
 }
 
-// Hashed returns an Idempotency-Key in the form that a command contains: hashes of the key and of
-// the request. The argument `more` is the part of the request's canonical text that is known only
-// after the body was read.
+// Hashed returns the hashes of the Idempotency-Key and of the request, which is the form that Raft commands carry. The
+// argument `more` is hashed along with i.Request. It describes what is known only after the body was read.
 func (i *Idempotency) Hashed(c Actor, more string) *meta.Idempotency {
 	if i == nil {
 		return nil
@@ -46,8 +45,8 @@ func Submit[T any](ctx context.Context, s *State, c Actor, cmd meta.Command) (T,
 	return v, err
 }
 
-// SubmitUnder is like Submit, with an Idempotency-Key unless idem is nil. The result `replayed` is
-// true if an earlier request with the same key did the work.
+// SubmitUnder is like Submit, but makes the command idempotent under the key in idem, which may be nil. The result
+// `replayed` is true if an earlier request with the same key already ran the command.
 func SubmitUnder[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *meta.Idempotency) (v T, replayed bool, err error) {
 	res, err := s.Log.Propose(ctx, meta.Header{Actor: c.Actor(), Idem: idem}, cmd)
 	if err == nil && res.Err != nil {

@@ -32,8 +32,8 @@ type Query struct {
 	// Before is an id. Only entries older than it match; zero means no bound.
 	Before ulid.ULID `cbor:"9,keyasint"`
 	Limit  int       `cbor:"10,keyasint"`
-	// Usage, if set, selects requests on bins instead, and API is the only other field that is set.
-	// Nodes of older versions ignore Usage. They find nothing, because they log no requests on bins.
+	// Usage, if set, queries the separate log of requests to JSON bins, and the filters above do not apply. Nodes of
+	// older releases ignore Usage and filter by the field API, which finds nothing: they log no such requests.
 	Usage *UsageQuery `cbor:"11,keyasint,omitempty"`
 }
 
@@ -67,7 +67,7 @@ type QueryResult struct {
 	// SearchedTo is the id down to which the node has searched, inclusive. Zero means that there
 	// are no more entries.
 	SearchedTo ulid.ULID `cbor:"2,keyasint"`
-	// Usage is the answer to Query.Usage.
+	// Usage is the result of a query for requests to JSON bins (Query.Usage). It is nil for other queries.
 	Usage *UsageResult `cbor:"3,keyasint,omitempty"`
 }
 

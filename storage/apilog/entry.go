@@ -27,7 +27,7 @@ type Entry struct {
 	Use *Use `cbor:"9,keyasint,omitempty"`
 }
 
-// Use has the parts of an [Entry] that only requests on bins have.
+// Use holds the extra fields of an [Entry] for a request to a JSON bin.
 type Use struct {
 	Bin    string `cbor:"1,keyasint"` // id of the bin
 	Method string `cbor:"2,keyasint"`
@@ -50,9 +50,9 @@ type IDs struct {
 	seq  atomic.Uint64
 }
 
-// NewIDs returns an IDs for a node. The sequence numbers begin at a random value, because the last
-// number from before a restart may be lost. They only need to be distinct within one millisecond.
-// The first one is low enough that they never overflow.
+// NewIDs returns an id generator for a node. Its sequence numbers start at a random value, because the last number from
+// before a restart may be lost. That suffices, since they need to be distinct only within one millisecond. The start
+// value is low enough that the sequence never overflows.
 func NewIDs(node storage.NodeID) *IDs {
 	i := &IDs{}
 	sum := sha256.Sum256([]byte(node))

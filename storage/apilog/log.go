@@ -98,7 +98,7 @@ func (l *Log) open(o Options) error {
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
 			DiskSlow:        log.DiskSlow,
-			// Only log it: the caller that reads the block gets the error.
+			// Only log the corruption. The call that reads the corrupt block returns an error.
 			DataCorruption: func(i pebble.DataCorruptionInfo) { log.BackgroundError(i.Details) },
 		},
 	}
@@ -137,8 +137,8 @@ func (l *Log) checkVersion() error {
 	return nil
 }
 
-// logger is the logger of the Pebble database. If the log of API requests can't be written, the
-// process must not end. The log only stops accepting entries.
+// logger is the logger that is passed to Pebble. Unlike Pebble's default, it does not end the process on a fatal error.
+// The request log only stops accepting entries.
 type logger struct {
 	storage.PebbleLog
 	l *Log

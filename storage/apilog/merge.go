@@ -17,8 +17,8 @@ type Merged struct {
 // nodes, newest first, up to a limit. To get the next page, the caller sets Query.Before to next.
 // If next is zero, there are no more entries.
 //
-// Each node has searched back only to the id in its QueryResult.SearchedTo. So Merge leaves out all entries
-// that are older than the newest such id; they appear on the next page. That way no entry is skipped. A page
+// The nodes may have searched back to different points (QueryResult.SearchedTo). The page covers only the
+// range that every node has searched, so that no entry is skipped. Older entries appear on later pages. A page
 // may be short or even empty, but the next one always continues with older entries.
 func Merge(answers []QueryResult, limit int) (page []Merged, next ulid.ULID) {
 	for i, a := range answers {

@@ -24,15 +24,15 @@ type UsageQuery struct {
 	After   ulid.ULID `cbor:"4,keyasint"`           // last entry of the page before; zero: none
 }
 
-// UsageResult is the part of a node's answer about requests on bins.
+// UsageResult is one node's answer to a [UsageQuery], which asks for logged requests to JSON bins.
 type UsageResult struct {
 	Days    []int64 `cbor:"1,keyasint,omitempty"` // ascending
 	Entries []Entry `cbor:"2,keyasint,omitempty"` // oldest first, at most LimitMax
 	More    bool    `cbor:"3,keyasint,omitempty"` // there are entries after the last one of Entries
 }
 
-// usageKey returns the key of a request on a bin: tag, day, account, a zero byte, id. So one
-// account's entries for a day form one key range, however many requests other accounts have.
+// usageKey returns the database key for a logged request to a JSON bin: tag, day, account, a zero byte, entry id. So
+// one account's entries for a day are contiguous, and can be read without scanning those of other accounts.
 func usageKey(e Entry) []byte { return append(usageOf(DayOf(e.Time()), e.Account), e.ID[:]...) }
 
 // usageOf returns the prefix of an account's keys of one day.

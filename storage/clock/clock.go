@@ -25,7 +25,8 @@ import (
 	"time"
 )
 
-// Times are the three times of a cluster at one moment.
+// Times holds the readings of a cluster's clocks at one moment, in milliseconds. Running is monotonic, Date is the
+// wall-clock time, and Settled is the wall-clock time without recent jumps.
 type Times struct {
 	Running int64
 	Date    int64 // never before Settled
@@ -33,7 +34,7 @@ type Times struct {
 	Clocks  int64 // what the clocks show; differs from Date only while they are behind Settled
 }
 
-// After returns the times ms milliseconds later if nobody sets a clock.
+// After returns t advanced by ms milliseconds, assuming that no clock jumps in that time.
 func (t Times) After(ms int64) Times {
 	return Times{Running: t.Running + ms, Date: t.Date + ms, Settled: t.Settled + ms, Clocks: t.Clocks + ms}
 }
@@ -44,33 +45,33 @@ type Stamp struct {
 	Date    int64 // what the clocks show; 0 if the voters disagree: the date then follows the running time
 }
 
-// noise is the largest clock drift that a Record ignores. So most log entries leave the Record
-// unchanged.
+// noise is the largest clock drift that is ignored. Without this tolerance, nearly every log entry would change the
+// clock offsets stored in a [Record].
 const noise = 50 // milliseconds
 
-// Record stores the offsets between the cluster's running time, date and settled date, in
-// milliseconds. In the zero value all three times are equal.
+// Record stores how far the cluster's wall-clock times are ahead of its monotonic clock (the running time), in
+// milliseconds. In the zero value all these times are equal.
 type Record struct {
 	Ahead   int64 `cbor:"1,keyasint"` // how far the clocks are ahead of the running time
 	Settled int64 `cbor:"2,keyasint"` // how far the settled date is ahead of the running time
 
-	// Low and High are the minimum and maximum of Ahead: [0] in the current proof period, [1] in
-	// the previous one. A proof period is how long a clock jump must last to be accepted. Since is
-	// the running time at which the current period began.
+	// Low and High are the minimum and maximum of the clock offset Ahead: [0] in the current period, [1] in the
+	// previous one. A period is as long as a clock jump must last to be accepted. Since is when the current period
+	// began, on the cluster's monotonic clock.
 	Since int64    `cbor:"3,keyasint"`
 	Low   [2]int64 `cbor:"4,keyasint"`
 	High  [2]int64 `cbor:"5,keyasint"`
 }
 
-// Times returns the three times at a running time.
+// Times returns the cluster's times at the moment when its monotonic clock reads `running`.
 func (r Record) Times(running int64) Times {
 	t := Times{Running: running, Settled: running + r.Settled, Clocks: running + r.Ahead}
 	t.Date = max(t.Clocks, t.Settled)
 	return t
 }
 
-// Next returns the record after a log entry with the stamp s. The argument `proof` is the proof
-// period in milliseconds: how long a clock jump must last before the settled date follows it.
+// Next returns the clock offsets, updated for a log entry with the timestamps s. The argument `proof` is how many
+// milliseconds a clock jump must last before r.Settled follows it.
 func (r Record) Next(s Stamp, proof int64) Record {
 	if passed := s.Running - r.Since; passed >= proof {
 		r.Low[1], r.High[1] = r.Low[0], r.High[0]
@@ -83,8 +84,8 @@ func (r Record) Next(s Stamp, proof int64) Record {
 		r.Ahead = ahead
 		r.Low[0], r.High[0] = min(r.Low[0], ahead), max(r.High[0], ahead)
 	}
-	// Clamp the settled offset to the range of clock offsets seen in the current and the previous
-	// period.
+	// Move r.Settled only if it is outside the range of clock offsets seen in the current and the previous period. So
+	// it follows a clock jump only after the jump has lasted a whole period.
 	r.Settled = min(max(r.Settled, min(r.Low[0], r.Low[1])), max(r.High[0], r.High[1]))
 	return r
 }
@@ -95,10 +96,12 @@ func distance(a, b int64) int64 { return max(a-b, b-a) }
 // not ready, and must not lead.
 const SkewMax = 2 * time.Second
 
-// Read returns the date that a leader writes into a log entry. That is `own`, the leader's clock,
-// if it is within SkewMax of now.Clocks. Otherwise the voters' clocks decide. The callback `voters`
-// returns how far each is ahead of `own`, for a majority including the leader, or nil if no
-// majority answers. Read returns 0 if no majority agrees that now.Clocks is wrong.
+// Read returns the date that a leader writes into a log entry. Normally that is `own`, the leader's clock. If `own`
+// differs by more than SkewMax from the expected date now.Clocks, Read returns the date that a majority of the voters'
+// clocks supports. It returns 0 if no majority agrees that now.Clocks is wrong.
+//
+// The callback `voters` returns how far each voter's clock is ahead of `own`, for a majority including the leader. It
+// returns nil if no majority answers.
 func Read(now Times, own int64, voters func() []int64) int64 {
 	off := own - now.Clocks
 	if distance(off, 0) <= SkewMax.Milliseconds() {
@@ -109,7 +112,8 @@ func Read(now Times, own int64, voters func() []int64) int64 {
 		return 0
 	}
 	slices.Sort(ahead)
-	// The date moves only as far as a majority agrees, so one wrong clock moves nothing.
+	// Use the median of the voters' clocks, so that one wrong clock can't move the date. With two middle values,
+	// move only as far as both agree.
 	lower, upper := off+ahead[(len(ahead)-1)/2], off+ahead[len(ahead)/2]
 	if move := min(max(0, lower), upper); distance(move, 0) > noise {
 		return now.Clocks + move
@@ -117,8 +121,8 @@ func Read(now Times, own int64, voters func() []int64) int64 {
 	return 0
 }
 
-// Counter counts the running time on one node between log entries. The zero value is
-// ready.
+// Counter extrapolates the cluster's monotonic clock (the running time) between log entries, using the node's own
+// monotonic clock. The zero value is ready to use.
 type Counter struct {
 	mu      sync.Mutex
 	applied int64 // the running time from which it counts
@@ -126,15 +130,17 @@ type Counter struct {
 	term    uint64
 }
 
-// slower makes a Counter run slower than its monotonic clock, by one part in 10,000. So an
-// oscillator that is fast by less than that can't push the running time ahead of real time.
+// slower makes a Counter lose one part in 10,000 against the machine's monotonic clock. So even a slightly fast
+// hardware clock can't push the cluster's time ahead of real time.
 const slower = 10_000
 
-// Now returns the running time at a moment on the monotonic clock. The argument `applied` is the running time
-// of the newest log entry that the node has applied. `term` is the term in which the node leads, or 0. A
-// follower counts from the newest entry. A leader counts from the last entry before its term; otherwise it
-// would lose the time that each of its own entries takes. A node must call Now every few seconds, because
-// counting from an entry begins only with the first call after it.
+// Now returns the cluster's monotonic time (the running time) at `moment`: a log entry's time plus the time
+// that has passed locally since. `applied` is the time of the newest applied entry. `term` is the Raft term
+// in which this node leads, or 0.
+//
+// A follower measures from the newest entry. A leader keeps measuring from the last entry before its term; otherwise
+// its clock would fall behind by the commit latency of each entry. Call Now every few seconds, because the measurement
+// starts only at the first call after an entry.
 func (c *Counter) Now(applied int64, term uint64, moment time.Time) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

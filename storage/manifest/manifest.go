@@ -117,8 +117,8 @@ func readWhole(fs vfs.FS, path string) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// intactEnd follows the chunks to the end of b. If it finds a bad chunk, it returns that chunk's
-// position and false.
+// intactEnd checks the manifest's chunks in b in order, and returns where the intact ones end. ok is false if a bad
+// chunk begins at that position.
 func intactEnd(b []byte) (at int, ok bool) {
 	for at < len(b) {
 		if left := blockBytes - at%blockBytes; left < headerBytes {

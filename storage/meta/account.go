@@ -27,8 +27,8 @@ func (t *tx) putAccount(a Account) { table.Put(t, key(tableAccounts).str(a.ID), 
 // and no balance exist for it. Only the count and total size of its uploads are stored.
 const anonymous = ""
 
-// holder returns the account to whose quota content is charged. The anonymous account has no
-// record, so for it the returned Account contains only the usage counters.
+// holder returns an account for quota accounting. Unlike t.account, it also accepts the anonymous account. That account
+// has no record, so the result then contains only its usage counters.
 func (t *tx) holder(id string) (Account, bool) {
 	if id != anonymous {
 		return t.account(id)
@@ -161,8 +161,8 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	return k
 }
 
-// keyIndex returns the value of [Key].Index for a new key: the current Raft index, or 0 below the
-// feature level LevelBuckets.
+// keyIndex returns the value of [Key].Index for a new key: the current Raft index. It returns 0 until all nodes support
+// that field (feature level LevelBuckets).
 func (t *tx) keyIndex() uint64 {
 	if t.level() < LevelBuckets {
 		return 0

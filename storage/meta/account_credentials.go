@@ -25,9 +25,9 @@ func (t *tx) creator(h Header) string {
 
 func createdBy(keyID string) keyBuilder { return key(tableKeysCreated).str(keyID) }
 
-// KeysCreatedWith returns the keys that were created with a given key, or with a login that was
-// opened with it. They can belong to any account. If a key was stolen, the list shows which other
-// keys must be revoked, too. The list includes revoked keys.
+// KeysCreatedWith returns the API keys that were created using the key keyID, directly or in a web
+// session opened with it. If that key was stolen, these keys must be revoked, too. They can belong to any
+// account, and may already be revoked.
 func (f *FSM) KeysCreatedWith(keyID string) (all []Key, err error) {
 	err = f.viewAtOnce("KeysCreatedWith", func(r table.Reader) { all = keys.Listed(r, createdBy(keyID)) })
 	return all, err
@@ -50,9 +50,9 @@ func (f *FSM) Credentials(account, cursor string, limit int, now int64) (items [
 	return page.items, page.next, err
 }
 
-// credentialPage collects one page of credentials, sorted by their positions. The
-// position of a key is its API and its id. The position of a login is the position of
-// its key, followed by the login's hash.
+// credentialPage collects one page of an account's API keys and login sessions, sorted by a byte string called
+// the position. A key's position is its API followed by its id. A session's position is that of its key
+// followed by the session's hash.
 type credentialPage struct {
 	after []byte // position after which the page begins
 	limit int
@@ -77,8 +77,8 @@ func (p *credentialPage) add(position []byte, c Credential) bool {
 	return true
 }
 
-// addKey adds the key at a position and its logins, unless the key was revoked or has
-// expired. It returns false if the page is full.
+// addKey adds an API key and its login sessions to the page, unless the key was revoked or has expired. `position` is
+// the key's sort key, which contains its id. addKey returns false if the page is full.
 func (p *credentialPage) addKey(r table.Reader, position []byte) (more bool) {
 	id := string(position[bytes.IndexByte(position, 0)+1 : len(position)-1])
 	k, ok := keys.Get(r, id)
@@ -101,9 +101,9 @@ func (p *credentialPage) addKey(r table.Reader, position []byte) (more bool) {
 	return more
 }
 
-// credentialCursor decodes a cursor of Credentials. The result `after` is the position of the last
-// credential on the previous page, and `from` is the position of that credential's key. The next
-// scan begins at that key, because it may have further logins.
+// credentialCursor decodes a paging cursor of Credentials. The result `after` is the sort position of the last API key
+// or session on the previous page. `from` is the position of the API key that this entry belongs to. The next scan
+// begins at `from`, because that key may have more sessions.
 func credentialCursor(cursor string) (after, from []byte) {
 	if cursor == "" {
 		return nil, nil

@@ -8,15 +8,16 @@ import (
 	"ringbin/storage/table"
 )
 
-// APIIdentity is the value of [Key].API for the key of an [Identity]. No API accepts such a key, and it has no
-// secret. Logins, lists of credentials and revocation treat it like any other key.
+// APIIdentity is the value of [Key].API for a placeholder key that represents an OpenID Connect
+// [Identity]. The key has no secret, and no API accepts it. It lets sessions, credential lists and
+// revocation handle an identity like any other key.
 const APIIdentity = "oidc"
 
 // identityTextMax is the size in bytes of the longest issuer or subject.
 const identityTextMax = 255
 
-// Identity connects a person at an OpenID Connect provider with an account. The record stays after its key is
-// revoked. Otherwise the person's next login would link the identity to the account again.
+// Identity links a user of an OpenID Connect provider to an account. The link is revoked by revoking its Key, but this
+// record stays. Without the record, the user's next login would simply create the link again.
 type Identity struct {
 	Issuer  string `cbor:"1,keyasint"`
 	Subject string `cbor:"2,keyasint"`
@@ -24,18 +25,19 @@ type Identity struct {
 	Key     string `cbor:"4,keyasint"` // id of the key that opens the person's logins
 }
 
-// AdmitIdentity finds the key of a person whom the provider has authenticated, and stores the person's role. Applying
-// it returns the [Key]. An unknown identity is connected with the first of these accounts:
+// AdmitIdentity is the command for a successful OpenID Connect login. It stores the user's role, and returns the [Key]
+// that represents the user. A user who is not linked to an account yet is linked to the first of these that exists:
 //
-//  1. The account of the client that sent the command. This also replaces a revoked key.
-//  2. The account that has Email, unless it has another identity of this issuer.
+//  1. The account of the logged-in client that sent the command. This also renews a link that was revoked.
+//  2. The account with the address Email. The command fails if another user of this issuer is linked to it.
 //  3. A new account, if NewAccount is set.
 type AdmitIdentity struct {
 	Issuer  string `cbor:"1,keyasint"`
 	Subject string `cbor:"2,keyasint"`
 	Admin   bool   `cbor:"3,keyasint,omitempty"` // the provider gives the role of an administrator
 
-	// The fields below are used only when this command connects the identity with an account.
+	// The fields below are used only when this command links the OpenID Connect user to an
+	// account, as at a first login.
 
 	KeyID   string   `cbor:"4,keyasint"`
 	KeyName string   `cbor:"5,keyasint"`
@@ -142,9 +144,9 @@ func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 	return k
 }
 
-// setIdentityRole grants or revokes the administrator role, for both an identity's key and its account.
-// The key's admin scope records that the provider granted the role. If the key lacks that scope,
-// nothing is revoked, so an account keeps a role that it got in another way.
+// setIdentityRole grants or revokes the administrator role as the OpenID Connect provider reports it. It updates both
+// the user's key k and the account. It revokes the role only if the provider had granted it, which the key's admin
+// scope records. So an account keeps a role that it got in another way.
 func (t *tx) setIdentityRole(k Key, admin bool) Key {
 	if !admin && !slices.Contains(k.Scopes, TokenAdmin) {
 		return k
