@@ -43,7 +43,7 @@ type Redeemed struct {
 	Account Account `cbor:"2,keyasint"`
 }
 
-// OpenKey makes a key and a new account for it, without a check of the e-mail address.
+// OpenKey creates a new account and an API key for it, without verifying the e-mail address.
 // Applying it returns a [Key].
 type OpenKey struct {
 	Account string   `cbor:"1,keyasint"`

@@ -10,8 +10,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// Entry moves AmountCents from the ledger account Debit to Credit. Entries never change. A balance
-// is the sum of its account's entries (invariant I5).
+// Entry is a double-entry ledger record: it moves AmountCents from the account Debit to the account Credit. Entries
+// never change. An account's balance is the sum of its entries (invariant I5).
 type Entry struct {
 	ID          string       `cbor:"1,keyasint"`
 	Debit       string       `cbor:"2,keyasint"`
@@ -85,9 +85,8 @@ func (t *tx) post(a *Account, e Entry) {
 	t.Add(key(tableEntriesOf).str(a.ID).u64(t.index).u64(uint64(t.ordinal)), []byte(e.ID))
 }
 
-// isDeposit reports whether an entry is a deposit. A deposit's Reference comes from the request,
-// and tableDeposits ensures that none is used twice. All other entries use their own id as the
-// Reference, which is unique already.
+// isDeposit reports whether a ledger entry is a deposit. Only deposits need the index tableDeposits to keep their
+// Reference unique, because it comes from the request. Other entries use their own id as the Reference.
 func (e Entry) isDeposit() bool { return e.Kind == kindDeposit }
 
 func depositKey(kind, reference string) []byte { return key(tableDeposits).str(kind).str(reference) }
@@ -109,8 +108,8 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 	}
 }
 
-// depositAgain answers a deposit whose reference was used before. If account and amount
-// are the same, it returns the first answer. Otherwise it refuses the deposit.
+// depositAgain handles a deposit whose payment reference (c.Reference) was used before. If account and amount are the
+// same, it returns the result of the first deposit. Otherwise it refuses the command.
 func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 	e, ok := table.Get[Entry](t, key(tableEntries).str(id))
 	damagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)

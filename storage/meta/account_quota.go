@@ -26,16 +26,16 @@ import (
 // stores that number, and exactly that number is subtracted when the record is removed. Records
 // from before LevelDates store 0, so they never make the counters wrong.
 
-// referenceBytes determines how many references a quota allows: one for each
-// referenceBytes bytes of the quota.
+// referenceBytes determines how many references (records that keep content stored) a quota allows. A quota of n bytes
+// allows n/referenceBytes references.
 const referenceBytes = 1 << 10
 
-// referencesFor returns how many references a record counts as, if its names and other
-// texts have n bytes.
+// referencesFor returns the quota cost of a metadata record with n bytes of text. Quotas measure metadata in units
+// called references: one per referenceBytes, rounded up, and at least one.
 func referencesFor(n int) int64 { return max(1, (int64(n)+referenceBytes-1)/referenceBytes) }
 
-// strangersShare limits the versions of public bins that were written without a key. They may use
-// 1/strangersShare of the owner's quota.
+// strangersShare limits what clients without an API key can add to an account's public bins. The versions that they
+// write may use 1/strangersShare of the account's quota.
 const strangersShare = 100
 
 // Usage counts an account's references, the records that keep content stored (uploads, pastes, bins
@@ -60,8 +60,8 @@ const (
 	classStrangers // a request without a key has written the content, to a public bin
 )
 
-// deletedBy identifies the account and the [Usage] in which deleted content is counted,
-// until all nodes are allowed to erase it.
+// deletedBy identifies the account, and which of its [Usage] counters, deleted content is charged to. The charge ends
+// when all nodes are allowed to erase the content.
 type deletedBy struct {
 	Account string     `cbor:"1,keyasint,omitempty"`
 	Class   usageClass `cbor:"2,keyasint,omitempty"`
@@ -91,7 +91,7 @@ func (a *Account) usage(c usageClass) *Usage {
 	return &Usage{}
 }
 
-// refer adds n references to the content cid. A negative n subtracts references.
+// refer counts n more references to the content cid, and their bytes. n may be negative.
 func (u *Usage) refer(cid storage.CID, n int64) {
 	u.References += n
 	u.Bytes += n * storedBytes(cid)
@@ -112,8 +112,8 @@ func (u Usage) plus(o Usage) Usage {
 	}
 }
 
-// countReferences adds n to an account's unpaid references (Free.References), without adding bytes.
-// A negative n subtracts.
+// countReferences charges metadata to an account's quota for unpaid storage. It adds n, which may be negative, to
+// Free.References and leaves the byte counters unchanged.
 func (t *tx) countReferences(account string, n int64) {
 	if n == 0 {
 		return
@@ -123,9 +123,9 @@ func (t *tx) countReferences(account string, n int64) {
 	t.putAccount(a)
 }
 
-// classify returns a reference's usage class before and after a change that costs `cents`. The
-// argument `held` is false for a new reference. A new reference starts in the class `first`, or in
-// classFree if `first` is not set.
+// classify returns the usage class (such as free or paid) of a reference before and after a change that costs `cents`.
+// `held` is true if the reference exists already. A new one starts in the class `first`, by default classFree. A
+// payment turns a free reference into a paid one.
 func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents int64) (was, now usageClass) {
 	switch {
 	case held:
@@ -140,9 +140,9 @@ func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents
 	return was, now
 }
 
-// endDeleted stops counting content as deleted, because the content has a reference again or all
-// nodes may erase it now. The argument `a` is nil, or an account that the caller will write
-// afterwards. If the content is counted in that account, endDeleted changes it without writing it.
+// endDeleted stops charging deleted content to an account's quota. It is called when the content is referenced again,
+// or when all nodes may erase it. `a` is nil, or an account that the caller will store later. If `a` is the charged
+// account, endDeleted updates it in memory only.
 func (t *tx) endDeleted(cid storage.CID, b *blobRecord, a *Account) {
 	by := b.Deleted
 	b.Deleted = deletedBy{}
@@ -177,9 +177,9 @@ func (t *tx) withinQuotas(a Account, size, references int64, free bool) {
 	}
 }
 
-// roomForAnswer refuses a request with an Idempotency-Key if its account has too many stored
-// responses. A quota allows one stored response per referenceBytes bytes. Old responses can't be
-// dropped to make room, because the APIs promise to keep them.
+// roomForAnswer refuses a request with an Idempotency-Key if its account has too many stored responses. A
+// quota of n bytes allows n/referenceBytes of them. Old responses can't be dropped to make room, because the
+// APIs promise to keep them.
 func (t *tx) roomForAnswer(h Header) {
 	if h.Idem == nil || t.level() < LevelDates {
 		return
@@ -197,8 +197,8 @@ func (t *tx) roomForAnswer(h Header) {
 	}
 }
 
-// countAnswer adds n, 1 or -1, to the number of responses that are stored under an account's
-// Idempotency-Keys. It returns false if the scope of the keys is not an account.
+// countAnswer adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is the id of
+// the account. countAnswer returns false if there is no such account, as for the operator's requests.
 func (t *tx) countAnswer(scope string, n int64) bool {
 	a, ok := t.holder(scope)
 	if !ok {
@@ -209,9 +209,9 @@ func (t *tx) countAnswer(scope string, n int64) bool {
 	return true
 }
 
-// forStrangers returns a copy of the account for checking the quota of a keyless update to a public
-// bin. The copy's counters of deleted content include only content from keyless updates. So these
-// updates get a separate allowance for deleted content, as large as the owner's.
+// forStrangers returns a copy of the account to use in the quota check when a client without an API key updates a
+// public bin. The copy counts only the deleted content that such clients wrote. They thus get their own allowance for
+// deleted content, as large as the owner's.
 func (a Account) forStrangers() Account {
 	a.Paid.Deleted, a.Paid.DeletedBytes = 0, 0
 	a.Free.Deleted, a.Free.DeletedBytes = a.Strangers.Deleted, a.Strangers.DeletedBytes
@@ -279,7 +279,7 @@ func (s Settings) quotaRefusal(level Level, a Account, size, references int64, f
 	return nil
 }
 
-// references returns how many references the quota allows.
+// references returns how many references (records that keep content stored) the quota allows.
 func (q quota) references() int64 { return (q.bytes + referenceBytes - 1) / referenceBytes }
 
 func (q quota) refuseBytes(size int64) *storage.Error {
@@ -350,8 +350,8 @@ func (f *FSM) CheckQuota(c Claim) error {
 	return nil
 }
 
-// holder returns an account. For the anonymous account id, the result contains only the usage
-// counters of all anonymous content.
+// holder looks up an account by id. Unlike Account, it also accepts the id `anonymous`, and then returns a pseudo
+// account that has only the usage counters of all anonymous content.
 func (f *FSM) holder(account string) (a Account, ok bool, err error) {
 	if account != anonymous {
 		return f.Account(account)

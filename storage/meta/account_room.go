@@ -8,7 +8,7 @@ type Room struct {
 	Items, UsedItems int64
 }
 
-// Rooms returns the quotas that limit an account.
+// Rooms returns each quota that limits an account, and how much of it is used.
 func (s Settings) Rooms(a Account) []Room {
 	var all []Room
 	for i, q := range s.quotas(a, true) {

@@ -20,7 +20,7 @@ const (
 	// in folders called "locks".
 	S3Append = "append"
 
-	// Keys can have the scopes below once the cluster is at the feature level LevelDates.
+	// The scopes below can be given to API keys only after the cluster has reached the feature level LevelDates.
 
 	S3Get    = "get"    // read objects
 	S3List   = "list"   // list buckets and objects
@@ -45,8 +45,8 @@ type CreateS3Key struct {
 	Scopes  []string `cbor:"6,keyasint"`
 	Days    int      `cbor:"7,keyasint,omitempty"` // 0: the key does not expire
 	Buckets []string `cbor:"8,keyasint,omitempty"` // see [Key].Buckets
-	// Chosen means that a person chose the id or the secret. Nodes of older versions can't use such
-	// keys. Hash then covers both id and secret, so that several keys can have the same secret.
+	// Chosen is true if a person chose the key's id or secret, instead of having it generated. Hash then covers both id
+	// and secret, so that several keys can share a secret. Nodes of older versions can't use such keys.
 	Chosen bool `cbor:"9,keyasint,omitempty"`
 }
 

@@ -62,7 +62,7 @@ type RevokeToken struct {
 
 func tokenKey(number int64) []byte { return key(tableTokens).u64(uint64(number)) }
 
-// checkToken refuses fields that no token can have.
+// checkToken refuses the command if the token's name, scopes or rate limit are invalid.
 func (k Key) checkToken() {
 	invalidIf(k.Name == "" || len(k.Name) > tokenNameMax, "name", "1 to 256 bytes")
 	invalidIf(len(k.Scopes) == 0, "scopes", "one or more")
@@ -123,10 +123,9 @@ func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
 // scope, its account also gets the role. That is safe, because only the operator and administrators
 // can grant the scope. Taking the role away disables the scope in all tokens of the account.
 
-// administers refuses a command on tokens if its sender is no longer an administrator.
-// The proposing node has checked the role, but its state can be older than the entry
-// that took the role away. Without this second check, a former administrator could use
-// that moment to create a token that gives the role back.
+// administers refuses a command that manages tokens if its sender is no longer an administrator. The node that proposed
+// the command has checked this too, but perhaps against stale state. Without this second check, a user who has just
+// lost the role could create a token that gives it back.
 func (t *tx) administers(h Header) {
 	if h.Actor == (Actor{}) || t.level() < LevelBuckets {
 		return
@@ -146,10 +145,9 @@ func (t *tx) giveRole(account string) {
 	t.putAccount(a)
 }
 
-// giveRoles gives the role of an administrator to all accounts that have a token with
-// the scope admin. Before LevelBuckets those tokens worked without the role, and they
-// must go on working. giveRoles reads all tokens, but it runs only once: when the
-// cluster reaches LevelBuckets.
+// giveRoles makes every account that has a token with the scope "admin" an administrator. Below the feature level
+// LevelBuckets such tokens worked without that role, and they must keep working. giveRoles reads all tokens, but runs
+// only once: when the cluster reaches that level.
 func (t *tx) giveRoles() {
 	accounts := map[string]bool{}
 	r := t

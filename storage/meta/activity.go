@@ -54,23 +54,23 @@ const (
 	conditionsMax   = 1000
 )
 
-// RecordActivity records that a node has finished a backup, or that the operator has logged in there. Applying it
-// returns nothing.
+// RecordActivity adds an entry to the cluster's event log: a node has finished a backup, or the operator has logged in
+// on a node. Applying it returns nothing.
 type RecordActivity struct {
 	Kind string         `cbor:"1,keyasint"` // ActivityBackup or ActivityLogin
 	Node storage.NodeID `cbor:"2,keyasint"`
-	// Who names the person behind a login through a provider. It becomes the Text of the entry.
+	// Who is the user who logged in through OpenID Connect, if any. It becomes the Text of the event log entry.
 	Who string `cbor:"7,keyasint,omitempty"`
 }
 
-// ObserveCluster reports the current leader and all problems that it sees. Apply logs an event for
-// each difference from the last report. Applying it returns nothing.
+// ObserveCluster is the leader's report of its own id and of the health problems that it sees. Apply adds an entry to
+// the event log for each difference from the previous report. Applying it returns nothing.
 type ObserveCluster struct {
 	Leader     storage.NodeID `cbor:"1,keyasint"`
 	Conditions []Condition    `cbor:"2,keyasint,omitempty"`
 }
 
-// Condition is something that is wrong in the cluster for some time.
+// Condition is an ongoing health problem of the cluster, such as a member that does not answer.
 type Condition struct {
 	Code  string         `cbor:"1,keyasint"`           // code of the health problem
 	Node  storage.NodeID `cbor:"2,keyasint,omitempty"` // the member that does not answer; empty: it is about the cluster
@@ -85,7 +85,7 @@ type Observed struct {
 	Conditions []Condition    `cbor:"3,keyasint,omitempty"`
 }
 
-// Backup is the last backup of the cluster.
+// Backup records when, and through which node, the cluster was last backed up.
 type Backup struct {
 	Date int64  `cbor:"1,keyasint"` // 0: there was none since [Observed].Since
 	Node string `cbor:"2,keyasint"` // name of the member through which it was made

@@ -19,8 +19,7 @@ type Bin struct {
 	Versions   int64       `cbor:"7,keyasint,omitempty"` // number of versions after the base; they are numbered from 1
 	Created    int64       `cbor:"8,keyasint"`
 	Base       storage.CID `cbor:"9,keyasint"`
-	// BaseTaken means that the operator took the base down, and that its bytes are
-	// erased.
+	// BaseTaken is true if the operator took down the bin's initial content (Base), and its bytes are erased.
 	BaseTaken bool `cbor:"10,keyasint,omitempty"`
 	// Clearings counts how many times all versions were deleted in one step. Versions from before
 	// the last such deletion no longer belong to the bin, even if their records are not removed
@@ -38,7 +37,7 @@ type Match struct {
 	Revisions []uint64 `cbor:"2,keyasint,omitempty"` // at most [MatchMax]
 }
 
-// MatchMax is the largest number of revisions in one Match.
+// MatchMax is the largest number of revisions that an If-Match condition ([Match]) may list.
 const MatchMax = 1000
 
 // CreateBin makes a bin, if the receipts from storage nodes prove that enough of them
@@ -205,8 +204,8 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	if c.Keyless && t.level() >= LevelDates {
 		class = classStrangers
 		if versioned && !t.cache.settings.roomForStrangers(a, c.CID) {
-			// The share for keyless versions is full. Overwrite the latest content if it was also
-			// written without a key, but never what the owner wrote.
+			// Versions written without an API key have used up their share of the quota. Overwrite the latest content
+			// instead of adding a version, but only if it was also written without a key.
 			replaces := t.byStrangers(b)
 			versioned = !replaces
 		}

@@ -38,15 +38,15 @@ const (
 // RequestsMax is the largest number of requests that one ReserveRequests can reserve.
 const RequestsMax = 1_000_000_000
 
-// binAccount contains what only the JSONBin API needs to know about an account, in
-// addition to its [Account].
+// binAccount is the per-account state of the JSONBin API. It is stored separately from the [Account].
 type binAccount struct {
 	Created     int64 `cbor:"1,keyasint"` // time in the newest id, so that the next id gets a later one
 	Bins        int64 `cbor:"2,keyasint,omitempty"`
 	Collections int64 `cbor:"3,keyasint,omitempty"`
 	SchemaDocs  int64 `cbor:"4,keyasint,omitempty"`
 
-	// Leaving has the ids of deleted collections whose bins are still indexed under them.
+	// Leaving lists the ids of deleted collections whose bins have not all been moved out of
+	// the collection's index yet.
 	Leaving []string `cbor:"5,keyasint,omitempty"`
 
 	Month    int64 `cbor:"6,keyasint,omitempty"` // beginning of the month to which Requests applies

@@ -40,8 +40,8 @@ type DeleteCollection struct {
 	ID      string `cbor:"2,keyasint"`
 }
 
-// AttachSchema attaches a schema doc to a collection, in place of the former one.
-// Without a SchemaDoc it detaches the former one. Applying it returns an [Attached].
+// AttachSchema attaches a JSON Schema to a collection, replacing any previous one. If SchemaDoc is empty, it detaches
+// the current schema. Applying it returns an [Attached].
 type AttachSchema struct {
 	Account    string `cbor:"1,keyasint"`
 	Collection string `cbor:"2,keyasint"`
@@ -136,7 +136,7 @@ func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
 	return n
 }
 
-// leavingID identifies a deleted collection that still has bins listed under it.
+// leavingID returns the id of the scheduled job that moves the bins out of a deleted collection.
 func leavingID(account, collection string) []byte {
 	return keyBuilder(nil).str(account).raw([]byte(collection))
 }
@@ -192,8 +192,8 @@ func (f *FSM) CollectionsOf(account string) (all []Collection, err error) {
 	return all, err
 }
 
-// leaving checks a scheduled job that moves the bins out of a deleted collection. It reports
-// whether that collection is listed in its account's binAccount.Leaving.
+// leaving reports whether a scheduled job that moves the bins out of a deleted collection is valid. The collection must
+// be listed in its account's binAccount.Leaving.
 func (c *check) leaving(id []byte) bool {
 	account, collection, _ := strings.Cut(string(id), "\x00")
 	a, _ := table.Get[binAccount](c.r, binAccountKey(account))

@@ -10,10 +10,9 @@ import (
 	"ringbin/storage/table"
 )
 
-// heldContent is content of the JSONBin API or the S3 API: the base of a bin, one of its
-// versions, a schema doc, an object, or a part of an upload. That record is its holder. A
-// reference keeps the bytes stored until the holder is removed, or the operator takes the
-// content down for good.
+// heldContent describes stored content together with its holder, the record that uses it. The holder is a JSONBin
+// record (a bin, a bin version or a schema) or an S3 record (an object or an upload part). The holder's reference keeps
+// the bytes stored until the holder is removed, or the operator takes the content down permanently.
 type heldContent struct {
 	kind    byte // refBin or refObject
 	holder  string
@@ -23,8 +22,8 @@ type heldContent struct {
 	class   usageClass // the quota counters for a new reference; classNone means classFree here
 }
 
-// Kinds of records that hold a reference of the kind refBin. A holder's name is one of these bytes,
-// followed by an id.
+// Kinds of JSONBin records that can refer to content: a bin, a bin version or a schema. A reference names its record
+// (refID.holder) by one of these bytes, followed by the record's id.
 const (
 	holderBase    = 'b'
 	holderVersion = 'v'
@@ -77,9 +76,9 @@ func (t *tx) roomFor(a Account, cid storage.CID, old *heldContent) {
 	t.withinQuota(a, cid, true, new(old.ref()))
 }
 
-// putContent writes the reference to the new content h, and removes the reference to `old`, which
-// may be nil. The argument b is the record of the new CID, and `known` is false if that record does
-// not exist yet. The caller has checked that the content is allowed.
+// putContent adds a reference to the content h, and removes the reference to the replaced content `old`, if
+// not nil. b is the blob record of h's CID; `known` is false if that record is not stored yet. The caller
+// must have validated the content.
 func (t *tx) putContent(h heldContent, b blobRecord, known bool, old *heldContent) {
 	if old != nil && old.holder == h.holder && old.cid == h.cid && old.taken == h.taken {
 		return // the holder has this content already
@@ -93,7 +92,7 @@ func (t *tx) putContent(h heldContent, b blobRecord, known bool, old *heldConten
 	}
 }
 
-// dropContent removes the reference to content that its holder no longer has.
+// dropContent removes the reference that keeps the content h stored, unless a takedown has already removed it.
 func (t *tx) dropContent(h heldContent) {
 	if !h.taken {
 		t.dropRef(h.ref(), h.record())
@@ -125,8 +124,8 @@ func change[T any](t *tx, k []byte, by func(*T)) {
 	table.Put(t, k, v)
 }
 
-// contentOf returns the content of the bin, version or schema doc that this holder name
-// identifies.
+// contentOf returns the content of a bin, bin version or schema. `holder` names that record: one byte for its
+// kind, followed by its id.
 func contentOf(r table.Reader, holder string) (h heldContent, found bool) {
 	if holder == "" {
 		return h, false
@@ -145,8 +144,8 @@ func contentOf(r table.Reader, holder string) (h heldContent, found bool) {
 	return h, false
 }
 
-// referenceOf reports a problem if the reference to some content is missing. Content that the
-// operator took down has none.
+// referenceOf reports a problem if the reference that keeps the content h stored is missing. It skips content that the
+// operator took down, whose reference was removed.
 func (c *check) referenceOf(h heldContent) {
 	if !h.taken {
 		c.mustRef(h.ref(), new(h.record()), "the reference of %q to %s", h.holder, h.cid)

@@ -9,7 +9,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// BinList selects a part of an account's bins.
+// BinList is a request for one page of an account's bins.
 type BinList struct {
 	Account    string
 	Collection string // empty: the bins that are in no collection
@@ -51,9 +51,9 @@ func binsAt(r table.Reader, l BinList) (bins []Bin) {
 // idTimeDigits is how many hexadecimal digits of an id are the time of its creation.
 const idTimeDigits = 12
 
-// checkAfter refuses l.After if it can't be the id of one of the account's bins. The bin may be
-// deleted by now, so the check uses the time at the start of the id. That time must lie between the
-// account's creation and its newest id, unless the account has imported ids.
+// checkAfter refuses the paging cursor l.After if it can't be the id of one of the account's bins. That bin may have
+// been deleted, so the check uses the timestamp with which every id begins. The timestamp must lie between the creation
+// of the account and that of its newest record, unless the account has imported records.
 func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	if l.After == "" {
 		return
@@ -134,8 +134,7 @@ func (l *idList) advance() {
 	}
 }
 
-// stand reads the id of the iterator's present row. ok is false if the iterator is at
-// its end.
+// stand updates l.ok and l.id after the iterator has moved. ok is false if the iterator is exhausted.
 func (l *idList) stand(ok bool) {
 	if l.ok = ok; ok {
 		k := l.it.Key()

@@ -34,8 +34,8 @@ type BinVersion struct {
 // it has no versions.
 const Latest int64 = -1
 
-// versionID identifies a version by its bin, the value of [Bin].Clearings when it was
-// made, and its number.
+// versionID identifies a version of a bin. Version numbers restart when all versions are deleted, so the id includes
+// how often that had happened before ([Bin].Clearings).
 type versionID struct {
 	bin      string
 	clearing uint64
@@ -75,8 +75,8 @@ func (b Bin) contentAt(r table.Reader, n int64) heldContent {
 	return b.versionContent(n, rec)
 }
 
-// content returns the content of version n of a bin, or nil if isNew is true, because a
-// new version has none yet.
+// content returns the existing content of version n of a bin. It returns nil if isNew is true, which means that version
+// n is only now being created.
 func (t *tx) content(b Bin, n int64, isNew bool) *heldContent {
 	if isNew {
 		return nil
@@ -84,10 +84,9 @@ func (t *tx) content(b Bin, n int64, isNew bool) *heldContent {
 	return new(b.contentAt(t, n))
 }
 
-// setContent gives version n of a bin new content. Version 0 is the base, which is part of b; the
-// caller must then write b. The argument `content` is the record of the new CID, and `known` is
-// false if that record does not exist yet. `old` is the replaced content, or nil. `class` is the
-// usage class of the new reference.
+// setContent sets the content of version n of a bin to cid. Version 0 is stored in b itself, so the caller must then
+// store b. `content` is the blob record of cid, and `known` is false if that record is not stored yet. `old` is the
+// replaced content, or nil. `class` selects the quota counters that the new content is charged to.
 //
 //nolint:revive // the parts of one decision; a struct of them would have no other use
 func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usageClass, content blobRecord, known bool, old *heldContent) {
@@ -102,8 +101,8 @@ func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usag
 	t.putContent(h, content, known, old)
 }
 
-// byStrangers reports whether the latest content of a bin was written without a key. That is
-// recorded only from the feature level LevelDates on.
+// byStrangers reports whether the latest content of a bin was written without an API key. It returns false for content
+// written before the cluster reached the feature level LevelDates.
 func (t *tx) byStrangers(b Bin) bool {
 	latest := t.content(b, b.Versions, false)
 	r, _ := t.reference(latest.ref())
@@ -148,8 +147,8 @@ func (t *tx) leaveVersions(b Bin) {
 	t.setEnd(t.now.Settled, endOfVersions, clearedID(b.ID, b.Clearings))
 }
 
-// clearedID identifies the versions of a bin that were deleted together, for the
-// schedule in tableDue.
+// clearedID returns the id of the scheduled job (a row of tableDue) that removes a bin's deleted versions. `clearing`
+// is the value that Bin.Clearings had when those versions were created.
 func clearedID(bin string, clearing uint64) []byte { return keyBuilder(nil).str(bin).u64(clearing) }
 
 func splitClearedID(id []byte) (bin string, clearing uint64) {
@@ -253,8 +252,8 @@ func (c *check) versions() {
 	})
 }
 
-// cleared checks a scheduled removal of bin versions. It reports whether the bin was deleted, or
-// these versions were cleared from it.
+// cleared reports whether a scheduled job that removes bin versions is valid. Either the bin was deleted, or a
+// ClearVersions command has deleted these versions.
 func (c *check) cleared(id []byte) bool {
 	bin, clearing := splitClearedID(id)
 	b, ok := bins.Get(c.r, bin)

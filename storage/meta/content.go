@@ -16,9 +16,9 @@ func (t *tx) upload(cid storage.CID, account string) (refRecord, bool) {
 // seconds. API answers show no milliseconds.
 func (t *tx) wholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
 
-// uploadTime returns the Uploaded time of a new upload. The millisecond part is a sequence number
-// for the account's uploads within that second, so that lists keep their order. Uploads share a
-// time only if there are more than 1000 in one second.
+// uploadTime returns the timestamp for a new upload, in Unix milliseconds. Only its seconds are real time. The
+// milliseconds count the account's uploads within that second, so that lists keep their order. Two uploads get the same
+// timestamp only if there are more than 1000 in one second.
 func (t *tx) uploadTime(a Account) int64 {
 	now := t.wholeSeconds()
 	if t.level() < LevelBuckets || a.LastUpload < now {

@@ -8,18 +8,17 @@ import (
 	"ringbin/storage/table"
 )
 
-// Content is deleted in three steps. They change its record, a blobRecord, as follows.
-// The grace is the setting [Settings].DeletionGraceSeconds. A Condemn command allows
-// all nodes to erase their copies.
+// Content is deleted in three steps, each of which changes its blobRecord:
 //
-//	last reference gone, or taken down  Unreferenced is set; the record waits in tableUnreferenced
-//	Condemn, after the grace            Condemned is the log index, CondemnedAt the time; the record
-//	                                    waits in tableCondemned; nodes erase their copies
-//	DropCondemned, two graces later     the record is dropped, and singleFloor rises to its index
+//   1. The content loses its last reference, or the operator takes it down. The field Unreferenced is set,
+//      and the record is queued in tableUnreferenced.
+//   2. After a grace period ([Settings].DeletionGraceSeconds), a Condemn command allows all nodes to erase their
+//      copies. Its log index and time go into Condemned and CondemnedAt, and the record is queued in tableCondemned.
+//   3. After two more grace periods, a DropCondemned command removes the record. The Condemn's log index is kept
+//      in singleFloor, one maximum for all removed records.
 //
-// If the content gets a new reference at any point, it is no longer deleted. The
-// reference needs new copies: nodes must have confirmed them after the last Condemn.
-// The record of content that was taken down is never dropped.
+// A new reference cancels the deletion at any step. It is accepted only with copies that nodes have confirmed after the
+// last Condemn. The record of content that was taken down is never removed.
 
 // Limits of the commands Condemn and DropCondemned.
 const (
@@ -35,22 +34,21 @@ func (s Settings) graceMillis() int64 { return s.DeletionGraceSeconds * 1000 }
 // a node's confirmation that it has stored a copy.
 func (s Settings) receiptMillis() int64 { return min(receiptMaxAge, s.graceMillis()/2) }
 
-// UnclaimedMillis returns how long a node keeps a blob that nothing references, counted from the last
-// receipt that it issued for it. A receipt proves that the node has a copy, and a new reference needs an
-// unexpired one. The time is 4/3 of a receipt's lifetime, so a slow upload can renew its receipts in time.
+// UnclaimedMillis returns how long a node keeps an unreferenced blob after it last issued a receipt for it. A receipt
+// proves that the node has a copy, and an upload needs unexpired receipts to commit. The blob outlives its receipt by a
+// third, so that a slow upload has time to renew the receipt.
 func (s Settings) UnclaimedMillis() int64 { return s.receiptMillis() * 4 / 3 }
 
-// condemnedMillis returns how long the record of content is kept after a Condemn command has allowed its
-// erasure. A node that was offline for a shorter time still finds in the record that it may erase its copy.
-// The time exceeds the deletion grace plus a receipt's lifetime. So all receipts from before the Condemn have
-// expired when the record is dropped, and raising singleFloor refuses no valid one.
+// condemnedMillis returns how long a blob's record is kept after a Condemn command has allowed nodes to erase the blob.
+// A node that comes back online within this time learns from the record that it may erase its copy. The period is also
+// long enough for all receipts (confirmations of a stored copy) from before the Condemn to expire. So refusing all
+// receipts that old, as Apply does once the record is dropped, refuses no valid one.
 func (s Settings) condemnedMillis() int64 { return 2 * s.graceMillis() }
 
-// receiptsSince returns the running time before which receipts (confirmations of a stored copy) are
-// invalid. That is one receipt lifetime ago, or the last change of the deletion grace setting if
-// that is later. The setting decides when nodes erase unreferenced copies; see UnclaimedMillis. A
-// lagging node might still use its old value, and so might have erased a copy that it confirmed
-// before the change.
+// receiptsSince returns the earliest issue time of a receipt (a node's confirmation of a stored copy) that is still
+// valid, on the cluster's monotonic clock. Receipts expire with age, and also whenever DeletionGraceSeconds changes.
+// That setting decides when nodes erase unreferenced copies (see UnclaimedMillis). A lagging node might still use the
+// old value, and so might already have erased a copy that it confirmed before the change.
 func (t *tx) receiptsSince() int64 {
 	return max(t.now.Running-t.cache.settings.receiptMillis(), t.cache.graceSince)
 }
@@ -199,10 +197,10 @@ func (t *tx) removeFromHolder(id refID) {
 	}
 }
 
-// dropCondemned removes the records of content that a Condemn command marked for erasure at least
-// condemnedMillis ago. Each record held that command's log index, so that older receipts (confirmations of a
-// stored copy) were refused. To keep refusing them, dropCondemned stores the highest such index in
-// singleFloor. Receipts from before that index are then refused for all content.
+// dropCondemned removes the records of blobs that a Condemn command marked for erasure at least condemnedMillis ago.
+// Apply used each record to refuse receipts (confirmations of a stored copy) issued before that Condemn. Such receipts
+// must still be refused, so the highest log index of these Condemn commands is kept in singleFloor. From then on, Apply
+// refuses receipts older than that index for every blob.
 func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	limit := min(max(c.Limit, 1), dropCondemnedMax)
 	cids, more := due(t, tableCondemned, t.now.Running-t.cache.settings.condemnedMillis(), limit)
@@ -222,8 +220,8 @@ func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	return DropResult{Dropped: len(cids), More: more}
 }
 
-// CondemnDue returns up to limit CIDs whose deletion grace period is over at `now`, the cluster's
-// running time in Unix milliseconds. The leader passes them to a Condemn command.
+// CondemnDue returns up to limit CIDs of deleted content whose grace period is over. The leader passes them to a
+// Condemn command, which lets nodes erase the content. `now` is the cluster's monotonic time in Unix milliseconds.
 func (f *FSM) CondemnDue(now int64, limit int) (cids []storage.CID, err error) {
 	until := now - f.Settings().graceMillis()
 	err = f.view("CondemnDue", func(r table.Reader) {
@@ -232,7 +230,8 @@ func (f *FSM) CondemnDue(now int64, limit int) (cids []storage.CID, err error) {
 	return cids, err
 }
 
-// DropDue reports whether DropCondemned would drop a record at `now`, the cluster's running time in Unix milliseconds.
+// DropDue reports whether any record of erased content is old enough for a DropCondemned command to remove it. `now` is
+// the cluster's monotonic time in Unix milliseconds.
 func (f *FSM) DropDue(now int64) (found bool, err error) {
 	until := now - f.Settings().condemnedMillis()
 	err = f.view("DropDue", func(r table.Reader) {
@@ -242,12 +241,11 @@ func (f *FSM) DropDue(now int64) (found bool, err error) {
 	return found, err
 }
 
-// Standings returns, for each of this node's copies, the facts that decide whether it
-// may be erased. cids must be sorted, so that one pass over the table of content is
-// enough.
+// Standings returns, for each CID, the facts that decide whether the node `self` may erase its copy. cids must be
+// sorted, so that one pass over tableBlobs is enough.
 func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Standing, error) {
-	// Read the time and the placement rings first. The blob records may be newer than those, but
-	// must not be older, or a copy that is needed again could be erased.
+	// Load the time and the placement rings before reading the blob records. If the records were older than the time
+	// and the rings, a copy that is needed again could be erased.
 	s := f.state.Load()
 	all := make([]storage.Standing, len(cids))
 	err := f.view("Standings", func(r table.Reader) {
@@ -263,8 +261,8 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 	return all, err
 }
 
-// standing returns the facts about this node's copy that depend on the clock, the
-// settings and the rings. [blobRecord.stand] adds the facts from the content's record.
+// standing collects the facts that decide whether the node `self` may erase its copy of cid. It fills in those that
+// come from the clock, the settings and the placement rings; [blobRecord.stand] adds the rest.
 func (s *state) standing(self storage.NodeID, cid storage.CID) storage.Standing {
 	st := storage.Standing{Now: s.now.Running, Grace: s.settings.graceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epochTime}
 	if s.ring == nil {
@@ -278,12 +276,13 @@ func (s *state) standing(self storage.NodeID, cid storage.CID) storage.Standing 
 	return st
 }
 
-// stand adds the facts from the content's record to st.
+// stand copies into st whether the blob is referenced, waiting for erasure, or already marked for erasure.
 func (b blobRecord) stand(st *storage.Standing) {
 	st.Referenced, st.Waiting, st.Condemned = b.References > 0, b.Unreferenced != 0, b.Condemned
 }
 
-// queued checks each row of tableUnreferenced or tableCondemned against its record.
+// queued checks one of the queues of deleted content, tableUnreferenced or tableCondemned. Each queued blob must have a
+// record, with the same time as in the queue.
 func queued(r table.Reader, letter byte) {
 	table.Scan(r, []byte{letter}, func(k, _ []byte) bool {
 		cid := splitQueueKey(k)

@@ -9,13 +9,13 @@ import (
 	"ringbin/storage/table"
 )
 
-// An account may give filenames to its uploads, from LevelDates on. A filename belongs to the
-// account and leads to one upload. An upload may have any number of them, because a folder may
-// contain equal files. So one command can't remove them all.
+// From the feature level LevelDates on, an account can give filenames to its uploads. Within the account, a filename
+// resolves to one upload. An upload can have any number of filenames, because a folder may contain identical files.
+// There may be too many to remove in one command.
 //
-// The filenames of an upload therefore form a set, whose number is stored in the upload's
-// reference. When the reference is removed, the filenames stop resolving at once, and sweeps remove
-// their rows. A later upload of the same content gets a new set.
+// The filenames of an upload therefore form a numbered set, and the upload's record stores only that number. When the
+// upload is removed, its filenames stop resolving at once, and later [Sweep] commands remove their rows. A later upload
+// of the same content gets a new set.
 
 // FilenameMax is the length of the longest filename in bytes.
 const FilenameMax = 1024
@@ -42,12 +42,13 @@ func filenameKey(account, name string) []byte { return key(tableFilenames).str(a
 
 func filenameSet(set uint64) keyBuilder { return key(tableFilenameSets).u64(set) }
 
-// endedSet returns the id under which tableDue schedules the removal of a deleted upload's set of filenames.
+// endedSet returns the id of the scheduled job (a row of tableDue) that removes the filenames of a deleted upload.
 func endedSet(set uint64, account string) []byte {
 	return keyBuilder(nil).u64(set).raw([]byte(account))
 }
 
-// filenamesIn returns the first filenames of a set in byte order.
+// filenamesIn returns up to limit filenames of one upload, sorted bytewise. `set` is the number under which the
+// upload's filenames are indexed, or 0 if it has none.
 func filenamesIn(r table.Reader, set uint64, limit int) (names []string) {
 	if set == 0 {
 		return nil
@@ -69,11 +70,12 @@ func levelOfFilename(name string) Level {
 	return LevelReleased
 }
 
-// admitFilename checks the filename of an upload and returns its record. `set` is the number of the
-// upload's set of filenames, or 0 if it has none yet. `held` is false if the upload adds a reference.
+// admitFilename validates c.Filename, checks the quota, and returns the record to store for the filename. `set`
+// is the number under which the upload's filenames are indexed, or 0 if it has none yet. `held` is true if the
+// account has this upload already.
 //
-// A filename is stored in two database keys, so its bytes count twice towards the quota. The first
-// filename of an upload costs one reference less: it shares the upload's own, as an S3 object's name does.
+// A filename is stored in two database keys, so its bytes count twice towards the quota. As with an S3 object's name,
+// the upload's own cost covers one quota unit (a reference) of its first filename.
 func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) filenameRecord {
 	invalidIf(c.Account == anonymous || !ValidFilename(c.Filename), "filename", "a relative path")
 	invalidIf(strings.HasSuffix(c.Filename, "/") && c.CID.Size() > 0, "filename", "ends with a slash only if the content is empty")
@@ -96,9 +98,9 @@ func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) fil
 	return f
 }
 
-// giveFilename writes a filename that admitFilename has checked. `first` is true if it is the upload's
-// first filename, which begins a new set. If another upload had the filename, that upload loses it but
-// stays stored, and giveFilename returns its CID.
+// giveFilename stores a filename that admitFilename has validated. `first` is true if the upload had no filename
+// before. If the filename belonged to another upload, giveFilename returns that upload's CID. That upload loses the
+// filename but stays stored.
 func (t *tx) giveFilename(account, name string, f filenameRecord, first bool) (former *storage.CID) {
 	if old, taken := table.Get[filenameRecord](t, filenameKey(account, name)); taken {
 		if old == f {
@@ -162,15 +164,15 @@ func (t *tx) endFilenames(row, id []byte, limit int) int {
 	return len(names) + 1
 }
 
-// upload returns the upload that a filename leads to at the time now.
+// upload returns the upload that a filename resolves to. It returns false if that upload was deleted, or has
+// expired at the time `now`.
 func (f filenameRecord) upload(r table.Reader, account string, now int64) (Reference, bool) {
 	ref, set, live := uploadAt(r, account, f.CID, now)
 	return ref, live && set == f.Set
 }
 
-// Files lists an account's uploads that have not expired, once for each of their filenames that
-// begins with prefix. It sorts them by filename. cursor is what the call for the previous page
-// returned as next, or "" for the first page.
+// Files lists an account's filenames that begin with prefix, in sorted order, each with its upload. It skips expired
+// uploads. cursor is the `next` result of the previous call, or "" for the first page.
 func (f *FSM) Files(account, prefix, cursor string, limit int, now int64) (page []Reference, next string, err error) {
 	err = f.view("Files", func(r table.Reader) {
 		all := key(tableFilenames).str(account)
@@ -193,7 +195,7 @@ func splitFilenameKey(k []byte) (account, name string) {
 	return parts[0], parts[1]
 }
 
-// filenames adds the quota cost of each filename, which is measured in references, to its account's usage.
+// filenames adds the quota cost of each stored filename to the usage that the audit recomputes for its account.
 func (a *audit) filenames(r table.Reader) {
 	table.Scan(r, []byte{tableFilenames}, func(k, v []byte) bool {
 		account, _ := splitFilenameKey(k)

@@ -5,14 +5,13 @@ import (
 	"ringbin/storage/table"
 )
 
-// Most content is used by only one upload, paste, bin or note, and so has only one
-// reference. That reference is stored in the record of the content, which saves a row
-// in tableRefs and in its indexes. When content gets a second reference, both are
-// stored in tableRefs, with index rows by content. References then stay there until the
-// content has none left. So if a record contains the only reference, its References is
-// 1, and the content has no rows in tableRefs and in those indexes.
+// Most content is used by only one upload, paste, bin or note, and so has only one reference. As an optimization, that
+// reference is stored inline in the content's blobRecord, which saves a row in tableRefs and in its indexes. When a
+// second reference is added, both move to tableRefs. References then stay there until the content has none left. So a
+// blobRecord with an inline reference always has References == 1, and no rows in tableRefs or its indexes.
 
-// onlyRef is a content's only reference, stored in the content's record without the CID. Kind 0 means none.
+// onlyRef is a reference that is stored inline in a blobRecord, because the blob has no other. Kind is 0 if
+// there is no inline reference.
 type onlyRef struct {
 	Kind   byte      `cbor:"1,keyasint"`
 	Holder string    `cbor:"2,keyasint,omitempty"`
@@ -23,8 +22,8 @@ func (o onlyRef) id(cid storage.CID) refID { return refID{cid: cid, kind: o.Kind
 
 func (o onlyRef) is(id refID) bool { return o.Kind == id.kind && o.Holder == id.holder }
 
-// reference returns the reference `id` to this record's content. A content's only reference is stored
-// in the record itself; otherwise it is read from tableRefs.
+// reference looks up one of the references to the blob b. It is stored either inline in b.Only, if the blob has had
+// no other, or in tableRefs.
 func (b blobRecord) reference(r table.Reader, id refID) (refRecord, bool) {
 	switch {
 	case b.Only.is(id):
@@ -35,8 +34,8 @@ func (b blobRecord) reference(r table.Reader, id refID) (refRecord, bool) {
 	return table.Get[refRecord](r, id.key())
 }
 
-// placeRef stores a reference in the record of its content or in tableRefs. old
-// is the reference that it replaces, or nil.
+// placeRef stores a reference to the blob b: inline in b.Only if the blob has no other, and otherwise in tableRefs.
+// `old` is the reference's previous value, or nil if it is new.
 func (t *tx) placeRef(b *blobRecord, id refID, r refRecord, old *refRecord) {
 	if old == nil && b.References == 0 || b.Only.is(id) {
 		b.Only = onlyRef{Kind: id.kind, Holder: id.holder, Ref: r}

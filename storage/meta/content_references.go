@@ -21,7 +21,8 @@ const (
 // refKinds are all kinds of reference.
 var refKinds = []byte{refUpload, refPaste, refBin, refNote, refObject}
 
-// namesAccount reports whether this kind of reference stores the account that is charged in refRecord.Account.
+// namesAccount reports whether references of this kind use the field refRecord.Account to name the account
+// that they are charged to.
 func (id refID) namesAccount() bool {
 	return id.kind == refBin || id.kind == refNote || id.kind == refObject
 }
@@ -42,13 +43,13 @@ type refRecord struct {
 	// stored here because the record of the bin, note or object may be removed first.
 	Account string `cbor:"3,keyasint,omitempty"`
 
-	// Graceless means that nodes may erase the content as soon as its last reference is
-	// gone, without the deletion grace. The content is encrypted and its key is erased
-	// by then, so nobody could restore it.
+	// Graceless means that nodes may erase the content as soon as its last reference is gone, without the
+	// usual grace period. Such content is encrypted and its key is already erased by then, so keeping it
+	// would not help anybody restore it.
 	Graceless bool `cbor:"4,keyasint,omitempty"`
 
-	// Class selects the usage counters that include the reference. It is set only in
-	// stored records, not in those that are computed from a paste, a bin or a note.
+	// Class selects the account's usage counters (such as free or paid) that this reference is charged to. It is set
+	// only in the database; a refRecord that is derived from a paste, bin or note leaves it zero.
 	Class usageClass `cbor:"5,keyasint,omitempty"`
 
 	// Filenames is the number that identifies the upload's set of filenames, or 0 if it never had any.
@@ -71,7 +72,7 @@ const erasableAtOnce int64 = 1
 // times, so it needs no special case.
 const never = int64(math.MaxInt64)
 
-// Limits of receipts.
+// Limits of receipts. A receipt is a node's confirmation that it has stored a copy of some content.
 const (
 	receiptMaxAge = 15 * 60 * 1000 // milliseconds of running time
 	receiptsMax   = 4 * storage.OwnersMax
@@ -148,12 +149,11 @@ func (t *tx) admitContent(cid storage.CID, receipts []storage.Receipt) (b blobRe
 	return b, known
 }
 
-// checkReceipts refuses content that is not stored on enough nodes. A receipt is a node's
-// confirmation that it has stored a copy. A ring assigns each CID to several nodes, its owners. At
-// least W of them (the write quorum) must have given a receipt, in the current ring and also in the
-// next one (invariants I3, I12). A receipt must be fresh. Its node must have applied the last
-// Condemn of the CID before it confirmed the copy, because that Condemn allows nodes to erase older
-// copies. Inline content needs no receipts, because its CID contains it.
+// checkReceipts refuses the command unless enough nodes have confirmed, each with a receipt, that they store the
+// content. A write quorum of the nodes that the placement ring assigns to the CID must have done so. During a ring
+// change this applies to both the current and the next ring (invariants I3, I12). Expired receipts do not count.
+// Neither do receipts issued before the node applied the CID's last Condemn command, which lets it erase older copies.
+// Content that is inlined in its CID needs no receipts.
 func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRecord) {
 	if cid.Inline() {
 		return
@@ -248,9 +248,9 @@ func (t *tx) dropAll(keys [][]byte) {
 	}
 }
 
-// dropRef removes a reference. If the reference belongs to a paste, dropRef also
-// removes the record of the paste. The bytes no longer count against the quota of the
-// account. If this was the last reference, the deletion grace of the content begins.
+// dropRef removes a reference to content, and subtracts its bytes from the account's quota usage. If the reference
+// belongs to a paste, dropRef also removes the paste. If it was the last reference, the grace period begins after which
+// the content may be erased.
 func (t *tx) dropRef(id refID, r refRecord) {
 	b, ok := blobIn(t, id.cid)
 	damagedIf(!ok, "reference without its blob")
@@ -276,9 +276,9 @@ func (t *tx) dropRef(id refID, r refRecord) {
 	t.putBlob(id.cid, b)
 }
 
-// uncount subtracts a reference from the counters of its account. If `last` is true, the content
-// has no other reference. The account then counts it as deleted content, and uncount returns that
-// account and the usage class.
+// uncount subtracts a reference from the usage counters of its account. `last` is true if the content has no other
+// reference. The content is then charged to the account as deleted but not yet erased, and the result identifies the
+// counters that were charged.
 func (t *tx) uncount(id refID, r refRecord, last bool) deletedBy {
 	account := id.holder
 	if id.namesAccount() {

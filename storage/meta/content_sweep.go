@@ -93,8 +93,8 @@ func (t *tx) sweepReferences(limit int) int {
 	return len(due)
 }
 
-// sweepOthers removes records whose time is over, except references. It returns the
-// number of removed records.
+// sweepOthers carries out the removals in tableDue that are due, and returns the number of removed records. Expired
+// references are not in that table; sweepReferences removes them.
 func (t *tx) sweepOthers(limit int) (removed int) {
 	due := table.Keys(t, []byte{tableDue}, key(tableDue).time(t.now.Settled+1), limit)
 	for _, k := range due {

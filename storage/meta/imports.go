@@ -13,7 +13,7 @@ import (
 //   - Only the operator imports. Commands with a user's key are refused.
 //   - The id must be new to this cluster. Ids of deleted pastes, links, notes and bins stay taken.
 
-// Origin is what a bin, collection or schema doc keeps from the host that it comes from.
+// Origin is the id and creation time that an imported bin, collection or schema had on its previous host.
 type Origin struct {
 	ID      string `cbor:"1,keyasint"` // 24 hexadecimal digits in lower case
 	Created int64  `cbor:"2,keyasint"`
@@ -32,9 +32,9 @@ func checkImporter(h Header, account string, imported bool) {
 	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, "not_authorized")
 }
 
-// identify returns the id and the creation time of a new bin, collection or schema doc. An imported
-// record keeps those in `from`; for other records `from` is nil. identify changes `has`, the account's
-// JSONBin record, which the caller must then store.
+// identify returns the id and creation time for a new bin, collection or schema. It takes them from `from` if the
+// record is imported, and generates them if `from` is nil. It updates `has`, the account's JSONBin state, which
+// the caller must then store.
 func (t *tx) identify(h Header, account string, has *binAccount, random RandomID, from *Origin) (id string, created int64) {
 	if from == nil {
 		return has.newID(t.now.Date, random)
@@ -57,8 +57,8 @@ func (t *tx) retireBin(id string) {
 	}
 }
 
-// Issued reports whether a paste, short link or note has or had an id. It returns false if the
-// state can't be read.
+// Issued reports whether `id` was ever given to a paste, short link or note, even one that is now deleted. It returns
+// false if the database can't be read.
 func (f *FSM) Issued(id string) (issued bool) {
 	if len(id) > issuedMax || strings.ContainsRune(id, 0) {
 		return false

@@ -13,7 +13,7 @@ import (
 // contains the answers to all commands of one Raft log entry. The row of a request id
 // contains only the index of that entry, and the answer's position in it.
 
-// How long answers are stored, in milliseconds of running time.
+// How long the results of commands are stored for retries, in milliseconds on the cluster's monotonic clock.
 const (
 	requestKept = 15 * 60 * 1000          // under a request id; ample, since a command expires after 60 s
 	idemKept    = 7 * 24 * 60 * 60 * 1000 // under an Idempotency-Key; 7 days, as the APIs promise
@@ -122,9 +122,10 @@ func (t *tx) forgetIdem(scope string, k [32]byte) {
 // answerQueues caches the position of the oldest row in tableAnswers and in tableIdemAge.
 type answerQueues struct{ answers, idem table.Queue }
 
-// forget drops expired answers: n stored by request id and n stored by Idempotency-Key. It may drop a few more,
-// because the answers of one log entry go together. It runs for each log entry, and n grows with the entry's
-// number of commands. So the tables stay bounded under any load, and no single call takes long.
+// forget removes expired command results: up to n that are stored by request id, and up to n that are stored by
+// Idempotency-Key. It may remove a few more, because the results of one log entry share a row. It runs for each log
+// entry, with an n that grows with the entry's number of commands. So the tables stay bounded under any load, and
+// no single call takes long.
 func (t *tx) forget(n int) {
 	t.Expire(tableAnswers, &t.queues.answers, t.now.Running, n, func(k, v []byte) (int64, int) {
 		forget, answers := table.UnpackReplies(v)

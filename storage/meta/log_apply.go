@@ -25,7 +25,7 @@ func (t *tx) applyEntry(index uint64, data []byte) []applied {
 	return results
 }
 
-// applied is the outcome of one command of an entry.
+// applied is the result of one command in a Raft log entry, with the command's request id.
 type applied struct {
 	id     RequestID
 	result Result
@@ -98,8 +98,8 @@ func as(op string, refused *storage.Error) *storage.Error {
 	return refused
 }
 
-// admit refuses a command that is applied after its time NotAfter. It also refuses a
-// command whose key was revoked or has expired, or whose account is disabled.
+// admit refuses a command whose deadline, h.NotAfter, has passed. It also refuses a command whose API key was revoked
+// or has expired, or whose account is disabled.
 func (t *tx) admit(h Header) {
 	deny := func(is bool, kind storage.Kind, code string) {
 		if is {

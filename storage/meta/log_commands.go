@@ -43,9 +43,9 @@ type Result struct {
 	Index    uint64
 }
 
-// Tick is the first command of a leader's term. Once the leader has applied it,
-// its state contains everything that earlier leaders committed. A leader also
-// commits ticks to advance the cluster's times when there are no other commands.
+// Tick is a command that does nothing. A new leader commits one first: once it is applied, the leader's state
+// contains everything that earlier leaders committed. An idle leader also commits ticks, because the replicated clock
+// advances only with log entries.
 type Tick struct{}
 
 // CreateAccount makes an account; applying it returns an [Account].
@@ -69,9 +69,9 @@ type UpdateAccount struct {
 	Admin      *bool   `cbor:"6,keyasint,omitempty"`
 }
 
-// Deposit credits an account. Each Reference is credited only once, for ever. If the
-// same deposit is repeated, Apply returns the first answer. A different deposit with
-// the same Reference is refused. Applying it returns a [DepositResult].
+// Deposit adds money to an account's balance. Reference identifies the payment, which is only ever credited once.
+// Repeating the same deposit returns the first result, and a different deposit with the same Reference is refused.
+// Applying it returns a [DepositResult].
 type Deposit struct {
 	EntryID     string `cbor:"1,keyasint"`
 	Account     string `cbor:"2,keyasint"`
@@ -126,10 +126,9 @@ type KeyUse struct {
 	Time int64  `cbor:"2,keyasint"`
 }
 
-// CommitUpload records that an account has uploaded content, and charges for it. If the
-// account has uploaded the same content before, its expiry is extended. The receipts
-// must prove that enough nodes have synced the bytes to disk. Applying it returns an
-// [UploadResult].
+// CommitUpload records that an account has uploaded content, and charges for it. If the account has uploaded the same
+// content before, that upload's expiry is extended. Receipts must prove that enough storage nodes have synced the bytes
+// to disk. Applying it returns an [UploadResult].
 type CommitUpload struct {
 	Account     string            `cbor:"1,keyasint"` // empty: an anonymous upload, which is free and counts against the common quota of all anonymous uploads
 	CID         storage.CID       `cbor:"2,keyasint"`
@@ -153,8 +152,8 @@ type UploadResult struct {
 	Former   *storage.CID `cbor:"8,keyasint,omitempty"` // other content of the account that had the filename until now
 }
 
-// Extend prolongs an account's upload that has not expired, and charges for it.
-// Applying it returns an [ExtendResult].
+// Extend postpones the expiry of an account's upload by Days, and charges for them. The upload must not have expired
+// yet. Applying it returns an [ExtendResult].
 type Extend struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`
@@ -171,8 +170,8 @@ type ExtendResult struct {
 	Days         int         `cbor:"5,keyasint"`
 }
 
-// DeleteReference deletes an account's upload of a CID that has not expired. Uploads of
-// other accounts stay. Applying it returns a [DeleteResult].
+// DeleteReference deletes an account's unexpired upload of the content CID. Other accounts' uploads of the same content
+// are not affected. Applying it returns a [DeleteResult].
 type DeleteReference struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`
@@ -223,8 +222,8 @@ type PutNode struct {
 	Node Node `cbor:"1,keyasint"`
 }
 
-// RemoveNode removes a member from the address book. Its id is refused from then on (invariant
-// I15). Applying it returns nothing.
+// RemoveNode removes a node from the replicated list of cluster members. Its id can never join again (invariant I15).
+// Applying it returns nothing.
 type RemoveNode struct {
 	ID storage.NodeID `cbor:"1,keyasint"`
 }
@@ -238,25 +237,25 @@ type SetRing struct {
 	Ring storage.Ring `cbor:"2,keyasint"`
 }
 
-// RingSynced reports that a node has copied all content that the next ring assigns to
-// it. When all nodes of that ring have reported, it becomes current. Applying it
-// returns nothing. Nodes now propose [PartitionsSynced] instead.
+// RingSynced reports that a node has copied all content that the next placement ring assigns to it. When all nodes of
+// that ring have reported, the ring becomes current. Applying it returns nothing. Only older versions propose this
+// command; newer ones propose [PartitionsSynced].
 type RingSynced struct {
 	Node        storage.NodeID `cbor:"1,keyasint"`
 	Incarnation uint64         `cbor:"2,keyasint"`
 	Version     uint64         `cbor:"3,keyasint"`
 }
 
-// AbortRing drops the next ring, if its version is Version. Applying it returns
-// nothing.
+// AbortRing cancels a change of the placement ring by discarding the pending ring, which must have the given Version.
+// Applying it returns nothing.
 type AbortRing struct {
 	Version uint64 `cbor:"1,keyasint"`
 }
 
-// PartitionsSynced reports that a node has finished copying partitions that the next ring assigns to
-// it. The node must have all their content that was committed before that ring's SetRing command. When
-// enough new owners have reported a partition, it is handed over to them. After the last hand-over,
-// the next ring becomes current. Applying it returns a [Handover].
+// PartitionsSynced reports, during a change of the placement ring, that a node has finished copying some of the
+// partitions that the new ring assigns to it. The node must hold all content of those partitions that was committed
+// before the change began. A partition moves to its new owners once enough of them have reported it. When all
+// partitions have moved, the new ring becomes current. Applying it returns a [Handover].
 type PartitionsSynced struct {
 	Node        storage.NodeID `cbor:"1,keyasint"`
 	Incarnation uint64         `cbor:"2,keyasint"`
@@ -264,8 +263,8 @@ type PartitionsSynced struct {
 	Partitions  PartitionSet   `cbor:"4,keyasint"` // empty: only check whether anything is left to hand over
 }
 
-// HoldRing drops the next ring, if there is one, and blocks new rings until the
-// operator allows them again or the members change. Applying it returns nothing.
+// HoldRing blocks changes of the placement ring and cancels any change in progress. The block lasts until the members
+// change, or until the operator sends the command with Hold false. Applying it returns nothing.
 type HoldRing struct {
 	Hold bool `cbor:"1,keyasint"`
 }
@@ -293,10 +292,9 @@ type SetSettings struct {
 	Patch SettingsPatch `cbor:"1,keyasint"`
 }
 
-// Condemn allows all nodes to erase deleted content whose deletion grace is over, at
-// most 500 CIDs. A node may erase only copies that it stored or confirmed before it
-// applied this command. Apply skips content that has a reference again, or that was
-// deleted too recently. Applying it returns a [CondemnResult].
+// Condemn allows all nodes to erase the listed content (at most 500 CIDs), which was deleted at least a grace period
+// ago. A node may erase only copies that it stored or confirmed before it applied this command. Apply skips content
+// that is referenced again, or that was deleted too recently. Applying it returns a [CondemnResult].
 type Condemn struct {
 	CIDs []storage.CID `cbor:"1,keyasint"`
 }
@@ -308,9 +306,9 @@ type CondemnResult struct {
 	More      bool `cbor:"3,keyasint"` // some of the CIDs still have references: repeat the command for them
 }
 
-// DropCondemned deletes the records of up to Limit CIDs whose erasure a Condemn command has allowed. Apply needs
-// such a record to refuse receipts (confirmations of stored copies) that are older than the Condemn. So the
-// record is dropped only after those receipts have expired. Applying it returns a [DropResult].
+// DropCondemned removes the metadata records of up to Limit blobs that a Condemn command has allowed nodes to erase. A
+// record is needed to refuse receipts (confirmations of a stored copy) issued before that Condemn. So it is removed
+// only after all such receipts have expired. Applying it returns a [DropResult].
 type DropCondemned struct {
 	Limit int `cbor:"1,keyasint"`
 }

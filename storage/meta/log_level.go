@@ -39,34 +39,34 @@ type Level uint64
 
 // The feature levels. The number of a level is never used for another change.
 const (
-	// LevelReleased is the behaviour of the first released version, commit 0239ac2.
-	// That version has no levels, so a state without a stored level is at this one.
+	// LevelReleased is the feature level of the first released version, commit 0239ac2. That version stores no level,
+	// so a database without one is at LevelReleased.
 	LevelReleased Level = 0
-	// LevelMembers stores in the address book which level each member knows. A new
-	// member that knows less than the cluster's level is refused.
+	// LevelMembers adds to each member's record the highest feature level that its program supports. A node that does
+	// not support the cluster's level can't join.
 	LevelMembers Level = 1
-	// LevelBuckets adds limits for clusters on the open internet, and reports of abuse.
+	// LevelBuckets is the feature level that adds S3 buckets, abuse reports, and the limits that a cluster
+	// needs on the open internet.
 	LevelBuckets Level = 2
 
-	// LevelDates separates the date, which may be set back, from the running time, which only advances.
-	// It also limits an account's metadata, and adds the activity log and S3 versioning, object locks,
-	// bucket configurations and events.
+	// LevelDates is the feature level that separates the cluster's wall-clock date, which may be set back, from its
+	// monotonic clock. It also adds quotas on metadata, the event log, and S3 versioning, object locks, bucket
+	// configurations and events.
 	LevelDates Level = 3
 
-	// LevelNewest is the highest level that this program knows.
+	// LevelNewest is the highest feature level that this program supports.
 	LevelNewest = LevelDates
 )
 
-// RaiseLevel raises the cluster's level. Members lists the nodes that reported to know
-// the new level; the command is refused if the address book contains a member that is
-// not in the list. A node whose program does not know the level halts. Applying it
-// returns the cluster's new [Level].
+// RaiseLevel raises the cluster's feature level. Members lists the nodes that have reported support for the new level;
+// the command is refused if any member of the cluster is missing from it. A node whose program does not support the
+// level halts. Applying it returns the cluster's new [Level].
 type RaiseLevel struct {
 	Level   Level            `cbor:"1,keyasint"`
 	Members []storage.NodeID `cbor:"2,keyasint"` // sorted
 }
 
-// level returns the cluster's level at this log index.
+// level returns the cluster's feature level as of the log entry that is being applied.
 func (t *tx) level() Level { return t.cache.level }
 
 func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
@@ -88,15 +88,15 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	return c.Level
 }
 
-// CodeUpgradeUnfinished is the error code of a command that needs a higher level than
-// the cluster has yet.
+// CodeUpgradeUnfinished is the error code for a command that needs a feature level which the
+// cluster has not reached yet.
 const CodeUpgradeUnfinished = "upgrade_unfinished"
 
-// CodeNewerLevel is the error code of a state at a higher level than this program
-// knows.
+// CodeNewerLevel is the error code for metadata that a newer program wrote, at a feature level that this
+// program does not support.
 const CodeNewerLevel = "newer_level"
 
-// RequiredLevel returns the lowest cluster level at which a command may be proposed.
+// RequiredLevel returns the feature level that the cluster must have reached before c may be proposed.
 func RequiredLevel(c Command) Level { return specOf(c).needs(c) }
 
 func (s *spec) needs(c Command) Level {
@@ -125,10 +125,10 @@ func (c BlockContent) needs() Level {
 func (c PutNode) needs() Level  { return c.Node.needs() }
 func (c NewEpoch) needs() Level { return c.Node.needs() }
 
-// Level returns the cluster's level.
+// Level returns the cluster's current feature level.
 func (f *FSM) Level() Level { return f.state.Load().level }
 
-// KnownLevel returns the highest level that this node's program knows.
+// KnownLevel returns the highest feature level that this node's program supports.
 func (f *FSM) KnownLevel() Level {
 	if f.opts.Level != nil {
 		return *f.opts.Level
@@ -136,7 +136,7 @@ func (f *FSM) KnownLevel() Level {
 	return LevelNewest
 }
 
-// readable refuses a state at a higher level than this program knows, because the
+// readable returns an error if the database is at a higher feature level than this program supports, because the
 // program would misread parts of it.
 func (f *FSM) readable(r table.Reader) error {
 	return table.Try(func() {
@@ -151,7 +151,7 @@ func (f *FSM) readable(r table.Reader) error {
 	})
 }
 
-// versionOf names a program version that supports a level, for an error message. It takes the
+// versionOf returns, for an error message, a ringbin version that supports the given feature level. It takes the
 // version from the members' records, and skips records that this program cannot decode.
 func versionOf(r table.Reader, level Level) string {
 	versions := map[string]bool{}

@@ -7,11 +7,11 @@ import (
 	"ringbin/storage/table"
 )
 
-// The state has the three times of package clock: running time, date and settled date. Below the
-// level [LevelDates] all three are the largest timestamp in the log.
+// The replicated state keeps three times (see package clock). The running time is monotonic, the date is wall-clock
+// time, and the settled date follows a clock jump only after a delay. Below the feature level [LevelDates], all three
+// equal the largest timestamp in the Raft log.
 
-// setTimes updates the cluster's running time, date and settled date from the timestamp that the
-// leader wrote into the log entry.
+// setTimes advances the replicated clock, t.now, to the timestamp that the leader wrote into the log entry.
 func (t *tx) setTimes(s clock.Stamp) {
 	s.Running = max(t.now.Running, s.Running)
 	was := t.clocks
@@ -25,17 +25,17 @@ func (t *tx) setTimes(s clock.Stamp) {
 	table.Put(t, single(singleClocks), t.clocks)
 }
 
-// clockProofDefault is the default of Settings.ClockProofSeconds: how long the clocks must agree on a
-// date before expired records are removed. It covers a weekend.
+// clockProofDefault is the default of Settings.ClockProofSeconds: how long a clock jump must last before the cluster
+// removes records that the jump made expire. Three days outlast a weekend.
 const clockProofDefault = 3 * 24 * 60 * 60 // seconds
 
-// ClockProofMillis returns the proof period in milliseconds: how long the clocks must agree on a date before it is
-// trusted. After a clock jump, the settled date (which decides removals) follows only after one to two such periods.
+// ClockProofMillis returns how long a jump of the nodes' clocks must last before the cluster trusts it, in
+// milliseconds. Records that the jump made expire are removed only after one to two such periods.
 func (s Settings) ClockProofMillis() int64 {
 	return 1000 * cmp.Or(s.ClockProofSeconds, clockProofDefault)
 }
 
-// dateOf converts a running time to a date. It returns 0, which means never, unchanged.
+// dateOf converts a time on the cluster's monotonic clock to wall-clock time. 0 means "never" and stays 0.
 func (s *state) dateOf(running int64) int64 {
 	if running == 0 {
 		return 0
@@ -43,10 +43,10 @@ func (s *state) dateOf(running int64) int64 {
 	return running + s.now.Date - s.now.Running
 }
 
-// Times returns the times of the newest log entry that this node has applied.
+// Times returns the cluster's clock readings as of the newest log entry that this node has applied.
 func (f *FSM) Times() clock.Times { return f.state.Load().now }
 
-// timesIn reads the cluster's running time, date and settled date from the database.
+// timesIn reads the cluster's clock readings, as of the last applied log entry, from the database.
 func timesIn(r table.Reader) clock.Times {
 	running, _ := table.Get[int64](r, single(singleTime))
 	c, _ := table.Get[clock.Record](r, single(singleClocks))

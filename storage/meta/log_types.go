@@ -6,7 +6,7 @@ import "reflect"
 // never used for another command.
 type commandType uint8
 
-// specs are the commands that this program knows, by their types.
+// specs describes every command that this program supports, indexed by the command's type byte.
 var specs = index(
 	define(1, (*tx).tick),
 	define(2, (*tx).createAccount),
@@ -111,7 +111,7 @@ var specs = index(
 	define(176, (*tx).barIdentity).from(LevelDates),
 )
 
-// byCommand finds the specs by the Go types of the commands.
+// byCommand maps the Go type of each command to its spec.
 var byCommand = func() map[reflect.Type]*spec {
 	m := map[reflect.Type]*spec{}
 	for _, s := range specs {

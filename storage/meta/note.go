@@ -53,8 +53,8 @@ func (n Note) HasContent() bool { return n.CID != storage.CID{} }
 // Expired reports whether the note has expired at the time now, in Unix milliseconds.
 func (n Note) Expired(now int64) bool { return n.Expires != 0 && n.Expires <= now }
 
-// Forgotten reports whether a note expired so long ago that it is treated as
-// unknown, even if its record still exists. A burned note is never forgotten.
+// Forgotten reports whether a note expired so long ago that it is treated as unknown, even if its record still exists.
+// It is never true for a burned note (one that was deleted when it was first read).
 func (n Note) Forgotten(now, keepDays int64) bool {
 	return n.Burned == 0 && n.Expired(now) && n.keptUntil(keepDays) <= now
 }
@@ -96,8 +96,7 @@ type DeleteNote struct {
 	Admin   bool   `cbor:"3,keyasint,omitempty"` // the account may delete any note
 }
 
-// Limits of a note, in bytes. The proposing node enforces lower limits on what users
-// send.
+// Limits of a note's fields, in bytes. The node that receives a user's request enforces stricter limits.
 const (
 	noteTitleMax    = 4 * 255 // a character has up to 4 bytes
 	noteLanguageMax = 64
@@ -117,7 +116,7 @@ func (n Note) record() refRecord {
 	return r
 }
 
-// check refuses fields that no note can have.
+// check refuses the command if any field of the note is invalid.
 func (n Note) check() {
 	invalidIf(len(n.Title) > noteTitleMax, "title", "at most 1020 bytes")
 	invalidIf(n.Language == "" || len(n.Language) > noteLanguageMax, "language", "1 to 64 bytes")
@@ -161,9 +160,9 @@ func (t *tx) noteIDsFree(n Note) {
 	refuseIf(n.Hash == n.Code, storage.KindConflict, "id_taken")
 }
 
-// putNote writes a note and the reference to its content. `was` is the former note, or nil for a
-// new one. b is the record of the content's CID; `known` is false if there is none yet. The caller
-// has checked that the note is allowed.
+// putNote stores a note and the reference to its content. `was` is the note before the change, or nil for a
+// new note. b is the blob record of the content; `known` is false if that record is not stored yet. The
+// caller must have validated the note.
 func (t *tx) putNote(a Account, n Note, was *Note, b blobRecord, known bool) {
 	if was != nil && was.CID == n.CID {
 		old := was.record()

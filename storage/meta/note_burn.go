@@ -4,33 +4,33 @@ import (
 	"ringbin/storage/table"
 )
 
-// BurnNote burns a note for the one reader who sent this request. No other reader gets
-// the content. Applying it returns a [Burn].
+// BurnNote destroys the content of a burn-after-read note, on behalf of the reader who sent this request. Only that
+// reader gets the content. Applying it returns a [Burn].
 type BurnNote struct {
 	Hash     string `cbor:"1,keyasint"`
 	Revision uint64 `cbor:"2,keyasint"` // revision of the content that the reader's node has fetched
 }
 
-// Burn is the result of BurnNote: the note afterwards, without title, password, CID and encrypted
-// key. Won is true if this request burned the note, so that its sender may read the content.
+// Burn is the result of BurnNote, which destroys a burn-after-read note. Note lacks the title, password, CID and
+// encrypted key. Won is true if this request destroyed the note; only then may its sender read the content.
 type Burn struct {
 	Note Note `cbor:"1,keyasint"`
 	Won  bool `cbor:"2,keyasint,omitempty"`
 }
 
-// ResealNote replaces the encrypted content key of a burn-after-read note, after the
-// cluster's encryption key has changed. The revision stays the same. Applying it
-// returns the [Note] as CreateNote returns it.
+// ResealNote stores the content key of a burn-after-read note, re-encrypted after the cluster's encryption
+// key has changed. The note's revision stays the same. Applying it returns the [Note] without title,
+// password, CID and encrypted key.
 type ResealNote struct {
 	Hash     string `cbor:"1,keyasint"`
 	Revision uint64 `cbor:"2,keyasint"` // revision of the content that the key decrypts
 	Sealed   []byte `cbor:"3,keyasint"`
 }
 
-// burnNote erases title, password, CID and key in the same log entry that decides which
-// reader gets the content. After that entry nobody can decrypt the content, on any
-// node. If the note is not burn-after-reading, has changed or has ended, burnNote does
-// not refuse the command. It returns the note, which shows the reader why.
+// burnNote picks the one reader of a burn-after-read note, and erases the note's title, password, CID and key in the
+// same log entry. After that entry, no node can decrypt the content for another reader. If the note is not
+// burn-after-read, or was edited, burned or has expired, burnNote changes nothing. It then returns the note instead of
+// an error, so that the caller can see the reason.
 func (t *tx) burnNote(h Header, c BurnNote) Burn {
 	n, ok := noteAt(t, c.Hash)
 	missingIf(!ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays))

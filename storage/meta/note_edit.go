@@ -5,8 +5,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// EditNote changes the fields that are not nil. It changes all of them or none.
-// Applying it returns the [Note] as CreateNote returns it.
+// EditNote atomically changes the fields of a note that are not nil in the command. Applying it returns the [Note]
+// without title, password, CID and encrypted key.
 type EditNote struct {
 	Hash     string       `cbor:"1,keyasint"`
 	Account  string       `cbor:"2,keyasint"`           // id of the account that edits the note

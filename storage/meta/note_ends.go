@@ -7,19 +7,18 @@ import (
 	"ringbin/storage/table"
 )
 
-// How a note ends. The removals are done by sweeps, which are [Sweep] commands in the
-// log.
+// A note can end in three ways. "Sweep" below means a [Sweep] command in the Raft log.
 //
-//	expired                it can no longer be read; a sweep drops its reference, CID and
-//	                       key, and the record waits in tableDue
-//	ExpiredKeepDays later  it is treated as unknown; a sweep removes the record
-//	burned                 its reference is dropped at once, the record stays for ever
-//	taken down             it is treated as unknown, and is removed with its reference
+//   - It expires, and can no longer be read. A sweep removes its content reference, CID and key, and schedules
+//     the record's removal in tableDue. ExpiredKeepDays later the note is treated as unknown, and a sweep
+//     removes the record.
+//   - Its first reader burns it. The content reference is removed at once, and the record stays for ever.
+//   - The operator takes it down. It is treated as unknown, and the record is removed with the content reference.
 //
-// Hash and code are never issued again.
+// The note's two ids, Hash and Code, are never reused.
 
-// noteExpired removes the CID and the key of the content from the record of an expired
-// note. A sweep has just removed the reference to the content.
+// noteExpired clears the CID and the encryption key in the record of an expired note. It is called after a [Sweep]
+// command has removed the note's reference to its content.
 func (t *tx) noteExpired(hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
 	damagedIf(!ok, "reference of a note that is not there")

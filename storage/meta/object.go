@@ -10,8 +10,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// Object is a name in a bucket. Its bytes are one content, or the parts of a completed
-// [Upload].
+// Object is the record of an S3 object, or of one of its versions. Its bytes are either a single blob or the parts of a
+// completed multipart [Upload].
 type Object struct {
 	Key      string         `cbor:"-"` // its name; part of the key of the stored record
 	Size     int64          `cbor:"1,keyasint,omitempty"`
@@ -22,11 +22,11 @@ type Object struct {
 	Parts    int64          `cbor:"6,keyasint,omitempty"` // number of parts; 0: uploaded in one piece
 	Header   ObjectHeader   `cbor:"7,keyasint,omitzero"`
 	Checksum ObjectChecksum `cbor:"8,keyasint,omitzero"`
-	// Taken means that the operator took the content down, and that its bytes are erased. In a
-	// multipart object the flag is set on the affected Part instead.
+	// Taken is true if the operator took the content down and its bytes are erased. In a multipart object the flag is
+	// set on the affected Part instead.
 	Taken bool `cbor:"9,keyasint,omitempty"`
-	// References is the extra quota cost of a long name and long headers, measured in references. It is 0
-	// for objects written below the feature level LevelDates.
+	// References is the extra amount that a long name and long headers add to the account's Usage.References, which
+	// quotas limit. It is 0 for objects written before the cluster reached the feature level LevelDates.
 	References int64 `cbor:"10,keyasint,omitempty"`
 
 	Traits ObjectTraits `cbor:"11,keyasint,omitzero"`
@@ -38,7 +38,7 @@ type Object struct {
 	Marker   bool  `cbor:"14,keyasint,omitempty"` // a delete marker: the name was deleted; it has no content
 }
 
-// ObjectHeader is what a client stored beside the bytes of an object.
+// ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.
 type ObjectHeader struct {
 	ContentType        string            `cbor:"1,keyasint,omitempty"`
 	CacheControl       string            `cbor:"2,keyasint,omitempty"`
@@ -82,8 +82,8 @@ const (
 	callKept        = 10 * 60_000 // milliseconds of running time for which the answer to a client's call is stored
 )
 
-// PutObject gives a name in a bucket new content. The receipts must prove that enough
-// nodes have stored it. Applying it returns an [ObjectWritten].
+// PutObject creates or replaces an S3 object. Receipts must prove that enough storage nodes have stored its content.
+// Applying it returns an [ObjectWritten].
 type PutObject struct {
 	Bucket   string            `cbor:"1,keyasint"`
 	Key      string            `cbor:"2,keyasint"`
@@ -97,15 +97,14 @@ type PutObject struct {
 	Traits   ObjectTraits      `cbor:"10,keyasint,omitzero"`
 }
 
-// CopyObject gives a name in a bucket the content of another object that the client may
-// read. It needs no receipts, because that object keeps the content stored. Applying
-// it returns an [ObjectWritten].
+// CopyObject creates or replaces an S3 object with the content of a source object that the client may read. Unlike
+// PutObject it needs no proof that nodes have stored the content, because the source keeps it stored. Applying it
+// returns an [ObjectWritten].
 type CopyObject struct {
 	FromBucket string `cbor:"1,keyasint"`
 	FromKey    string `cbor:"2,keyasint"`
-	// FromETag and FromModified are those of the object that the proposing node has
-	// read. If the object was replaced since then, the command is refused with
-	// source_changed.
+	// FromETag and FromModified identify the source object as the proposing node read it. If the source was replaced
+	// since then, the command is refused with source_changed.
 	FromETag     string        `cbor:"3,keyasint"`
 	FromModified int64         `cbor:"4,keyasint"`
 	FromVersion  string        `cbor:"11,keyasint,omitempty"` // empty: the current one
@@ -173,8 +172,8 @@ type ObjectsDeleted struct {
 	// the command: no_such_key, precondition_failed, append_only, access_denied, object_locked or
 	// insufficient_storage (the quota has no room for a delete marker on a name that does not exist).
 	Refused map[int64]string `cbor:"1,keyasint,omitempty"`
-	// Versions has the versions that were deleted, or the markers that were made, by the same
-	// positions. It is empty if the bucket never had versions.
+	// Versions maps an object's position in the command to the version that was deleted, or to the delete marker that
+	// was created. It is empty if the bucket never had versioning.
 	Versions map[int64]DeletedVersion `cbor:"2,keyasint,omitempty"`
 }
 
@@ -193,19 +192,20 @@ func (b Bucket) written(o Object) ObjectWritten {
 	return ObjectWritten{Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: o.Parts, Checksum: o.Checksum, Version: b.VersionID(o)}
 }
 
-// Kinds of S3 records that can hold a reference to content. The holder's name (refID.holder) begins with this byte.
+// Kinds of S3 records that can refer to content: an unversioned object, an object version, or an upload part. A
+// reference names its record (refID.holder) by a string that begins with one of these bytes.
 const (
 	holderObject   = 'o' // an object written before its bucket had versioning
 	holderNumbered = 'v'
 	holderPart     = 'p'
 )
 
-// numberBase is the radix in which bucket and version numbers are written in the name of a reference's
-// holder. These names must be text, because they are stored as strings in records.
+// numberBase is the radix in which bucket and version numbers are written in version ids and in refID.holder. The
+// latter must be text, because records store it as a string.
 const numberBase = 36
 
-// content describes the reference that an object without parts holds to its content. The holder's name
-// is built from the bucket's number, the version's Sequence if any, and the object's name.
+// content describes the reference from a single-part object to its content. The reference identifies the object by the
+// bucket's number, the version's Sequence if any, and the object's name.
 func (b Bucket) content(name string, o Object) heldContent {
 	holder := string(holderObject) + strconv.FormatInt(b.Number, numberBase)
 	if o.Sequence != 0 {
@@ -214,8 +214,8 @@ func (b Bucket) content(name string, o Object) heldContent {
 	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.Account, cid: o.CID, taken: o.Taken}
 }
 
-// splitObjectHolder returns the database key of the object version or part that holds a reference
-// of kind refObject. A version keeps its holder name when another version becomes current.
+// splitObjectHolder returns the database key of the object version or upload part that `holder`, the refID.holder of an
+// S3 reference, names. A version's key depends on whether it is current; `holder` does not.
 func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 	id, err := holder[min(len(holder), 1):], errors.New("no such holder")
 	var number int64
@@ -241,12 +241,12 @@ func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 	return row
 }
 
-// checkKey refuses a name that no object can have.
+// checkKey refuses the command if `name` is not a valid object key.
 func checkKey(name string) {
 	invalidIf(name == "" || len(name) > ObjectKeyMax || strings.IndexByte(name, 0) >= 0, "key", "1 to 1024 bytes without NUL")
 }
 
-// checkObject refuses fields that no object can have.
+// checkObject refuses the command if an object's ETag is empty, or if its ETag, checksum or header is too long.
 func checkObject(etag string, h ObjectHeader, sum ObjectChecksum) {
 	invalidIf(etag == "" || len(etag) > objectFieldMax, "etag", "1 to 100 bytes")
 	invalidIf(len(sum.Algorithm)+len(sum.Value) > objectFieldMax, "checksum", "at most 100 bytes")
@@ -260,8 +260,8 @@ func (m ObjectMatch) check(o *Object) {
 	refuseIf(m.Absent && o != nil || m.ETag != "" && o.ETag != m.ETag, storage.KindPrecondition, "precondition_failed")
 }
 
-// Check returns the error with which Apply would refuse a change because the object in s does not
-// meet the condition. It returns nil if the condition is met.
+// Check returns nil if the object in s meets the precondition m. Otherwise it returns the error with which
+// Apply would refuse the change.
 func (m ObjectMatch) Check(s ObjectState) error {
 	var o *Object
 	if s.Found {
@@ -300,10 +300,9 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	})
 }
 
-// writeObject makes o the current version of its name. `old` is the current version so far. `replaced`
-// is the version that o overwrites; it is nil if versioning keeps them all. `old` may be nil, too. The
-// callback `refer` must add o's references to content. It must also remove `was`, the reference of the
-// replaced version, unless that is nil.
+// writeObject stores o as the object's current version. `old` is the previous current version, or nil. `replaced` is
+// the version that o overwrites, or nil if there is none or versioning keeps it. The callback `refer` must add o's
+// references to its content. It must also remove `was`, the content reference of the overwritten version, if not nil.
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
 	var was *heldContent
 	if replaced != nil && replaced.Upload == "" && !replaced.Marker {
@@ -340,7 +339,8 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		source = t.visible(from, source)
 	}
 	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
-	// All copies of a multipart object count against the account of its upload, so no other account may own one.
+	// Every copy of a multipart object is charged to the account that uploaded the parts. So it can't be copied into
+	// another account's bucket.
 	refuseIf(b.Account != from.Account && source.Upload != "", storage.KindInvalid, "other_owner")
 	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified, storage.KindConflict, "source_changed")
 	old := currentVersion(t, b, c.Key)
@@ -428,8 +428,8 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	return ObjectsDeleted{Versions: versions}
 }
 
-// furtherReferences returns the extra quota cost of an object's name, headers and tags, measured in
-// references: one for each started KiB after the first.
+// furtherReferences returns the extra amount that an object's name, headers and tags add to Usage.References, which
+// quotas limit. The first KiB is free, and each further KiB or part of one costs 1.
 func (t *tx) furtherReferences(o Object) int64 {
 	if t.level() < LevelDates {
 		return 0

@@ -25,8 +25,8 @@ type Bucket struct {
 	// ACL overrides it, and BlockPublic suspends it.
 	Public bool         `cbor:"8,keyasint,omitempty"`
 	Rules  []ExpiryRule `cbor:"9,keyasint,omitempty"`
-	// Search is the time from which the leader searches the bucket for expired objects.
-	// It is 0 if no rule is in force.
+	// Search is when the leader should next scan the bucket for expired objects. It is 0 if no
+	// lifecycle rule is enabled.
 	Search int64 `cbor:"10,keyasint,omitempty"`
 
 	Versioning Versioning `cbor:"11,keyasint,omitempty"`
@@ -72,7 +72,8 @@ func (c UpdateBucket) needs() Level {
 	return levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil)
 }
 
-// levelIf returns LevelDates if `newer` is true, that is, if a command uses a feature added after LevelBuckets.
+// levelIf returns the feature level that a command needs: LevelDates if `newer` is true, which means that the command
+// uses a feature of that level, and otherwise the lowest level.
 func levelIf(newer bool) Level {
 	if newer {
 		return LevelDates
@@ -94,8 +95,8 @@ const (
 	uploadsMax    = 10_000 // unfinished uploads of a bucket
 )
 
-// IsBucketName reports whether a bucket can have a name: 3 to 63 of a-z, 0-9, dots and
-// hyphens, with a letter or digit at both ends, no two dots in a row, and no IP address.
+// IsBucketName reports whether name is a valid bucket name: 3 to 63 characters from a-z, 0-9, dot and hyphen. It must
+// begin and end with a letter or digit, have no two dots in a row, and not be an IP address.
 func IsBucketName(name string) bool {
 	const edge = "abcdefghijklmnopqrstuvwxyz0123456789"
 	return len(name) >= bucketNameMin && len(name) <= bucketNameMax && strings.Trim(name, edge+".-") == "" && !strings.Contains(name, "..") && !isAddress(name) &&
@@ -105,7 +106,7 @@ func IsBucketName(name string) bool {
 // codeBucketState is the error code for a change that would leave a bucket with object locks but without versioning.
 const codeBucketState = "bucket_state"
 
-// isAddress reports whether a name is an IPv4 address. Other addresses have colons.
+// isAddress reports whether name is an IPv4 address. IPv6 needs no check, because bucket names have no colons.
 func isAddress(name string) bool {
 	parts := strings.Split(name, ".")
 	return len(parts) == 4 && !slices.ContainsFunc(parts, func(part string) bool {
@@ -236,11 +237,11 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	return b
 }
 
-// bucketID encodes a bucket's number as the id under which tableDue schedules the cleanup after its deletion.
+// bucketID returns the id of the scheduled job (a row of tableDue) that cleans up after a bucket is deleted.
 func bucketID(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }
 
-// endBucket ends up to limit unfinished uploads of a deleted bucket, and returns their number.
-// After the last one it also removes `row`, the row of tableDue that scheduled this.
+// endBucket aborts up to limit unfinished uploads of a deleted bucket, and returns the number of records handled. After
+// the last upload it also removes `row`, the row of tableDue that scheduled this cleanup.
 func (t *tx) endBucket(row, id []byte, limit int) int {
 	prefix := key(tableUploadsOf).raw(id)
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)
@@ -264,7 +265,7 @@ func (f *FSM) Bucket(name string) (b Bucket, found bool, err error) {
 	return b, found, err
 }
 
-// Buckets returns the buckets of an account by name, at most [BucketsMax].
+// Buckets returns an account's buckets, sorted by name. There are at most [BucketsMax].
 func (f *FSM) Buckets(account string) (all []Bucket, err error) {
 	err = f.viewAtOnce("Buckets", func(r table.Reader) {
 		all = buckets.Listed(r, bucketsOf(account))

@@ -4,10 +4,10 @@ import (
 	"ringbin/storage/table"
 )
 
-// Call identifies an S3 request across its retries, for example by a hash of the id that SDKs send
-// with every attempt. A conditional write that is retried with the same Call gets the first answer,
-// and has no second effect. Otherwise a client that lost the answer would fail its own condition,
-// because of its first write. The zero value is no Call. Answers are stored for 10 minutes.
+// Call identifies an S3 request across its retries, for example by a hash of the id that SDKs send with every attempt.
+// A conditional write that is retried with the same Call returns the first result and has no second effect. Without
+// this, a retry after a lost response would fail its precondition, because the first attempt has changed the object.
+// Results are stored for 10 minutes. The zero value means that the request has no id.
 type Call [32]byte
 
 // callRecord is the answer to an S3 request, stored for the client's retries.

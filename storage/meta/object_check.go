@@ -63,8 +63,8 @@ func (c *check) objectsOf() {
 	}
 }
 
-// contentOf checks that an object version has its reference to its content. A multipart object has no
-// such reference, so contentOf counts it as a user of its upload's parts instead.
+// contentOf checks that the reference from an object version to its content exists. A multipart object has no reference
+// of its own, so contentOf instead counts it among the objects that use its upload's parts.
 func (c *check) contentOf(b *bucketCheck, name string, o Object) {
 	if o.Upload != "" {
 		c.objects.users[o.Upload]++
@@ -73,8 +73,8 @@ func (c *check) contentOf(b *bucketCheck, name string, o Object) {
 	c.referenceOf(b.content(name, o))
 }
 
-// objectVersions checks the versions that are not current. The newest version of a name is in
-// tableObjects unless it is a marker.
+// objectVersions checks tableVersions, which holds old object versions and delete markers. An object's newest version
+// may be in that table only if it is a delete marker; otherwise it belongs in tableObjects.
 func (c *check) objectVersions() {
 	var name string
 	var number, nulls int64
@@ -185,8 +185,8 @@ func (a *audit) objects(r table.Reader) {
 	}
 }
 
-// uploads adds unfinished uploads and copies of multipart objects to each account's usage. The references
-// of the parts cover only the first object that uses them, so each further copy is added here.
+// uploads adds the quota cost of unfinished multipart uploads, and of copies of multipart objects, to each account's
+// usage. The original object is not added here, because its parts are already counted.
 func (a *audit) uploads(r table.Reader) {
 	table.Scan(r, []byte{tableUploads}, func(k, v []byte) bool {
 		u := table.Decode[Upload](k, v)

@@ -10,15 +10,16 @@ import (
 	"ringbin/storage/table"
 )
 
-// The owner of a bucket can have changes of its objects posted to targets, which the operator has named:
+// The owner of a bucket can have changes to its objects posted to webhooks, called targets, that
+// the operator has configured:
 //
-//	Apply writes a row of tableEvents for each target that wants the change
-//	the leader posts the events of a target in the order of their rows
-//	PassEvents removes the rows that the target has accepted
+//   1. Apply queues an event in tableEvents for each target whose rule matches the change.
+//   2. The leader posts each target's events in order.
+//   3. A PassEvents command removes the events that the target has accepted.
 //
 // So a write never waits for a target.
 
-// EventTarget is an address to which the cluster posts events.
+// EventTarget is a webhook to which the cluster posts events about changes to S3 objects.
 type EventTarget struct {
 	Name   string `cbor:"1,keyasint"`
 	URL    string `cbor:"2,keyasint"`
@@ -55,7 +56,7 @@ const (
 
 func (c EventChange) removes() bool { return c == EventDelete || c == EventMarker }
 
-// Event is a change of an object that is queued for delivery to a target.
+// Event is a notification about a change to an S3 object, queued for delivery to a webhook ([EventTarget]).
 type Event struct {
 	Place       EventPlace  `cbor:"-"` // part of the key of the stored record
 	Change      EventChange `cbor:"1,keyasint"`
@@ -70,7 +71,7 @@ type Event struct {
 	Running     int64       `cbor:"10,keyasint"` // the cluster's running time, from which the event's age is measured
 }
 
-// EventRule says which changes of a bucket's objects a target gets.
+// EventRule selects which changes to a bucket's objects are posted to a webhook ([EventTarget]).
 type EventRule struct {
 	Target  string `cbor:"1,keyasint"`
 	Created bool   `cbor:"2,keyasint,omitempty"` // objects that were written
@@ -102,8 +103,8 @@ type SetEventTarget struct {
 	Name   string `cbor:"1,keyasint"`
 	URL    string `cbor:"2,keyasint"`
 	Sealed []byte `cbor:"3,keyasint,omitempty"`
-	// Was is the old value of Sealed, set when the token is re-encrypted. The command is refused if the
-	// target's token has changed since.
+	// Was is set only when the target's token is being re-encrypted, and holds the previous value of Sealed. The
+	// command is refused if the stored value differs, because the token has changed in the meantime.
 	Was []byte `cbor:"4,keyasint,omitempty"`
 }
 
@@ -113,8 +114,8 @@ type RemoveEventTarget struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-// PassEvents removes the oldest queued events of a target, up to the position Through. It removes at
-// most EventsPassedMax events. Applying it returns nothing.
+// PassEvents removes the oldest events from the delivery queue of a webhook ([EventTarget]). It stops after the
+// position Through, or after EventsPassedMax events. Applying it returns nothing.
 type PassEvents struct {
 	Target  string     `cbor:"1,keyasint"`
 	Number  int64      `cbor:"2,keyasint"` // of the target; the command has no effect on another one of the same name
@@ -123,7 +124,8 @@ type PassEvents struct {
 	Told    int64      `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the target
 }
 
-// IsEventTargetName reports whether a target can have a name: 1 to 64 of a-z, A-Z, 0-9, hyphens and underscores.
+// IsEventTargetName reports whether name is a valid name for an [EventTarget]: 1 to 64 characters from a-z, A-Z,
+// 0-9, hyphen and underscore.
 func IsEventTargetName(name string) bool {
 	return name != "" && len(name) <= eventTargetMax && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") == ""
 }
@@ -183,9 +185,9 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	return none{}
 }
 
-// dropEvents removes a target's oldest events, up to the position `through` and at most
-// EventsPassedMax. It returns their number. The caller stores the target. The scan starts after
-// v.Passed, because the tombstones of removed events would slow it down until the next compaction.
+// dropEvents removes the oldest queued events of the webhook v and returns their number; the caller must store v. It
+// stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the last event
+// removed before, to skip the tombstones that would slow it down until the next compaction.
 func (t *tx) dropEvents(v *EventTarget, through EventPlace) int64 {
 	from, to := table.Past(eventKey(v.Number, v.Passed)), table.Past(eventKey(v.Number, through))
 	if bytes.Compare(from, to) >= 0 {
@@ -200,7 +202,7 @@ func (t *tx) dropEvents(v *EventTarget, through EventPlace) int64 {
 	return int64(len(keys))
 }
 
-// notify queues an event for each target whose rule in the bucket matches a change of an object.
+// notify queues an event about the change c to the object o, once for each webhook with a matching rule in b.
 func (t *tx) notify(b Bucket, o Object, c EventChange) {
 	for i, r := range b.Events {
 		again := func(before EventRule) bool { return before.Target == r.Target && before.wants(c, o.Key) }
@@ -228,7 +230,7 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 	}
 }
 
-// checkEventRules refuses rules that a bucket can't have.
+// checkEventRules refuses the command if a bucket's notification rules are invalid or exceed the limits.
 func (t *tx) checkEventRules(rules []EventRule) {
 	text := 0
 	for _, r := range rules {
@@ -240,7 +242,7 @@ func (t *tx) checkEventRules(rules []EventRule) {
 	invalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }
 
-// EventTargets returns all targets by name.
+// EventTargets returns all webhooks for S3 events, sorted by name.
 func (f *FSM) EventTargets() (all []EventTarget, err error) {
 	err = f.view("EventTargets", func(r table.Reader) {
 		table.Scan(r, []byte{tableTargets}, func(k, v []byte) bool {
@@ -251,7 +253,7 @@ func (f *FSM) EventTargets() (all []EventTarget, err error) {
 	return all, err
 }
 
-// EventTarget returns a target with its oldest events, at most limit.
+// EventTarget returns the webhook with this name, and up to limit of its undelivered events, oldest first.
 func (f *FSM) EventTarget(name string, limit int) (v EventTarget, waiting []Event, err error) {
 	err = f.viewAtOnce("EventTarget", func(r table.Reader) {
 		v, _ = eventTargets.Get(r, name)

@@ -7,16 +7,15 @@ import (
 	"ringbin/storage/table"
 )
 
-// The rules of a bucket say how many days after its last write an object expires. That
-// moment is the midnight (UTC) after those days, so one search a day finds all expired
-// objects:
+// A bucket's lifecycle rules set how many days after its last write an object expires. The expiry is rounded up to
+// midnight (UTC), so one scan a day finds all expired objects. At that midnight:
 //
-//	midnight  reads, lists and conditions treat the object as absent
-//	          the leader searches the bucket, and proposes ExpireObjects page by page
-//	          Apply checks each object again by the settled date. An object that was written
-//	          since the search, or that new rules keep, stays
+//   1. Reads, listings and preconditions begin to treat the object as absent.
+//   2. The leader scans the bucket, and proposes an ExpireObjects command for each page of expired objects.
+//   3. Apply checks each object again, using the settled date, which ignores brief clock jumps. It keeps an
+//      object that was rewritten since the scan, or that has not expired under changed rules.
 //
-// New rules start a search at once.
+// A change of the rules starts a scan at once.
 
 // ExpiryRule is a lifecycle rule: it sets when objects whose names begin with Prefix expire. If
 // several rules apply to an object, the earliest expiry counts.
@@ -26,12 +25,12 @@ type ExpiryRule struct {
 	Disabled   bool   `cbor:"3,keyasint,omitempty"` // stored for its owner, without any effect
 	Days       int64  `cbor:"4,keyasint,omitempty"` // 0: objects do not expire
 	UploadDays int64  `cbor:"5,keyasint,omitempty"` // after which unfinished uploads end; 0: only [S3Settings].UploadDays counts
-	// Filter is true if the client put the prefix in a filter, and false if directly in the rule. The
+	// Filter is true if the client's XML had the prefix inside a <Filter> element, and false if directly in <Rule>. The
 	// rule is returned to the client in the same form.
 	Filter bool `cbor:"6,keyasint,omitempty"`
 
-	// OldDays is the number of days until an old version is deleted for good, counted from when the
-	// next version was written. 0: never. The newest OldKept old versions of a name stay.
+	// OldDays is how many days a version is kept after a newer one has replaced it; 0 means for ever. OldKept is how
+	// many of an object's most recent old versions are kept regardless of their age.
 	OldDays int64 `cbor:"7,keyasint,omitempty"`
 	OldKept int64 `cbor:"8,keyasint,omitempty"`
 	Markers bool  `cbor:"9,keyasint,omitempty"` // remove delete markers that hide no version
@@ -57,15 +56,16 @@ type ExpireObjects struct {
 	Bucket  string   `cbor:"1,keyasint"`
 	Keys    []string `cbor:"2,keyasint,omitempty"`
 	Uploads []string `cbor:"3,keyasint,omitempty"`
-	// Search is the value that [Bucket].Search had when the leader began to scan the bucket for expired objects.
-	// Began is the time when that scan began. Only the scan's last command sets them, which schedules the next scan.
+	// Search and Began are set only in the last command of a scan for expired objects, to schedule the next scan. Began
+	// is when the scan began. Search is the value that [Bucket].Search had then; if that value has changed, Apply
+	// leaves the schedule as it is.
 	Search int64 `cbor:"4,keyasint,omitempty"`
 	Began  int64 `cbor:"5,keyasint,omitempty"`
 
 	Versions []OldVersion `cbor:"6,keyasint,omitempty"` // old versions and delete markers to delete for good
 }
 
-// OldVersion names a version that is not current, or a marker.
+// OldVersion identifies a noncurrent version of an object, or a delete marker.
 type OldVersion struct {
 	Key      string `cbor:"1,keyasint"`
 	Sequence int64  `cbor:"2,keyasint,omitempty"`
@@ -73,7 +73,7 @@ type OldVersion struct {
 
 func (c ExpireObjects) needs() Level { return levelIf(len(c.Versions) > 0) }
 
-// checkRules refuses rules that a bucket can't have.
+// checkRules refuses the command if a bucket's lifecycle rules are invalid or exceed the limits.
 func checkRules(rules []ExpiryRule) {
 	text := 0
 	for _, r := range rules {
@@ -89,9 +89,9 @@ func checkRules(rules []ExpiryRule) {
 // midnightAfter returns the first midnight (UTC) after a time.
 func midnightAfter(ms int64) int64 { return (ms/dayMillis + 1) * dayMillis }
 
-// expiry returns when an object or upload expires, and the id of the rule that decides it. `key` is
-// its name, and `since` is when it was written or begun. `days` picks the field of a rule that
-// applies. The expiry is 0 if no rule is in force.
+// expiry returns when the bucket's lifecycle rules expire an object or upload, and the id of the deciding rule. It
+// returns 0 if no rule applies. `key` is the object's name, and `since` is when it was written or the upload began.
+// `days` extracts the relevant lifetime from a rule.
 func (b Bucket) expiry(key string, since int64, days func(ExpiryRule) int64) (at int64, rule string) {
 	for _, r := range b.Rules {
 		n := days(r)
@@ -105,8 +105,8 @@ func (b Bucket) expiry(key string, since int64, days func(ExpiryRule) int64) (at
 	return at, rule
 }
 
-// Expiry returns when an object that was written at the time modified expires, and the id
-// of the rule that says so. The expiry is 0 if the object stays.
+// Expiry returns when the object `key`, last written at the time `modified`, expires, and the id of the lifecycle rule
+// that expires it. It returns 0 if the object never expires.
 func (b Bucket) Expiry(key string, modified int64) (at int64, rule string) {
 	return b.expiry(key, modified, func(r ExpiryRule) int64 { return r.Days })
 }
@@ -121,8 +121,8 @@ func (b Bucket) uploadExpired(u Upload, now int64) bool {
 	return at != 0 && at <= now
 }
 
-// visible returns o, or nil if the object has expired. Commands replace and remove
-// expired objects, but their conditions treat them as absent.
+// visible returns o, or nil if the object has expired. A command can still overwrite or delete an expired object, but
+// its preconditions must treat the object as absent.
 func (t *tx) visible(b Bucket, o *Object) *Object {
 	if o == nil || b.expired(*o, t.now.Date) {
 		return nil
@@ -239,10 +239,9 @@ type ExpirySearch struct {
 	old           string // the last row of tableVersions that was read; empty while the search is among the objects
 }
 
-// ExpiredObjects returns a command that deletes the next page of objects that have expired at
-// `now`, in Unix milliseconds. If the command is empty, there is nothing to propose for this page.
-// It advances s to the next page, or to the next bucket after the last page. `due` is false if no
-// search is due.
+// ExpiredObjects scans the next page of a bucket and returns a command that deletes the objects which have expired at
+// `now`, in Unix milliseconds. An empty command need not be proposed. Each call advances the cursor s to the next page
+// or bucket. `due` is false if no bucket needs a scan.
 func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due bool, err error) {
 	err = f.viewAtOnce("ExpiredObjects", func(r table.Reader) {
 		if s.bucket == "" {
@@ -321,7 +320,7 @@ func (s *ExpirySearch) page(r table.Reader, b Bucket, now int64) ExpireObjects {
 	return c
 }
 
-// end marks c as the last command of the search, and resets s.
+// end marks c as the last command of this scan for expired objects, and resets s for the next scan.
 func (s *ExpirySearch) end(c *ExpireObjects) {
 	c.Search, c.Began = s.search, s.began
 	*s = ExpirySearch{}

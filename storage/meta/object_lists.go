@@ -18,7 +18,7 @@ type ObjectList struct {
 	Now            int64  // in Unix milliseconds; objects that have expired by then are left out
 }
 
-// ObjectPage is a page of a list, sorted by the bytes of the names.
+// ObjectPage is one page of a bucket's object listing, sorted bytewise by name.
 type ObjectPage struct {
 	Bucket   Bucket // zero if there is no such bucket
 	Objects  []Object
@@ -27,7 +27,8 @@ type ObjectPage struct {
 	Last     string // the last name or common prefix of the page
 }
 
-// Objects returns a page of the names in a bucket. A common prefix costs one seek, however many names begin with it.
+// Objects returns one page of a bucket's object listing. Names that l.Delimiter groups into one common prefix are
+// skipped with a single seek, however many there are.
 func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 	err = f.viewAtOnce("Objects", func(r table.Reader) {
 		b, ok := buckets.Get(r, l.Bucket)

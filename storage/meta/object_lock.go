@@ -7,8 +7,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// Object locks expire by the settled date, which follows a jump of the clocks only after days. So a
-// wrong clock may make a lock end late, but never early.
+// Object locks expire by the cluster's settled date: a wall-clock time that follows a clock jump only after the jump
+// has lasted for days. So a wrong clock may make a lock end late, but never early.
 
 // BucketLock says how the versions of a bucket are locked. The zero value is a bucket without locks.
 type BucketLock struct {
@@ -19,7 +19,7 @@ type BucketLock struct {
 
 const lockDaysDefault = 3650
 
-// LockDays returns for how many days a version can be locked at most.
+// LockDays returns the longest time, in days, for which an object version can be locked.
 func (s Settings) LockDays() int64 { return cmp.Or(s.S3.LockDays, lockDaysDefault) }
 
 // keeps reports whether the lock is in force. `settled` is the cluster's settled date, which ignores brief clock jumps.
@@ -43,7 +43,8 @@ func (t *tx) checkRetention(l ObjectLock) {
 // mustHaveLocks refuses the command unless object locks are enabled in the bucket.
 func (b Bucket) mustHaveLocks() { refuseIf(!b.Lock.On, storage.KindInvalid, "no_object_lock") }
 
-// checkLock refuses a lock that a new version in a bucket can't have.
+// checkLock refuses the command if it locks a new object version in a bucket without object locks, or with an
+// invalid mode or retention date.
 func (t *tx) checkLock(b Bucket, l ObjectLock) {
 	if l != (ObjectLock{}) {
 		b.mustHaveLocks()
@@ -151,7 +152,8 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	return b.written(*o)
 }
 
-// setRetention changes the mode and end date of a version's lock. Any client that may write can extend the lock.
+// setRetention changes the mode and end date of an object version's lock. Any writer may extend an active lock.
+// Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
 func (t *tx) setRetention(h Header, o *Object, l ObjectLock, bypass bool) {
 	t.checkRetention(l)
 	if was := o.Traits.Lock; was.Mode != LockNone && was.Until > t.now.Settled && (l.Mode != was.Mode || l.Until < was.Until) {

@@ -14,8 +14,8 @@ import (
 // bytes for each.
 const partsKeptMax = 32 << 10
 
-// completeParts caches the CIDs of all parts of a completed upload. The parts never change.
-// `blocked` stays valid until a new takedown is recorded.
+// completeParts caches the CIDs of all parts of a completed upload. The CIDs never change, but the field `blocked` must
+// be recomputed after each new takedown.
 type completeParts struct {
 	cids     []storage.CID
 	blocked  bool   // one of them was taken down

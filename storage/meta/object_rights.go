@@ -21,8 +21,8 @@ const (
 	ActManage                         // delete buckets, and change their settings
 	ActBypass                         // bypass object locks in governance mode
 
-	// The actions below appear only in bucket policies. In an API key's scopes, ActGet, ActDelete, ActList
-	// or ActAdd cover the same requests.
+	// The actions below appear only in bucket policies. When the scopes of an API key are checked, the same requests
+	// need ActGet, ActDelete, ActList or ActAdd instead.
 
 	ActGetVersions    // read versions by their ids
 	ActDeleteVersions // delete versions by their ids
@@ -37,7 +37,7 @@ const (
 	ActsOnObjects = ActGet | ActAdd | ActReplace | ActDelete | ActGetVersions | ActDeleteVersions | ActListParts | ActAbort
 )
 
-// s3Scopes lists what each scope allows.
+// s3Scopes lists the scopes that an S3 API key can have, each with the actions that it allows.
 var s3Scopes = []struct {
 	name string
 	acts ObjectActs
@@ -52,7 +52,7 @@ var s3Scopes = []struct {
 	{S3Bypass, ActBypass},
 }
 
-// ActsOf returns what a scope of S3 allows. It is 0 if there is no such scope.
+// ActsOf returns the actions that a scope of an S3 API key allows, or 0 if the scope is unknown.
 func ActsOf(scope string) ObjectActs {
 	for _, s := range s3Scopes {
 		if s.name == scope {
@@ -62,7 +62,7 @@ func ActsOf(scope string) ObjectActs {
 	return 0
 }
 
-// ScopesFor returns the scopes that allow at least one of the acts.
+// ScopesFor returns the names of the S3 key scopes that allow at least one of the actions in `acts`.
 func ScopesFor(acts ObjectActs) (names []string) {
 	for _, s := range s3Scopes {
 		if s.acts&acts != 0 {
@@ -82,7 +82,7 @@ type ObjectRights struct {
 // which only a key can have.
 var OwnerRights = ObjectRights{Acts: ActGet | ActList | ActAdd | ActReplace | ActDelete | ActLocks | ActManage}
 
-// ObjectRights returns the rights of a key of S3.
+// ObjectRights returns the actions that an S3 API key allows, and the buckets to which it is restricted.
 func (k Key) ObjectRights() ObjectRights {
 	r := ObjectRights{Buckets: k.Buckets}
 	for _, s := range k.Scopes {
@@ -91,10 +91,10 @@ func (k Key) ObjectRights() ObjectRights {
 	return r
 }
 
-// Allow reports whether the client may do at least one of the acts.
+// Allow reports whether the rights include at least one of the actions in `acts`.
 func (r ObjectRights) Allow(acts ObjectActs) bool { return r.Acts&acts != 0 }
 
-// Reach reports whether the client may use all names of a bucket that begin with prefix.
+// Reach reports whether the rights cover every object in the bucket whose name begins with prefix.
 func (r ObjectRights) Reach(bucket, prefix string) bool {
 	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(place string) bool {
 		name, within, _ := strings.Cut(place, "/")
@@ -102,7 +102,7 @@ func (r ObjectRights) Reach(bucket, prefix string) bool {
 	})
 }
 
-// Enter reports whether the client may use any names of a bucket.
+// Enter reports whether the rights cover the bucket, either as a whole or under some prefix.
 func (r ObjectRights) Enter(bucket string) bool {
 	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(place string) bool {
 		name, _, _ := strings.Cut(place, "/")

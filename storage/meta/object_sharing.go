@@ -8,14 +8,14 @@ import (
 	"ringbin/storage/table"
 )
 
-// The account that owns a bucket may do everything in it. Three things say what others may do:
+// The account that owns a bucket may do everything in it. Three mechanisms control what others may do:
 //
-//	policy               the grants in the record of the bucket. Their text is a [BucketText]
-//	ACL                  everybody reads the objects of a public bucket, and public objects
-//	public access block  suspends all public rights, and leaves the grants to single accounts
+//   - The bucket policy. Its parsed grants are in the bucket's record, and its text is a [BucketText].
+//   - ACLs. Everybody may read a public object, or the objects of a public bucket.
+//   - The public access block. It suspends all rights given to everybody, but not grants to specific accounts.
 //
-// Reads check [Bucket.Allows] and [Bucket.Shows], and so does Apply for each write. A command is
-// therefore refused if its right was revoked before it is applied.
+// [Bucket.Allows] and [Bucket.Shows] check these rights for each read, and Apply calls them for each write. So a
+// command is refused if its right was revoked after it was proposed but before it is applied.
 
 // Grant is one permission of a bucket policy: it allows Account the actions Acts on objects whose names begin
 // with Prefix. To list objects, a client needs a grant that covers the prefix in its request.
@@ -30,9 +30,9 @@ type Grant struct {
 type PublicBlock uint8
 
 const (
-	// BlockUnset means that the owner never chose. It is like BlockNothing.
+	// BlockUnset means that the owner never configured a public access block. It behaves like BlockNothing.
 	BlockUnset PublicBlock = iota
-	// BlockNothing lets everybody use the rights that the policy and the ACLs give.
+	// BlockNothing turns the public access block off: public policies and ACLs take effect.
 	BlockNothing
 	// BlockPublic suspends all public rights and refuses new ones.
 	BlockPublic
@@ -44,14 +44,14 @@ const (
 	GrantsTextMax = 4096 // bytes of all accounts and prefixes
 )
 
-// Error codes of rights.
+// Error codes for an invalid bucket policy, and for a change that the bucket's public access block forbids.
 const (
 	codeInvalidGrants = "invalid_grants"
 	codePublicBlocked = "public_blocked"
 )
 
-// Allows reports whether an account may do one of the acts with a name in the bucket. account is empty for a
-// client without a key. For a list, name is the prefix that the client asks for.
+// Allows reports whether an account may perform one of the actions in `acts` on the named object. `account` is empty
+// for a client without an API key. For a listing, `name` is the requested prefix.
 func (b Bucket) Allows(account string, acts ObjectActs, name string) bool {
 	return b.grants(account, func(g Grant) bool {
 		return g.Acts&acts != 0 && (name == g.Prefix || !g.Exact && strings.HasPrefix(name, g.Prefix))
@@ -92,12 +92,13 @@ func (b Bucket) AllowsUpload(a Actor, acts ObjectActs, u Upload) bool {
 	return b.Allows(a.Account, acts, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActAdd, u.Key)
 }
 
-// refusesPublic reports whether the public access block denies a right. `everybody` is true if the right is public.
+// refusesPublic reports whether the bucket's public access block forbids a grant or ACL. `everybody` is true if that
+// grant or ACL gives access to everybody.
 func (b Bucket) refusesPublic(everybody bool) bool { return everybody && b.Block == BlockPublic }
 
-// CheckTraits returns KindForbidden if a client can't give an object these traits. Only the owner of the
-// bucket makes objects public and locks them (access_denied), and nobody makes them public while the public
-// access block is on (public_blocked).
+// CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
+// may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
+// block is on (public_blocked).
 func (b Bucket) CheckTraits(a Actor, s ObjectTraits) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
@@ -132,7 +133,8 @@ func (t *tx) mustShow(h Header, b Bucket, name, version string, o *Object) {
 	refuseIf(t.level() < LevelDates || !b.Shows(h.Actor.Account, *o, version), storage.KindForbidden, codeDenied)
 }
 
-// checkGrants refuses grants that a bucket can't have.
+// checkGrants refuses the command if a bucket policy is too large, names an unknown account, or grants public
+// access while that is blocked.
 func (t *tx) checkGrants(b Bucket, grants []Grant) {
 	text := 0
 	for _, g := range grants {

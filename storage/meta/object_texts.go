@@ -32,9 +32,9 @@ type SetBucketText struct {
 	Bucket string `cbor:"1,keyasint"`
 	Kind   string `cbor:"2,keyasint"`
 	Text   []byte `cbor:"3,keyasint,omitempty"`
-	// Grants is the parsed form of a policy. It is stored in the bucket's record together with the text.
+	// Grants is the parsed form of Text, if that is a bucket policy. Apply stores it in the bucket's record.
 	Grants []Grant `cbor:"4,keyasint,omitempty"`
-	// Events is the parsed form of an event configuration. It is stored like Grants.
+	// Events is the parsed form of Text, if that is an event configuration. Apply stores it in the bucket's record.
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
 }
 

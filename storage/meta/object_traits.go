@@ -1,7 +1,6 @@
 package meta
 
-// ObjectTraits is what a client sets for an object besides its header, and may change later
-// without a new upload.
+// ObjectTraits holds an object's lock, tags and ACL. A client can change them without uploading the object again.
 type ObjectTraits struct {
 	Lock ObjectLock `cbor:"1,keyasint,omitzero"`
 	Tags []Tag      `cbor:"2,keyasint,omitempty"`
@@ -45,14 +44,14 @@ func (c CopyObject) needs() Level {
 
 func (c BeginUpload) needs() Level { return max(c.Traits.needs(), levelIf(c.Sums != UploadSums{})) }
 
-// ObjectLock says until when nobody may delete an object. The zero value is no lock.
+// ObjectLock is an S3 object lock, which protects an object version from deletion. The zero value is no lock.
 type ObjectLock struct {
 	Mode  LockMode `cbor:"1,keyasint,omitempty"`
 	Until int64    `cbor:"2,keyasint,omitempty"` // 0: there is no Mode
 	Hold  bool     `cbor:"3,keyasint,omitempty"` // legal hold: the object is locked until somebody removes the hold
 }
 
-// LockMode says who may shorten a lock.
+// LockMode is the retention mode of an S3 object lock. It decides who may shorten the lock.
 type LockMode uint8
 
 const (
@@ -64,7 +63,7 @@ const (
 	LockCompliance
 )
 
-// Tag is a name with a value that a client gave an object or a bucket.
+// Tag is a key-value pair that a client has attached to an object or a bucket.
 type Tag struct {
 	Key   string `cbor:"1,keyasint"`
 	Value string `cbor:"2,keyasint,omitempty"`

@@ -9,9 +9,9 @@ import (
 	"ringbin/storage/table"
 )
 
-// A multipart upload becomes an object without any copying: the rows of its parts stay, and the
-// object refers to the upload. Copies of the object refer to the same upload. When no object refers
-// to it, sweeps remove the parts page by page.
+// A multipart upload becomes an object without any copying: the rows of its parts stay, and the object refers to the
+// upload. Copies of the object refer to the same upload. When no object refers to the upload any longer, [Sweep]
+// commands remove its parts in batches.
 
 // Upload is an S3 multipart upload.
 type Upload struct {
@@ -21,8 +21,7 @@ type Upload struct {
 	Account string `cbor:"4,keyasint"`
 	Key     string `cbor:"5,keyasint"`
 	Begun   int64  `cbor:"6,keyasint"`
-	// Ends is the time from which the upload does not exist any more. It is 0 while
-	// objects use the upload.
+	// Ends is when the upload expires. It is 0 while the upload is complete and at least one object uses its parts.
 	Ends     int64        `cbor:"7,keyasint,omitempty"`
 	Revision uint64       `cbor:"8,keyasint,omitempty"` // grows with each change of its parts
 	Header   ObjectHeader `cbor:"9,keyasint,omitzero"`  // header of the future object; cleared on completion
@@ -30,11 +29,11 @@ type Upload struct {
 	Size    int64 `cbor:"10,keyasint,omitempty"` // of all parts, once it is complete
 	Objects int64 `cbor:"11,keyasint,omitempty"` // number of objects that have its parts
 
-	// By is the id of the API key that began the upload. It is empty for uploads begun below the
-	// feature level LevelDates, and once the upload is complete.
+	// By is the id of the API key that began the upload. It is cleared on completion, and is empty if the upload began
+	// before the cluster reached the feature level LevelDates.
 	By string `cbor:"12,keyasint,omitempty"`
-	// References is the quota cost of the upload while it is unfinished, measured in references. It is 0
-	// for uploads begun below the feature level LevelDates.
+	// References is the amount that the upload, while unfinished, adds to the account's Usage.References, which quotas
+	// limit. It is 0 if the upload began before the cluster reached the feature level LevelDates.
 	References int64 `cbor:"13,keyasint,omitempty"`
 
 	Traits ObjectTraits `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
@@ -47,10 +46,11 @@ type Upload struct {
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
 }
 
-// UploadSums says which checksum the parts of an upload and its object have. The zero value is none.
+// UploadSums selects the checksum of a multipart upload's parts, and of the resulting object. The
+// zero value means no checksum.
 type UploadSums struct {
 	Algorithm string `cbor:"1,keyasint,omitempty"`
-	// Whole means that the object's checksum covers its bytes. Otherwise it is a checksum of the parts' checksums.
+	// Whole is true if the checksum is computed over all bytes of the object, and false if over the parts' checksums.
 	Whole bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -114,11 +114,11 @@ type CompleteUpload struct {
 	ETag     string         `cbor:"5,keyasint"`
 	Checksum ObjectChecksum `cbor:"6,keyasint,omitzero"`
 	Match    ObjectMatch    `cbor:"7,keyasint,omitzero"`
-	// Drop has the numbers of parts that the object does not get. They are removed.
+	// Drop lists the numbers of uploaded parts to leave out of the object. Apply removes these parts.
 	Drop []int64 `cbor:"8,keyasint,omitempty"`
 }
 
-// needs returns the lowest level at which the command may be proposed.
+// needs returns the feature level that the cluster must have reached before the command may be proposed.
 func (c CompleteUpload) needs() Level {
 	if len(c.Drop) > 0 {
 		return LevelDates
@@ -152,8 +152,8 @@ func uploadOfRow(k []byte) string {
 	return string(k[bytes.LastIndexByte(k, 0)+1:])
 }
 
-// content describes the reference that a part holds to its content. The holder's name is built from
-// the upload's id and the part's number.
+// content describes the reference from an upload part to its content. The reference identifies the part by the upload's
+// id and the part's number.
 func (u Upload) content(p Part) heldContent {
 	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, taken: p.Taken}
 }
@@ -181,12 +181,13 @@ func (t *tx) openUpload(h Header, id string, acts ObjectActs) (Upload, Bucket) {
 	return u, b
 }
 
-// OpenTo reports whether the append-only API key with this id may change the upload. It may if it
-// began the upload, if no key is recorded, or if the object is in a "locks" folder, where it may
-// replace objects anyway. Keys that are not append-only may change all uploads of their account.
+// OpenTo reports whether the append-only API key with this id may change the upload. That is so if the key began the
+// upload, or if the upload records no key. It is also so in a folder named "locks", where append-only keys may replace
+// objects. Other keys need no such check: they may change all uploads of their account.
 func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || isLock(u.Key) }
 
-// completed returns a completed upload, whose parts at least one object must use.
+// completed returns a completed multipart upload. It reports the database as damaged if the upload is missing or
+// no object uses its parts.
 func (t *tx) completed(id string) Upload {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	damagedIf(!ok || u.Objects == 0, "object without its upload")
@@ -334,8 +335,8 @@ func (t *tx) abortUpload(h Header, c AbortUpload) none {
 	return none{}
 }
 
-// endUploadNow ends an unfinished upload and removes it from the list of its bucket.
-// Sweeps remove its parts. The caller updates the bucket.
+// endUploadNow aborts an unfinished upload and removes it from its bucket's list of uploads. Later [Sweep] commands
+// remove its parts. The caller must update the bucket.
 func (t *tx) endUploadNow(u Upload) {
 	t.unlist(&u)
 	if u.Ends <= t.now.Settled { // it has expired, and waits for the sweep already
@@ -348,9 +349,8 @@ func (t *tx) endUploadNow(u Upload) {
 	t.putUpload(u)
 }
 
-// countCopies adds n copies of a multipart object to the counters of its account. The references of
-// the parts cover the first object. Each further copy counts as one reference, with the object's
-// full size.
+// countCopies charges n copies of a multipart object to the account's quota. Each copy counts as one reference with the
+// object's full size. The original object is not charged here, because its parts already are.
 func (a *Account) countCopies(u Upload, n int64) {
 	a.UsedBytes += n * u.Size
 	a.Free.References += n
@@ -367,8 +367,8 @@ func (t *tx) copied(u Upload, n int64) {
 	t.putUpload(u)
 }
 
-// shareUpload counts one more object that uses the parts of an upload. It also removes the
-// reference `was`, unless that is nil.
+// shareUpload increments the number of objects that use the parts of an upload. If `was` is not nil, it is the content
+// that the new object overwrites, and shareUpload removes the reference to it.
 func (t *tx) shareUpload(id string, was *heldContent) {
 	u := t.completed(id)
 	t.copied(u, 1)
@@ -378,7 +378,7 @@ func (t *tx) shareUpload(id string, was *heldContent) {
 	t.dropContent(*was)
 }
 
-// leaveUpload counts one object fewer that uses the parts of an upload. If none is left, it
+// leaveUpload decrements the number of objects that use the parts of an upload. When that number reaches zero, it
 // schedules the removal of the parts.
 func (t *tx) leaveUpload(id string) {
 	u := t.completed(id)

@@ -11,14 +11,14 @@ import (
 	"ringbin/storage/table"
 )
 
-// A bucket may keep old versions of its objects:
+// A bucket may keep old versions of its objects. Three tables store the versions:
 //
-//	tableObjects   the newest version of a name, if it is an object
-//	tableVersions  everything else: older versions, and all markers of deleted names
-//	tableNulls     the Sequence of a version in tableVersions whose id is "null"
+//	tableObjects   the newest version of each object, unless that is a delete marker
+//	tableVersions  all older versions, and all delete markers
+//	tableNulls     an index that finds an object's version with the S3 id "null" in tableVersions
 //
-// So listing objects costs the same however many old versions and deleted names there are. A
-// version id consists of the bucket's Number and the Sequence, so one read finds the version.
+// A listing of objects reads only tableObjects, so old versions and delete markers do not slow it down. A version id
+// encodes Bucket.Number and Object.Sequence, so one read finds the version.
 
 // Versioning says whether a bucket keeps old versions of its objects.
 type Versioning uint8
@@ -57,7 +57,7 @@ func IsVersionID(id string) bool {
 	return id == VersionNull || id != "" && len(id) <= 32 && strings.Trim(id, "0123456789abcdefghijklmnopqrstuvwxyz") == ""
 }
 
-// sequenceOf returns the Sequence in the id of one of the bucket's versions.
+// sequenceOf extracts Object.Sequence from a version id. ok is false if the id is malformed or from another bucket.
 func (b Bucket) sequenceOf(id string) (sequence int64, ok bool) {
 	number, rest := id[:max(0, len(id)-sequenceDigits)], id[max(0, len(id)-sequenceDigits):]
 	sequence, err := strconv.ParseInt(rest, numberBase, 64)
@@ -80,7 +80,7 @@ func oldVersion(k, v []byte) *Object {
 	return &o
 }
 
-// nameIn returns the name in a key of tableVersions.
+// nameIn extracts the object's name from a database key of tableVersions.
 func nameIn(k []byte) string { return string(k[1+8 : len(k)-8-1]) }
 
 // currentVersion returns the current version of the object with this name, or nil.
@@ -131,7 +131,7 @@ func versionAt(r table.Reader, b Bucket, name, id string) *Object {
 	return found
 }
 
-// nullVersion returns the version of a name whose id is "null", or nil.
+// nullVersion returns the version of the named object that has the S3 version id "null", or nil if there is none.
 func nullVersion(r table.Reader, b Bucket, name string, current *Object) *Object {
 	if current != nil && current.isNull() {
 		return current
@@ -147,7 +147,7 @@ func nullVersion(r table.Reader, b Bucket, name string, current *Object) *Object
 	return &o
 }
 
-// newestOld returns the newest version of a name that is not in tableObjects, or nil.
+// newestOld returns the newest noncurrent version or delete marker of the named object, or nil if there is none.
 func newestOld(r table.Reader, b Bucket, name string) (newest *Object) {
 	if b.Versions == 0 {
 		return nil
@@ -160,8 +160,8 @@ func newestOld(r table.Reader, b Bucket, name string) (newest *Object) {
 	return newest
 }
 
-// newVersion gives the new version o its Sequence. It returns the version that o overwrites, or nil
-// if all versions are kept. `current` is the current version, or nil.
+// newVersion assigns the next sequence number to the new object version o. It returns the version that o overwrites, or
+// nil if o overwrites none. `current` is the object's current version, or nil.
 func (t *tx) newVersion(b Bucket, current, o *Object) (replaced *Object) {
 	if b.Versioning == VersionsNever {
 		return current
@@ -173,8 +173,8 @@ func (t *tx) newVersion(b Bucket, current, o *Object) (replaced *Object) {
 	return nullVersion(t, b, o.Key, current)
 }
 
-// putCurrent stores o as the current version of its name, which must have no current version. It
-// updates the counters in b; the caller must store b.
+// putCurrent stores o as the object's current version; any previous one must have been removed first. It updates the
+// counters in b, and the caller must store b.
 func (t *tx) putCurrent(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Objects++
@@ -211,10 +211,9 @@ func (t *tx) takeOld(b *Bucket, o Object) {
 	}
 }
 
-// setAside makes room for a new version of a name. `current` is the newest version so far, and
-// `replaced` is the one that the new version overwrites. They may be the same, and each may be nil.
-// If `current` is not overwritten, it is kept as an old version. The caller overwrites or deletes
-// its row in tableObjects.
+// setAside prepares an object's existing versions for the write of a new one. It keeps `current`, the current version,
+// as an old version, unless it is the one being overwritten. It discards `replaced`, the version being overwritten.
+// Either may be nil. The caller must overwrite or delete the object's row in tableObjects.
 func (t *tx) setAside(b *Bucket, current, replaced *Object) {
 	if current != nil {
 		t.takeCurrent(b, *current)
@@ -227,8 +226,8 @@ func (t *tx) setAside(b *Bucket, current, replaced *Object) {
 	}
 }
 
-// hideObject puts a delete marker in the place of a name's current version, which may be nil. It
-// returns the marker. The caller writes the bucket.
+// hideObject adds a delete marker as the newest version of the named object, and returns the marker. `current` is the
+// object's current version, or nil. The caller must store b.
 func (t *tx) hideObject(b *Bucket, name string, current *Object) Object {
 	m := Object{Key: name, Modified: t.now.Date, Marker: true, References: referencesFor(len(name))}
 	replaced := t.newVersion(*b, current, &m)
@@ -245,8 +244,8 @@ func (t *tx) hideObject(b *Bucket, name string, current *Object) Object {
 	return m
 }
 
-// eraseVersion deletes a version for good. If it was the newest one, the next one becomes current,
-// unless that is a delete marker. The caller has checked the version's lock, and writes the bucket.
+// eraseVersion permanently deletes an object version. If it was the newest, the previous version becomes current,
+// unless that is a delete marker. The caller must have checked the version's lock, and must store b.
 func (t *tx) eraseVersion(b *Bucket, o Object) {
 	current := currentVersion(t, *b, o.Key)
 	if current != nil && current.Sequence == o.Sequence {
@@ -267,7 +266,7 @@ func (t *tx) eraseVersion(b *Bucket, o Object) {
 	}
 }
 
-// release removes the references of a version whose row is gone.
+// release frees what a deleted object version used: its quota, and its reference to its content or upload parts.
 func (t *tx) release(b Bucket, o Object) {
 	t.countReferences(b.Account, -o.References)
 	switch {
@@ -289,8 +288,7 @@ type VersionList struct {
 	Now            int64 // in Unix milliseconds; as in [ObjectList]
 }
 
-// VersionPage is a page of a list of versions. They are sorted by name, and those of a name by age,
-// the newest first.
+// VersionPage is one page of a bucket's listing of object versions, sorted by object name and then newest first.
 type VersionPage struct {
 	Bucket   Bucket // zero if there is no such bucket
 	Versions []ListedVersion
@@ -300,7 +298,7 @@ type VersionPage struct {
 	Last     string // id of the last version; "" after a common prefix
 }
 
-// ListedVersion is a version in a list.
+// ListedVersion is one entry in a listing of object versions.
 type ListedVersion struct {
 	Object
 
@@ -336,7 +334,7 @@ type versionWalk struct {
 	last   string // name of the last version
 }
 
-// start goes to the first version of a page.
+// start positions both iterators at the first version of the page that l requests.
 func (w *versionWalk) start(r table.Reader, l VersionList) {
 	objects, versions := objectsOf(w.bucket.Number), oldVersionsOf(w.bucket.Number)
 	if l.AfterKey == "" {
@@ -428,7 +426,7 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList) {
 	}
 }
 
-// sequenceIn returns the Sequence in a key of tableVersions.
+// sequenceIn extracts the version's sequence number from a database key of tableVersions.
 func sequenceIn(k []byte) int64 { return int64(^binary.BigEndian.Uint64(k[len(k)-8:])) }
 
 // codeLocked is the code of a refusal to delete a version before its lock ends, or to shorten the lock.

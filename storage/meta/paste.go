@@ -178,8 +178,8 @@ func (c *check) pastes() {
 	c.rowsAre(tablePastesOf, c.rows[tablePastes], "the index of pastes by account")
 }
 
-// owner reports a problem if the account of a record does not exist. The anonymous
-// account has no record.
+// owner reports a problem if the account that owns a record does not exist. `of` describes the record for the message.
+// Anonymous records are skipped, because no account is stored for them.
 func (c *check) owner(account, of string) {
 	if account == anonymous {
 		return

@@ -53,10 +53,10 @@ type Salt struct {
 	Salt [32]byte `cbor:"2,keyasint"`
 }
 
-// Limits of counts.
+// Limits on the counting of views and clicks.
 const (
-	// CountsMax is the largest length of each list of one AddCounts. The whole
-	// command must also keep to [CommandMax].
+	// CountsMax is the maximum length of each list in an [AddCounts] command. The encoded command must also
+	// fit into [CommandMax] bytes.
 	CountsMax = 1000
 
 	countMax    = 1 << 32 // largest count in one ViewCount or ClickCount
@@ -84,9 +84,8 @@ type dayRecord struct {
 
 func dayOf(ms int64) int32 { return int32(ms / dayMillis) }
 
-// eraseAt returns the time from which the salt and visitors of a day may be erased.
-// That is one day after the end of the day, when nodes no longer send clicks for it.
-// Sweeps then have another day to erase them.
+// eraseAt returns when a day's visitor hashes, and the salt used to compute them, may be erased. That is 24 hours after
+// the day ends, when nodes have stopped sending clicks for it. [Sweep] commands then have another day to erase them.
 func eraseAt(day int32) int64 { return (int64(day) + 2) * dayMillis }
 
 // countable reports whether clicks may be counted for a day. It accepts the next day,
@@ -133,8 +132,8 @@ func (t *tx) addClicks(c ClickCount) {
 	table.Put(t, linkKey(l.ID), l)
 }
 
-// addVisitors adds visitors that are new on this day. It does nothing once the salt of
-// the day might be erased.
+// addVisitors counts the visitors in c that have not clicked this link on this day before. It does nothing once the
+// day's visitor hashes may have been erased, because it could not recognize repeat visitors.
 func (t *tx) addVisitors(d *dayRecord, c ClickCount) {
 	if len(c.Visitors) == 0 || t.now.Settled >= eraseAt(c.Day) {
 		return
@@ -151,8 +150,8 @@ func (t *tx) addVisitors(d *dayRecord, c ClickCount) {
 	t.setEnd(eraseAt(c.Day), endOfDay, dayID(c.Day))
 }
 
-// addNames adds the clicks for each referrer, country and browser. Once a day has namesMax names of
-// one kind, it ignores new ones.
+// addNames adds the clicks in c to the day's counters for each referrer, country and browser. It counts at most
+// namesMax different referrers a day and ignores further ones; the same goes for countries and browsers.
 func (t *tx) addNames(d *dayRecord, c ClickCount) {
 	for i, names := range [len(nameSorts)]map[string]int64{c.Referrers, c.Countries, c.Browsers} {
 		for _, name := range slices.Sorted(maps.Keys(names)) {
@@ -243,8 +242,8 @@ func countedDays(r table.Reader, link string, from, to int32) (days []countedDay
 	return days
 }
 
-// splitClickKey splits a key of tableClicks. sort is an index into nameSorts, or -1 if
-// the key is that of a dayRecord.
+// splitClickKey parses a database key of tableClicks. `sort` is an index into nameSorts, and tells whether `name` is a
+// referrer, country or browser. It is -1 for the key of the day's totals (a dayRecord).
 func splitClickKey(link string, k []byte) (day int32, sort int, name string) {
 	rest := k[1+len(link)+1:]
 	if len(rest) == 4 {
@@ -259,7 +258,8 @@ func splitClickKey(link string, k []byte) (day int32, sort int, name string) {
 	return 0, 0, ""
 }
 
-// Salt returns the salt of a day. found is false if there was none or it was erased.
+// Salt returns the secret with which a day's visitors of short links are hashed. found is false if the day never had a
+// salt, or if it was erased.
 func (f *FSM) Salt(day int32) (salt [32]byte, found bool, err error) {
 	err = f.view("Salt", func(r table.Reader) {
 		s, ok := table.Get[Salt](r, saltKey(day))

@@ -95,7 +95,7 @@ func (c *check) visitors() {
 	})
 }
 
-// salts checks that the erasure of each salt is scheduled.
+// salts checks that each daily salt, which is used to hash the visitors of short links, is scheduled for erasure.
 func (c *check) salts() {
 	each(c, tableSalts, func(_ []byte, s Salt) {
 		c.mustEnd(eraseAt(s.Day), endOfDay, dayID(s.Day), "a day with a salt")

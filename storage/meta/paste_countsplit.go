@@ -31,21 +31,21 @@ func (c AddCounts) Split() []AddCounts {
 	return s.all()
 }
 
-// splitter fills commands one after another.
+// splitter distributes view and click counts over several AddCounts commands, so that none is too large.
 type splitter struct {
 	full []AddCounts
 	last AddCounts
 	size int
 }
 
-// Estimated bytes of one item, beside its text.
+// Estimated encoded size, in bytes, of one list element in an AddCounts command, not counting its strings.
 const (
 	splitRow  = 64
 	splitName = 16 // for each name or visitor in an item
 )
 
-// room reserves `size` more bytes in the command that is being filled. `listed` is the length of the list that
-// gets the new item. If the command or that list is full, room begins a new command and returns true.
+// room reserves `size` bytes for a new element in the command that is being built. `listed` is the length of the list
+// that the element goes into. If the command or that list is full, room starts a new command and returns true.
 func (s *splitter) room(size, listed int) (fresh bool) {
 	s.size += size
 	if s.size <= splitBytes && listed < CountsMax {
@@ -63,7 +63,7 @@ func (s *splitter) all() []AddCounts {
 	return s.full
 }
 
-// clicks adds the clicks of one day, split into as many parts as necessary.
+// clicks appends one link's clicks of one day to the current command, and continues in new commands if it fills up.
 func (s *splitter) clicks(k ClickCount) {
 	part := func(n, last int64) *ClickCount {
 		s.last.Clicks = append(s.last.Clicks, ClickCount{ID: k.ID, Day: k.Day, N: n, Last: last})

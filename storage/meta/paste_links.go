@@ -17,8 +17,8 @@ type Link struct {
 	Clicks    int64    `cbor:"8,keyasint,omitempty"`
 	LastClick int64    `cbor:"9,keyasint,omitempty"`  // 0: none yet
 	Index     uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below LevelBuckets
-	// References is the link's cost in its account's quota, measured in references. It is 0 for links
-	// created below the feature level LevelDates.
+	// References is the amount that the link adds to its account's Usage.References, which quotas limit. It is 0 for
+	// links created before the cluster reached the feature level LevelDates.
 	References int64 `cbor:"11,keyasint,omitempty"`
 }
 
@@ -37,8 +37,8 @@ type CreateLink struct {
 
 func (c CreateLink) needs() Level { return levelIf(c.Chosen || c.Imported) }
 
-// UpdateLink changes the fields of a short link that are not nil; applying it returns the
-// [Link]. A link that was reported keeps its target until the operator has decided.
+// UpdateLink changes the fields of a short link that are not nil; applying it returns the [Link]. The target can't be
+// changed while an abuse report about the link awaits the operator's decision.
 type UpdateLink struct {
 	ID     string  `cbor:"1,keyasint"`
 	Target *string `cbor:"2,keyasint,omitempty"`
@@ -134,7 +134,8 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	t.countLink(l, -1)
 	if c.Target != nil && *c.Target != l.Target {
 		refuseIf(targetBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
-		// An earlier decision to leave the link online was about the old target.
+		// The target can't change while abuse reports are pending. If the operator dismissed earlier reports, forget
+		// that decision: it was about the old target.
 		reported := Item{Kind: ItemLink, ID: l.ID}.reportKey()
 		r, _ := table.Get[Reported](t, reported)
 		refuseIf(len(r.Reports) > 0, storage.KindConflict, "link_reported")

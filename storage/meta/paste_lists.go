@@ -9,11 +9,12 @@ import (
 	"ringbin/storage/table"
 )
 
-// The replicated indexes tablePastesOf and tableLinksOf contain ids only, and notes have no such
-// index. To sort or count a list with them, a node would have to read up to ownedMax records. So
-// each node also keeps a local, unreplicated index, whose rows contain everything that lists need:
+// The replicated indexes tablePastesOf and tableLinksOf contain only ids, and notes have no such index. To sort or
+// count an account's pastes with them, a node would have to read up to ownedMax records. So each node also keeps a
+// local, unreplicated index, whose rows contain everything that a listing needs:
 //
-//	table of the record, account, newest first, id -> expiry, size, uses, takedown tag, file name
+//	key    the record's table, account, creation time (newest first), id
+//	value  expiry, size, views or clicks, checksum of the CID or link target (to detect takedowns), file name
 
 // lists declares the local index that is used to list pastes, notes and short links.
 var lists = &table.Derived{
@@ -21,7 +22,7 @@ var lists = &table.Derived{
 	Tables: []byte{tablePastes, tableNotes, tableLinks}, Row: listRow,
 }
 
-// listedBytes is the size of a row without the file name.
+// listedBytes is the size of a value in the index that lists pastes, notes and links, not counting the file name.
 const listedBytes = 4 * 8
 
 // Listed is one entry in a list of pastes, notes, short links or objects. ID and Filename are valid
@@ -74,7 +75,8 @@ func listValue(expires, size, uses int64, content []byte, filename string) []byt
 
 var takedownTable = crc64.MakeTable(crc64.ECMA)
 
-// takedownTag returns a 64-bit checksum that identifies a CID, or the hash of a link's target, in the list index.
+// takedownTag returns a 64-bit checksum of a CID, or of the hash of a link's target. Listings compare these checksums
+// to find the entries that may have been taken down.
 func takedownTag(content []byte) uint64 { return crc64.Checksum(content, takedownTable) }
 
 // ListPastes calls each for every paste of an account, newest first. It leaves out pastes that have
@@ -128,8 +130,8 @@ func (f *FSM) list(op string, prefix []byte, now int64, each func(Listed), find 
 	})
 }
 
-// takedownTags returns a map whose keys are the takedownTag of all content and link targets that
-// were ever taken down. The values are nil; the caller fills them in.
+// takedownTags returns a map with one key, a checksum from takedownTag, for each CID or link target that was ever taken
+// down. The values are nil; the caller uses them to cache whether the takedown was lifted.
 func takedownTags(r table.Reader) map[uint64]*bool {
 	tags := map[uint64]*bool{}
 	table.Scan(r, []byte{tableTakedowns}, func(k, _ []byte) bool {

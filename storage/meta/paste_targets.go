@@ -23,9 +23,9 @@ const (
 	reasonMax = 4000 // 1000 characters
 )
 
-// targetHash returns the hash under which a target is taken down. URLs that lead to the
-// same page have the same hash. So the hash ignores whether the URL has http or https,
-// the case of the host, a default port, user information and the fragment.
+// targetHash returns the hash that identifies a short link's target URL in takedowns. URLs that lead to the same
+// page should have the same hash. So it ignores the scheme, the case of the host, a default port, user
+// information and the fragment.
 func targetHash(target string) [32]byte {
 	target, _, _ = strings.Cut(target, "#")
 	if _, rest, ok := strings.Cut(target, "://"); ok {
@@ -56,11 +56,10 @@ func targetKey(target string) []byte {
 	return key(tableBlockedTargets).raw(hash[:])
 }
 
-// targetBlocked reports whether a target is taken down.
+// targetBlocked reports whether the operator has blocked short links to the URL `target`.
 func targetBlocked(r table.Reader, target string) bool { return table.Has(r, targetKey(target)) }
 
-// blockTarget also records the takedown in tableTakedowns, as blockContent does for
-// content.
+// blockTarget blocks or unblocks short links to a URL, and records the decision in tableTakedowns.
 func (t *tx) blockTarget(_ Header, c BlockTarget) none {
 	invalidIf(c.Target == "" || len(c.Target) > targetMax, "target", "1 to 8192 bytes")
 	invalidIf(len(c.Reason) > reasonMax, "reason", "at most 4000 bytes")

@@ -15,13 +15,13 @@ type Reported struct {
 	Reports []Report `cbor:"2,keyasint,omitempty"` // of different people, the oldest first; empty once the operator has dismissed them
 	Hidden  bool     `cbor:"3,keyasint,omitempty"` // visitors cannot see it until the operator decides; no effect if the setting HideAfterReports is 0
 
-	// Dismissed is when the operator last decided to leave the item online; 0: never. Content is the
-	// item's CID at that time. While the item still has this content, new reports do not hide it.
+	// Dismissed is when the operator last dismissed the abuse reports and left the item online; 0: never. Content is
+	// the CID that the item had then. New reports do not hide the item as long as its CID stays the same.
 	Dismissed int64       `cbor:"4,keyasint,omitempty"`
 	Content   storage.CID `cbor:"5,keyasint"`
 }
 
-// Report is what one person wrote about an item.
+// Report is one visitor's abuse report about a paste, link or other [Item].
 type Report struct {
 	From    [16]byte `cbor:"1,keyasint"` // identifies the person, see [AddReport]
 	Time    int64    `cbor:"2,keyasint"`
@@ -47,18 +47,18 @@ type DismissReports struct {
 	Gone  bool   `cbor:"2,keyasint,omitempty"` // dismiss only items that are gone or taken down; skip all others
 }
 
-// Limits of reports.
+// Limits of abuse reports.
 const (
-	// ReportedMax is the largest number of items whose reports wait for the operator.
-	// No other item can be reported until the operator has decided on some.
+	// ReportedMax is the maximum number of items (pastes, links and so on) with abuse reports that await the operator's
+	// decision. At this limit, reports about other items are refused.
 	ReportedMax = 10_000
-	// HiddenMax is the largest number of items that are hidden at a time, so that no
-	// attacker can hide a whole site.
+	// HiddenMax is the maximum number of items (pastes, links and so on) that abuse reports can hide at one time. It
+	// keeps an attacker from hiding a whole site with false reports.
 	HiddenMax = 100
-	// ReportersMax is the largest number of people whose reports of one item are kept.
+	// ReportersMax is the maximum number of abuse reports, each from a different person, that are kept for one [Item].
 	// A further report replaces the oldest.
 	ReportersMax = 10
-	// DismissMax is the largest number of items in one DismissReports.
+	// DismissMax is the maximum number of reported items that one [DismissReports] command may list.
 	DismissMax = 200
 
 	reportReasonMax  = 4000 // bytes, for 1000 characters
@@ -67,7 +67,7 @@ const (
 
 func (i Item) reportKey() []byte { return key(tableReports).byte(byte(i.Kind)).str(i.ID) }
 
-// isReportRow reports whether b can be a key that reportKey returns.
+// isReportRow reports whether b is a well-formed database key of tableReports.
 func isReportRow(b []byte) bool {
 	id, end := bytes.CutSuffix(b[min(len(b), 2):], []byte{0})
 	return end && len(id) > 0 && !bytes.Contains(id, []byte{0}) && slices.Contains(itemKinds, ItemKind(b[1]))
@@ -160,8 +160,7 @@ func (f *FSM) Reports(cursor string, limit int, now int64) (page []Waiting, next
 	return page, next, err
 }
 
-// Reported returns the reports of an item. waits is true if the operator has not
-// decided on them yet.
+// Reported returns the abuse reports about an item. `waits` is true if they still await the operator's decision.
 func (f *FSM) Reported(i Item) (r Reported, waits bool, err error) {
 	err = f.view("Reported", func(rows table.Reader) {
 		r, _ = table.Get[Reported](rows, i.reportKey())

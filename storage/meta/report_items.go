@@ -12,7 +12,7 @@ import (
 // ItemKind is the kind of an [Item]. Its values are stored, so they must never change.
 type ItemKind byte
 
-// The kinds of items. Each comment describes the id of such an item.
+// Kinds of [Item] that visitors can report as abuse. The comment on each kind describes its Item.ID.
 const (
 	ItemContent ItemKind = 'c' // content by its CID
 	ItemPaste   ItemKind = 'p' // the paste's id
@@ -22,7 +22,7 @@ const (
 	ItemXLBin   ItemKind = 'x' // the id of an extra-large (XL) bin
 )
 
-// itemKinds has all kinds of items.
+// itemKinds lists every valid ItemKind.
 var itemKinds = []ItemKind{ItemContent, ItemPaste, ItemLink, ItemNote, ItemBin, ItemXLBin}
 
 // String returns the kind's name in the operator's API.
@@ -42,21 +42,21 @@ func (k ItemKind) String() string {
 	return strconv.Itoa(int(k))
 }
 
-// Item identifies one thing that a URL of this cluster shows.
+// Item identifies something that visitors can report as abuse: an upload, a paste, a short link, a note or a bin.
 type Item struct {
 	Kind ItemKind `cbor:"1,keyasint"`
 	ID   string   `cbor:"2,keyasint"`
 }
 
-// itemIDMax is the largest length of an item's id in bytes. A CID has up to 94.
+// itemIDMax is the maximum length of Item.ID in bytes. It leaves room for a CID, which has up to 94 bytes.
 const itemIDMax = 128
 
-// BinItem returns the item of one version of a bin.
+// BinItem returns the [Item] that identifies one version of a bin in abuse reports.
 func BinItem(bin string, version int64) Item {
 	return Item{Kind: ItemBin, ID: bin + "/" + strconv.FormatInt(version, 10)}
 }
 
-// Item returns the item that shows this version of the bin.
+// Item returns the [Item] that identifies this bin version in abuse reports.
 func (v BinVersion) Item() Item {
 	if v.Bin.XL {
 		return Item{Kind: ItemXLBin, ID: v.Bin.ID}
@@ -87,10 +87,9 @@ func (s Shown) Title() string {
 	return cmp.Or(s.Name, s.Target, s.Item.ID)
 }
 
-// Show describes the content or link target of the item i at the time `now`, in Unix milliseconds. i
-// may identify a note by its short code, and the newest version of a bin by [Latest]. The answer
-// contains the item's real id. found is false if the item has expired, was burned or deleted, or if
-// its bytes were erased after a takedown.
+// Show describes the content or link target behind the item i at the time `now`, in Unix milliseconds. The id in i may
+// be an alias, such as a note's short code or the bin version [Latest]; the result has the canonical id. found is false
+// if the item has expired, was deleted or burned after reading, or was erased after a takedown.
 func (f *FSM) Show(i Item, now int64) (s Shown, found bool, err error) {
 	err = f.viewAtOnce("Show", func(r table.Reader) {
 		s, found = shownAt(r, i, now)
@@ -122,8 +121,8 @@ func shownAt(r table.Reader, i Item, now int64) (s Shown, found bool) {
 	return s, true
 }
 
-// contentShown finds content by its CID. Like readers, it finds the content only if it
-// has an upload that has not expired.
+// contentShown describes the content whose CID is i.ID. It returns false unless the content has an unexpired upload,
+// because only then can visitors read it by its CID.
 func contentShown(r table.Reader, i Item, now int64) (Shown, bool) {
 	cid, err := storage.ParseCID(i.ID)
 	if err != nil {
@@ -160,9 +159,9 @@ func noteShown(r table.Reader, i *Item, now int64) (Shown, bool) {
 	}, ok && n.HasContent() && !n.Expired(now)
 }
 
-// binShown finds one version of a bin, or an extra-large (XL) bin, and normalizes *i. It replaces
-// [Latest] by the number of the newest version. A URL does not reveal whether a bin is XL, so *i
-// may name a version of an XL bin; binShown then replaces it by the XL bin's item.
+// binShown describes the bin version that *i names, and rewrites *i to its canonical form. The alias [Latest] becomes
+// the newest version's number. An extra-large (XL) bin, which has no versions, gets the kind ItemXLBin; callers can't
+// tell from a URL whether a bin is XL.
 func binShown(r table.Reader, i *Item) (Shown, bool) {
 	id, text, numbered := strings.Cut(i.ID, "/")
 	if i.Kind == ItemXLBin && !numbered {

@@ -76,16 +76,14 @@ type Handover struct {
 	Done    bool `cbor:"3,keyasint"` // the next ring has become the current one
 }
 
-// ringStatus is what the state stores about the ring change, in addition to the two
-// rings.
+// ringStatus is the stored status of changes to the placement ring. The current and next ring are stored separately.
 type ringStatus struct {
 	Since int64 `cbor:"1,keyasint"`           // running time when the current or the next ring last changed
 	Mixed bool  `cbor:"2,keyasint,omitempty"` // the current ring has owners from more than one SetRing
 	Held  bool  `cbor:"3,keyasint,omitempty"` // the operator allows no new ring
 }
 
-// partitionsRecord lists the partitions of a next ring that a node has reported
-// as complete.
+// partitionsRecord lists the partitions that a node has finished copying during a change of the placement ring.
 type partitionsRecord struct {
 	Version     uint64       `cbor:"1,keyasint"`
 	Incarnation uint64       `cbor:"2,keyasint"`
@@ -110,8 +108,8 @@ func checkRing(r storage.Ring) {
 	}
 }
 
-// setRing accepts a ring that the leader computed from the current one. Apply checks its form and
-// never computes a ring, so two versions of the program cannot disagree about it (invariant I11).
+// setRing stores a new placement ring that the leader has computed from the current one. Apply only validates the ring
+// and never computes one, so two versions of the program cannot disagree about it (invariant I11).
 func (t *tx) setRing(_ Header, c SetRing) none {
 	var from uint64
 	if t.cache.ring != nil {
@@ -135,9 +133,9 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	return none{}
 }
 
-// ringSynced records a node's report that it has copied all content that the next ring
-// assigns to it. The last report makes next the current ring. Nodes now report by
-// [PartitionsSynced] instead.
+// ringSynced records a node's report that it has copied all content that the next placement ring assigns to
+// it. When all nodes have reported, that ring becomes current. Only older versions send this command; newer
+// ones send [PartitionsSynced].
 func (t *tx) ringSynced(_ Header, c RingSynced) none {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
@@ -160,8 +158,8 @@ func (t *tx) ringSynced(_ Header, c RingSynced) none {
 	return none{}
 }
 
-// partitionsSynced records which partitions a node has copied completely. It hands over
-// those that enough of their new owners have reported.
+// partitionsSynced records which partitions a node has finished copying during a ring change. Each partition that
+// enough of its new owners have copied is then assigned to them in the current ring.
 func (t *tx) partitionsSynced(_ Header, c PartitionsSynced) Handover {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
@@ -199,7 +197,7 @@ func (t *tx) partitionsSynced(_ Header, c PartitionsSynced) Handover {
 	return h
 }
 
-// addSynced adds partitions to a node's report about the next ring.
+// addSynced adds c.Partitions to the stored set of partitions that a node has copied for the next placement ring.
 func (t *tx) addSynced(c PartitionsSynced) {
 	at := key(tableSynced).str(string(c.Node))
 	report, _ := table.Get[partitionsRecord](t, at)
@@ -212,8 +210,7 @@ func (t *tx) addSynced(c PartitionsSynced) {
 	table.Put(t, at, report)
 }
 
-// partitionReports returns, for the ring of one version, which partitions each node has
-// reported as completely copied.
+// partitionReports returns the partitions that each node has finished copying for the ring with this version.
 func partitionReports(r table.Reader, version uint64) map[storage.NodeID]partitionsRecord {
 	reports := map[storage.NodeID]partitionsRecord{}
 	table.Scan(r, []byte{tableSynced}, func(k, v []byte) bool {
@@ -226,9 +223,9 @@ func partitionReports(r table.Reader, version uint64) map[storage.NodeID]partiti
 	return reports
 }
 
-// enoughSynced reports whether partition p can be handed over from the ring `cur` to the ring `next`. Every new
-// owner must have reported that it has copied p. Each blob must also be on a write quorum of the owners in
-// `next`, whichever write quorum in `cur` stored it. The proof is at the top of this file.
+// enoughSynced reports whether partition p can move from its owners in the ring `cur` to those in `next`. Every new
+// owner must have reported that it has copied p. In addition, each blob must be certain to be on a write quorum of the
+// owners in `next`, no matter which owners in `cur` stored it. The proof is at the top of this file.
 func enoughSynced(cur, next *storage.Ring, p int, reports map[storage.NodeID]partitionsRecord) bool {
 	reported, silent := 0, 0
 	for _, o := range next.PartitionOwners(p) {
@@ -274,14 +271,15 @@ func mixed(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 	return out
 }
 
-// finishRing makes next the current ring, because all its partitions were handed over.
+// finishRing completes a ring change by making `next` the current ring. All partitions must have been
+// copied to their new owners.
 func (t *tx) finishRing(next *storage.Ring) {
 	t.dropNext()
 	table.Put(t, single(singleRing), *next)
 	t.putRingStatus(func(n *ringStatus) { n.Mixed = false })
 }
 
-// dropNext removes the next ring and all reports about it.
+// dropNext removes the pending placement ring, and the nodes' reports of what they have copied for it.
 func (t *tx) dropNext() {
 	var gone [][]byte
 	table.Scan(t, []byte{tableSynced}, func(k, _ []byte) bool {
@@ -293,8 +291,8 @@ func (t *tx) dropNext() {
 	}
 }
 
-// abortRing drops the next ring. The current ring gets a higher version than the
-// dropped one, so that no report about the dropped ring counts for a later one.
+// abortRing cancels a ring change by discarding the next ring. The current ring gets a version above the discarded one.
+// So that version is never reused, and a late progress report for it can't count for a later ring.
 func (t *tx) abortRing(_ Header, c AbortRing) none {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
@@ -355,11 +353,10 @@ func (f *FSM) RingChange() RingChange {
 	return c
 }
 
-// PartitionsToReport returns the version of the next ring and the partitions that a
-// node must still report. Those are the partitions that the next ring assigns to the
-// node, and that were neither handed over nor reported yet. incarnation is the number
-// that changes when the node's disk is replaced. If there is no next ring,
-// PartitionsToReport returns version 0 and no partitions.
+// PartitionsToReport returns the version of the next placement ring, and the partitions that a node must still copy and
+// report for it. It omits partitions that the node has reported, or whose owners are the same in both rings.
+// `incarnation` is the number that changes when the node's disk is replaced. If no ring change is in progress, the
+// result is version 0 and no partitions.
 func (f *FSM) PartitionsToReport(id storage.NodeID, incarnation uint64) (version uint64, partitions []int, err error) {
 	s := f.state.Load()
 	if s.next == nil {

@@ -7,19 +7,17 @@ import (
 	"ringbin/storage"
 )
 
-// counters names the members that count requests against the cluster's rate limits.
-// Each rate-limited account or client address belongs to a partition, by its hash. Each
-// partition has one member that counts for it. The choice depends on committed state
-// only, so nodes at the same index agree on it.
+// counters records which members count requests for the cluster-wide rate limits. Each account or client address hashes
+// to a partition, and one member counts the requests for that partition. The assignment depends only on committed
+// state, so nodes at the same log index agree on it.
 type counters struct {
 	ids   [storage.Partitions]storage.NodeID // "": there is no member
 	since [storage.Partitions]uint64         // log index that appointed the member, or at which this node loaded its state
 }
 
-// appoint chooses, for each partition, the member that counts requests against rate limits. It runs
-// after a change of ring or members. It takes the partition's first owner that is a member and not
-// leaving, or else the member with the lowest id that is not leaving. If nothing changes, it returns
-// the former choice `was`.
+// appoint chooses, for each partition, the member that counts requests for rate limits. It runs after the ring or the
+// members change. It prefers the partition's owners in ring order, and falls back to the member with the lowest id.
+// Nodes that are leaving or have left are skipped. If nothing changes, it returns `was`, the previous assignment.
 func (c *cached) appoint(was *counters, index uint64) *counters {
 	stays := func(id storage.NodeID) bool {
 		_, known := c.nodes[id]
@@ -58,10 +56,9 @@ func (c *cached) appoint(was *counters, index uint64) *counters {
 	return now
 }
 
-// Counter returns the member that counts requests against rate limits for a partition,
-// or "" if there is none. `since` is the log index at which the member was appointed. If that index
-// has changed, another member might have counted in between, even if the id is the same. The counts
-// of this member are then incomplete.
+// Counter returns the member that counts a partition's requests for rate limits, or "" if there is none. `since` is the
+// log index at which that member got the task. If `since` differs between two calls, another member may have counted in
+// between, so this member's counts are incomplete even if the id is the same.
 func (f *FSM) Counter(partition int) (id storage.NodeID, since uint64) {
 	c := f.state.Load().counters
 	return c.ids[partition], c.since[partition]

@@ -8,36 +8,33 @@ import (
 	"ringbin/storage/table"
 )
 
-// NewEpoch makes a cluster of one node from the state of a backup, or of a cluster that has lost
-// its majority. Every other member is removed for ever (invariant I15). Ring, which names only
-// Node, becomes current at once. Applying it returns an [Epoch].
+// NewEpoch turns restored metadata, or that of a cluster which has lost its majority, into a cluster whose only member
+// is Node. All other members are removed permanently (invariant I15). Ring must place all content on Node, and becomes
+// current at once. Applying it returns an [Epoch].
 //
-// The operator writes this command into the Raft log of a stopped node, because no
-// majority exists to vote on it.
+// The operator writes this command into the Raft log of a stopped node, because no majority exists to vote on it.
 type NewEpoch struct {
 	Node Node         `cbor:"1,keyasint"`
 	Ring storage.Ring `cbor:"2,keyasint"`
-	// Reason explains to people what was done, and why a new epoch was necessary.
+	// Reason is a human-readable explanation of what the operator did to recover the cluster, and why.
 	Reason string `cbor:"3,keyasint"`
-	// Others are further nodes to remove that are not in the address book.
+	// Others lists additional nodes to ban from the cluster permanently, which are not in the stored list of members.
 	Others []storage.NodeID `cbor:"4,keyasint,omitempty"`
 	// Former is the id of the cluster that the state came from, if the state is used to start a new
 	// cluster. Otherwise it is empty.
 	Former string `cbor:"5,keyasint,omitempty"`
 }
 
-// Epoch is a period of the cluster's history that ends with the next [NewEpoch]. Within
-// an epoch, a majority of the members has agreed to each change. The first epoch has
-// number 0 and no record.
+// Epoch is the period between two disaster recoveries of the cluster ([NewEpoch] commands). Within an epoch, a majority
+// of the members has agreed to each change. The first epoch has number 0 and no stored record.
 type Epoch struct {
 	Number uint64         `cbor:"1,keyasint" json:"number"`
 	Index  uint64         `cbor:"2,keyasint" json:"index"` // log index of the entry that began it
 	Time   int64          `cbor:"3,keyasint" json:"time"`  // running time when the epoch began
 	Node   storage.NodeID `cbor:"4,keyasint" json:"node"`  // the only member at its beginning
 	Reason string         `cbor:"5,keyasint" json:"reason"`
-	// FormerClusters are the ids of the clusters that the state belonged to before,
-	// newest first. Secrets that were encrypted under those ids must still be
-	// decrypted.
+	// FormerClusters lists the ids of the clusters from which this metadata was restored, newest first. They are needed
+	// to decrypt secrets that were encrypted under those ids.
 	FormerClusters []string `cbor:"6,keyasint,omitempty" json:"-"`
 }
 
@@ -107,7 +104,7 @@ func (t *tx) checkEpoch(c NewEpoch) {
 	refuseIf(len(n) != 1 || n[0].ID != c.Node.ID || n[0].Incarnation != c.Node.Incarnation, storage.KindConflict, "ring_names_stranger")
 }
 
-// Epoch returns the present epoch.
+// Epoch returns the current epoch, the period since the cluster's last disaster recovery ([NewEpoch]).
 func (f *FSM) Epoch() (e Epoch, err error) {
 	err = f.view("Epoch", func(r table.Reader) {
 		e, _ = table.Get[Epoch](r, single(singleEpoch))

@@ -85,8 +85,8 @@ func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 	return none{}
 }
 
-// forgetLeaving removes the records which say that a removed member was leaving or
-// being replaced.
+// forgetLeaving cleans up after a member was removed. It deletes any record that the member was leaving, was being
+// replaced, or was replacing another member.
 func (t *tx) forgetLeaving(id storage.NodeID) {
 	t.Del(drainKey(id))
 	t.Del(replaceKey(id))

@@ -26,8 +26,9 @@ type cached struct {
 // reload replaces the cache after one of the cached records was written.
 func (t *tx) reload() { t.cache, t.cacheChanged = cachedIn(t, t.cache.counters, t.index), true }
 
-// cachedIn reads the records that nearly every command needs: settings, rings and members. `was` is
-// the previous choice of members that count rate limits, or nil. `index` is the current log index.
+// cachedIn reads the records that nearly every command needs: settings, rings and members. It also
+// recomputes which members count requests for rate limits. `was` is the previous assignment or nil, and
+// `index` is the current log index.
 func cachedIn(r table.Reader, was *counters, index uint64) *cached {
 	c := &cached{
 		nodes: map[storage.NodeID]Node{}, draining: map[storage.NodeID]Drain{}, replaced: map[storage.NodeID]storage.NodeID{},

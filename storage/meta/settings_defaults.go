@@ -28,7 +28,7 @@ func ReleasedSettings() Settings {
 	}
 }
 
-// ReleasedPaste69 returns the settings of Paste69 for a cluster that stores none.
+// ReleasedPaste69 returns the first release's defaults for the Paste69 API. They apply if no settings are stored.
 func ReleasedPaste69() Paste69Settings {
 	return Paste69Settings{
 		Enabled:          true,
@@ -67,7 +67,7 @@ func ReleasedPaste69() Paste69Settings {
 	}
 }
 
-// ReleasedJSONBin returns the settings of JSONBin for a cluster that stores none.
+// ReleasedJSONBin returns the first release's defaults for the JSONBin API. They apply if no settings are stored.
 func ReleasedJSONBin() JSONBinSettings {
 	return JSONBinSettings{
 		AccessKeysMax: 3,
@@ -91,8 +91,8 @@ func ReleasedJSONBin() JSONBinSettings {
 	}
 }
 
-// ReleasedPasteWizard returns the settings of PasteWizard for a cluster that
-// stores none.
+// ReleasedPasteWizard returns the first release's defaults for the PasteWizard API. They apply
+// if no settings are stored.
 func ReleasedPasteWizard() PasteWizardSettings {
 	return PasteWizardSettings{ContentMaxBytes: 10 << 20, RateLimitDefault: 60, ExpiredKeepDays: 30, LogRetentionDays: 30, CORS: true}
 }
@@ -134,9 +134,8 @@ func NewClusterSettings(at Level, volumeBytes int64) Settings {
 	return s
 }
 
-// Patch returns the patch that turns the defaults of the first release into s, so that a
-// SetSettings command can store s. The patch omits settings that are zero and were added after the
-// first release.
+// Patch converts s to a patch, so that a SetSettings command can store s. Settings that were added after the first
+// release are left out if they are zero.
 func (s Settings) Patch() (p SettingsPatch) {
 	recode(s, &p)
 	return p

@@ -55,7 +55,7 @@ type Rate struct {
 	Burst     int64 `cbor:"2,keyasint" json:"burst"`
 }
 
-// prefixMax is the largest length of an address prefix in bytes of text.
+// prefixMax is the maximum length, in bytes, of an IP prefix in CIDR notation.
 const prefixMax = 64
 
 // Paste69Patch changes the settings whose fields are not nil.

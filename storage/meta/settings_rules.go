@@ -12,8 +12,7 @@ import (
 	"ringbin/storage"
 )
 
-// settingRule describes one setting: the values that it may have, and what people read about it. Its defaults are in
-// settings_defaults.go.
+// settingRule describes one setting: its valid values and its help text. The defaults are in settings_defaults.go.
 type settingRule struct {
 	name string // as in "ringbin settings set NAME=VALUE"
 	// least and most bound a number, or the length of a text or list. If most is 0, no range is checked.
@@ -268,8 +267,8 @@ func DescribeSettings() (all []SettingInfo) {
 	return all
 }
 
-// rangeOf describes the values that a setting accepts. It briefly sets v, the setting's field in s, to an invalid
-// value and reads the error of checkSettings. So the description can't differ from what the cluster does.
+// rangeOf describes the values that a setting accepts. It briefly sets v, the setting's field in s, to an invalid value
+// and takes the description from the error of checkSettings. So the description always matches the validation.
 func rangeOf(s *Settings, name string, v reflect.Value) string {
 	was := reflect.ValueOf(v.Interface())
 	defer v.Set(was)

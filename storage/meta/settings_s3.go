@@ -6,7 +6,7 @@ import "cmp"
 type S3Settings struct {
 	// UploadDays is how long an upload in parts may stay unfinished. 0: 7 days.
 	UploadDays int64 `cbor:"1,keyasint,omitempty" json:"upload_days"`
-	// LockDays is for how long a version of an object can be locked at most. 0: 3650 days.
+	// LockDays is the longest time, in days, for which an object version can be locked. 0 means 3650.
 	LockDays int64 `cbor:"2,keyasint,omitempty" json:"lock_days"`
 	// EncryptedVolumes is the operator's declaration that the volumes of all nodes are encrypted.
 	EncryptedVolumes bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes"`

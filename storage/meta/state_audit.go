@@ -20,7 +20,7 @@ type AuditReport struct {
 	BalanceCents int64  `json:"balance_cents"` // sum of the balances of all accounts
 }
 
-// audit is the progress of one Audit: sums over the records that it has read.
+// audit holds the totals that one run of [FSM.Audit] has computed from the records read so far.
 type audit struct {
 	report AuditReport
 	sums   map[string]int64 // account -> sum of its entries

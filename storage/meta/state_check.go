@@ -35,7 +35,7 @@ const checkProblemsMax = 1000
 
 var errTooManyProblems = errors.New("too many problems")
 
-// check is the progress of one Check.
+// check holds the state of one run of [FSM.Check], the consistency check of the metadata.
 type check struct {
 	r        table.Reader
 	reported int
@@ -183,8 +183,8 @@ func (c *check) references() {
 	}
 }
 
-// mustRef reports a problem if a reference is missing, or if it differs from r in more
-// than its Class. If r is nil, it only checks that the reference exists.
+// mustRef reports a problem if the reference `id` is not stored. If r is not nil, the stored reference must also equal
+// *r, ignoring the field Class.
 func (c *check) mustRef(id refID, r *refRecord, format string, args ...any) {
 	b, _ := blobIn(c.r, id.cid)
 	got, found := b.reference(c.r, id)
@@ -301,8 +301,8 @@ func (c *check) entries() {
 	}
 }
 
-// remembered checks that each stored answer to a command can be found by its request
-// id. It also checks that each answer under an Idempotency-Key will be dropped in time.
+// remembered checks the command results that are stored for retries. Each must be indexed by its request id, and each
+// result under an Idempotency-Key must be in the index that expires it.
 func (c *check) remembered() {
 	var requests int64
 	table.Scan(c.r, []byte{tableAnswers}, func(k, v []byte) bool {
@@ -324,7 +324,7 @@ func (c *check) remembered() {
 	c.rowsAre(tableIdemAge, c.rows[tableIdem], "the index of Idempotency-Keys by age")
 }
 
-// members checks the rings and the address book.
+// members checks that no member of the cluster is also marked as removed, and that the placement rings are valid.
 func (c *check) members() {
 	each(c, tableNodes, func(_ []byte, n Node) {
 		_, gone := table.Get[int64](c.r, key(tableRemoved).str(string(n.ID)))

@@ -8,9 +8,9 @@ import (
 	"ringbin/storage/table"
 )
 
-// records declares how the records of one type are stored, counted and expired. A new type needs a
-// table byte in state_tables.go, its declaration, and an entry in declaredRecords. If its records
-// expire, it also needs an endOf constant. If they are counted, it needs a field of [Counts].
+// records describes how the records of one type are stored, counted and expired. To add a type, define its table byte
+// in state_tables.go, declare a records value, and list that value in declaredRecords. If the records expire, also add
+// an endOf constant. If they are counted, add a field to [Counts].
 type records[T any] struct {
 	table.Table[T]
 
@@ -22,7 +22,8 @@ type records[T any] struct {
 	looked  func(*check, T) // runs further checks on a record; may be nil
 }
 
-// declared is the view of a records declaration that sweeps and checks use, whatever its record type.
+// declared is the non-generic interface of records[T]. It lets expiry and consistency checks
+// treat all record types alike.
 type declared interface {
 	ending() byte
 	remove(t *tx, id string)
@@ -30,11 +31,11 @@ type declared interface {
 	check(c *check)
 }
 
-// declaredRecords lists all declarations.
+// declaredRecords lists every record type that is described by a records[T] value.
 var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, eventTargets, activities}
 
-// endingWith returns the declaration of the record type that expires under `end`, an endOf constant.
-// It returns nil if there is none.
+// endingWith returns the record type whose scheduled removals are of the kind `end`, an endOf constant. It
+// returns nil if there is none.
 func endingWith(end byte) declared {
 	for _, d := range declaredRecords {
 		if d.ending() == end {
@@ -58,7 +59,7 @@ func declare[T any](d records[T]) *records[T] {
 
 func (d *records[T]) ending() byte { return d.end }
 
-// put writes a record, in place of the one with its id.
+// put stores a record, replacing any record with the same id.
 func (d *records[T]) put(t *tx, v T) {
 	if d.Set(t, v) && d.count != nil {
 		*d.count(&t.counts)++
@@ -76,7 +77,7 @@ func (d *records[T]) remove(t *tx, id string) {
 	}
 }
 
-// endsAt reports whether a record exists and expires at a time.
+// endsAt reports whether the record with this id exists and expires exactly at the time `at`.
 func (d *records[T]) endsAt(r table.Reader, at int64, id string) bool {
 	v, ok := d.Get(r, id)
 	return ok && d.ends(v) == at
@@ -110,7 +111,7 @@ func (d *records[T]) check(c *check) {
 	}
 }
 
-// owned returns a record's row in an index by account.
+// owned returns the index row that lists the record `id` under its account. `letter` identifies the index table.
 func owned(letter byte, account, id string) []table.Row {
 	return []table.Row{{Key: key(letter).str(account).str(id)}}
 }

@@ -70,7 +70,7 @@ type FSM struct {
 	watch   watch.List // ticks when the ring, the members or the settings change
 }
 
-// state is the in-memory part of the state after a committed batch.
+// state is the part of the metadata that is also kept in memory, as of the last committed batch of log entries.
 type state struct {
 	cached
 
@@ -113,7 +113,8 @@ func Open(dir string, o Options) (*FSM, error) {
 	return f, nil
 }
 
-// unreadable classifies the error for a state that could not be opened or restored.
+// unreadable wraps an error from opening or restoring the database: as KindCorrupt if the data is damaged, and
+// otherwise as KindInternal. An error with the code CodeNewerLevel is returned unchanged.
 func unreadable(op string, err error) error {
 	switch {
 	case storage.CodeOf(err) == CodeNewerLevel:
@@ -335,7 +336,7 @@ func (f *FSM) AppliedIndex() uint64 { return f.state.Load().at.Index }
 // AppliedTerm returns the term of the last entry in the state.
 func (f *FSM) AppliedTerm() uint64 { return f.state.Load().at.Term }
 
-// Now returns the date of the replicated state in Unix milliseconds, see package clock.
+// Now returns the cluster's wall-clock time as of the last applied log entry, in Unix milliseconds.
 func (f *FSM) Now() int64 { return f.Times().Date }
 
 // Wait returns when this node has applied the log entry at index. It returns
@@ -355,12 +356,11 @@ func (f *FSM) Wait(ctx context.Context, index uint64) error {
 // settings. Ticks that nobody has received are merged into one.
 func (f *FSM) Watch() (ticks <-chan struct{}, stop func()) { return f.watch.Watch() }
 
-// Pending is the future answer to one request. The answer arrives when this node has
-// applied the request.
+// Pending is a future for the result of one command. It completes when this node has applied the command.
 type Pending = table.Pending[RequestID, Result]
 
-// Expect returns the future answer to a request. Call it before the request is
-// proposed. Cancel it if nobody needs the answer any more.
+// Expect returns a future for the result of the command with this id. Call Expect before proposing the command, and
+// cancel the future if the result is no longer needed.
 func (f *FSM) Expect(id RequestID) *Pending { return f.answers.Expect(id) }
 
 // StateHash returns the hash of the replicated state and the index that it belongs to. Two nodes at
@@ -370,8 +370,8 @@ func (f *FSM) StateHash() (index uint64, hash [32]byte, err error) {
 	return s.at.Index, s.hash, nil
 }
 
-// Checkpoint returns the newest checkpoint that this node has recorded since it
-// started.
+// Checkpoint returns the newest periodic hash of the state, with its log index, that this node has
+// recorded since it started.
 func (f *FSM) Checkpoint() Checkpoint { return f.state.Load().check }
 
 // RecomputeStateHash reads the whole state and compares its hash with the stored one.
