@@ -62,8 +62,8 @@ type Audit struct {
 	GarbageBytes  int64 `json:"garbage_bytes"`
 }
 
-// Audit compares the cluster with the workload's journal. All nodes must be up
-// and no client may be writing.
+// Audit checks the cluster's ledger and content against the operations that the clients saw
+// succeed. All nodes must be up, and no client may be writing.
 func (w *Workload) Audit() Audit {
 	w.c.tb.Helper()
 	lines, err := w.c.clients.Journal.Lines()
@@ -78,8 +78,8 @@ func (w *Workload) Audit() Audit {
 	return a
 }
 
-// durable returns the CIDs that were acknowledged and that no client tried to
-// delete.
+// durable returns the CIDs that must still be readable: their upload was acknowledged, and no
+// client tried to delete them.
 func (w *Workload) durable(lines []client.Acknowledged) []storage.CID {
 	deleted := w.Deleted()
 	seen := map[storage.CID]bool{}
@@ -93,9 +93,9 @@ func (w *Workload) durable(lines []client.Acknowledged) []storage.CID {
 	return cids
 }
 
-// auditDurability reads each content completely from each node and checks its hash (invariants I1, I2). Then
-// it stops each node in turn and repeats the reads. Content must survive the loss of R-W nodes, here one
-// (invariant I17). R is the number of copies wanted, and W the number stored before an upload is acknowledged.
+// auditDurability reads each blob completely from each node and checks its hash (invariants I1,
+// I2). Then it stops each node in turn and repeats the reads. Every blob is replicated, so it must
+// stay readable while any one node is down (invariant I17).
 func (w *Workload) auditDurability(a *Audit, lines []client.Acknowledged) {
 	w.c.tb.Helper()
 	cids := w.durable(lines)
@@ -119,8 +119,8 @@ func (w *Workload) auditDurability(a *Audit, lines []client.Acknowledged) {
 	}
 }
 
-// auditBuckets checks through each running node that every bucket holds what its client expects
-// (invariants I1, I4). It checks the listing, all objects, and the names of deleted objects.
+// auditBuckets checks on each running node that every S3 bucket holds what its client expects
+// (invariants I1, I4). It checks the listing and each object, and that deleted objects are gone.
 func (w *Workload) auditBuckets(a *Audit, how string) {
 	w.c.tb.Helper()
 	a.Objects = 0
@@ -157,8 +157,8 @@ func (w *Workload) auditBuckets(a *Audit, how string) {
 	a.ObjectsWrong += int(wrong.Load())
 }
 
-// answered calls the function `ask` until a node answers, for up to 30 seconds. It does not retry
-// after a wrong answer.
+// answered retries the function `ask` for up to 30 seconds while it fails with ErrNoAnswer. Any
+// other error is returned at once.
 func answered(ask func() error) (err error) {
 	_ = persist(func() error { // the outcome is in err
 		if err = ask(); errors.Is(err, workload.ErrNoAnswer) {
@@ -359,9 +359,8 @@ func (w *Workload) join(a *Audit, id string, entries []entry, lines []client.Ack
 	}
 }
 
-// auditGarbage compares the copies on each node's disk with the list of live content in its
-// metadata (invariant I13). A node must have a copy of all live content that the ring assigns to it
-// (invariant I17). It may keep other copies for at most graceMax.
+// auditGarbage checks that each node's disk holds the right blobs. A node must have every live blob that the
+// hash ring assigns to it (invariant I17). It may keep any other blob for at most graceMax (invariant I13).
 func (w *Workload) auditGarbage(a *Audit) {
 	w.c.tb.Helper()
 	for i := range w.c.nodes {

@@ -28,8 +28,8 @@ type Chaos struct {
 	Kinds int
 	// Only, when not empty, lists the names of the faults that may happen.
 	Only []string
-	// RetriedLeast is the minimum number of operations that must be retried on another node after
-	// an unknown outcome. With fewer, the run proves nothing about retries.
+	// RetriedLeast makes the test fail unless clients retried at least this many operations on another
+	// node after getting no definite answer. A run with fewer has not exercised retries enough.
 	RetriedLeast int
 	// RefillBytes, if above 0, adds a final step: it uploads this many bytes and wipes one node's
 	// blobs. The report has the time that the node needs to fetch them again.
@@ -74,8 +74,8 @@ type Gap struct {
 // gapsShown is the number of longest gaps that Print lists.
 const gapsShown = 5
 
-// gapAfter is the window after the loss of a leader in which a new gap in writes is attributed to
-// that loss. Gaps that begin later have another cause.
+// gapAfter decides which write outages are blamed on the loss of a leader: those that begin at
+// most this long after the loss. Outages that begin later have another cause.
 const gapAfter = 3 * time.Second
 
 // RunChaos injects and heals faults, one after the other, while clients work. Then it checks the
@@ -115,7 +115,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 
 func target(r *rand.Rand) Target { return []Target{Leader, Follower, Owner}[r.IntN(3)] }
 
-// chaosRun is the state of one run.
+// chaosRun is the state of one test run that injects faults while clients use the cluster.
 type chaosRun struct {
 	c         *Cluster
 	w         *Workload
@@ -128,7 +128,7 @@ type chaosRun struct {
 	off       []workload.Span // periods in which the test kept all machines off, including copyTimes
 }
 
-// loss is the loss of a leader.
+// loss records when the cluster lost its leader, and which injected fault caused that.
 type loss struct {
 	at    time.Duration
 	fault string
@@ -216,9 +216,8 @@ func (run *chaosRun) waitWhole() {
 	run.pauses = append(run.pauses, workload.Span{from, run.w.Elapsed()})
 }
 
-// gaps measures the longest time without a write around each lost leader, and the
-// longest time without a read while nodes were up. Pauses of the clients do not
-// count.
+// gaps adds outages to the report: the longest time without a successful write after each loss of a leader, and the
+// longest time without a successful read while nodes were up. It ignores periods in which the test paused the clients.
 func (run *chaosRun) gaps() {
 	gaps := make([]Gap, 0, len(run.losses))
 	for _, l := range run.losses {
@@ -254,8 +253,7 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 		c.tb.Error(err)
 	}
 	c.WaitConverged()
-	// The replay is first, because the other checks take minutes, and a snapshot would truncate the
-	// Raft log.
+	// Replay the Raft log first. The other checks take minutes, and a snapshot in that time would truncate the log.
 	rep.Replayed = c.replayLog(rand.New(rand.NewPCG(o.Seed, 1)))
 	rep.Writes, rep.Reads = w.Acknowledged()
 	rep.Unknown, rep.Retried = w.Unknown.Load(), w.Retried.Load()
@@ -305,7 +303,8 @@ func (c *Cluster) replayLog(r *rand.Rand) Replay {
 	return Replay{}
 }
 
-// refill measures how long a node takes to fetch its copies again.
+// refill uploads test data, deletes one node's blobs, and measures how long that node takes to
+// fetch them from its peers.
 func (c *Cluster) refill(o Chaos, rep *Report) {
 	c.tb.Helper()
 	_, key := c.Account(1_000_000)

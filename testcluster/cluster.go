@@ -42,10 +42,9 @@ type Options struct {
 	Log io.Writer
 	// Configure, when not nil, changes a node's configuration before it opens.
 	Configure func(i int, c *node.Config)
-	// Joining is the number of nodes that start after the founding nodes and join their cluster.
+	// Joining is the number of extra nodes that join the cluster once its initial nodes have formed it.
 	Joining int
-	// Later is the number of further nodes that do not start until the test calls
-	// [Cluster.Join].
+	// Later is the number of extra nodes that are configured but not started. The test starts each with [Cluster.Join].
 	Later int
 	// Disks gives each node a disk in memory that can fail; see [Cluster.Disk].
 	Disks bool
@@ -82,8 +81,8 @@ type member struct {
 	ahead atomic.Int64 // how far the node's clock is ahead, in nanoseconds
 }
 
-// Start starts a cluster of n founding nodes and opts.Joining further nodes. It returns once all of them
-// are ready. When the test ends, [Cluster.Check] checks the cluster's invariants.
+// Start forms a cluster of n nodes, and then lets opts.Joining more nodes join it. It returns once
+// all of them are ready. When the test ends, [Cluster.Check] checks the cluster's invariants.
 func Start(tb testing.TB, n int, opts Options) *Cluster {
 	tb.Helper()
 	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: []byte(cluster.NewSecret()), log: opts.Log}
@@ -156,7 +155,7 @@ func logFile(tb testing.TB) io.Writer {
 	return f
 }
 
-// member returns a node that is configured and not started.
+// member creates the configuration and, if needed, the simulated disk for node i. It does not start the node.
 func (c *Cluster) member(i, founders int) *member {
 	m := &member{cfg: c.config(i, founders)}
 	m.cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
@@ -426,9 +425,8 @@ func (c *Cluster) WaitLeader() int {
 	return leader
 }
 
-// WaitConverged returns once all running nodes have the same state at the same index. The ring then
-// has exactly the current members, and each node has copies of all content that the ring assigns to
-// it.
+// WaitConverged waits until three conditions hold. All running nodes have the same state at the same Raft log index.
+// The hash ring contains exactly the current members. Each node stores all content that the ring assigns to it.
 func (c *Cluster) WaitConverged() {
 	c.tb.Helper()
 	wait.Until(c.tb, convergeWait, "convergence", c.unconverged)

@@ -31,7 +31,7 @@ type environment interface {
 	finish(failed bool)
 }
 
-// ending is the way in which a node ends.
+// ending is how a test takes a node down: by a clean shutdown, a kill or a power loss.
 type ending int
 
 const (
@@ -57,8 +57,8 @@ func (l *loopback) move(i int, c *node.Config) { l.configure(i, c) }
 
 func (*loopback) beforeOpen(int, *node.Config) {}
 
-// down breaks the node's connections, as the end of a process or machine does. The node still
-// runs until it is closed, but it can no longer affect other nodes.
+// down simulates a crash of node i by breaking all its connections. The node's goroutines keep
+// running until it is closed, but they can no longer affect other nodes.
 func (l *loopback) down(i int, _ ending) { l.links.Sever(i) }
 
 func (l *loopback) set(from, to int, cut links.Cuts) { l.links.Cut(from, to, cut) }

@@ -16,7 +16,7 @@ import (
 // Target selects the node that a fault hits.
 type Target string
 
-// The targets.
+// The nodes at which a test can aim a fault.
 const (
 	Leader   Target = "leader"
 	Follower Target = "follower"
@@ -288,8 +288,8 @@ func (c *Cluster) leaderNow(r *rand.Rand) int {
 	return leader
 }
 
-// ownerOfLast returns the index of the node that the ring lists first for a recent upload. If the
-// ring's owners are not known, it returns the argument `fallback`, the index of a running node.
+// ownerOfLast returns the index of the first node that the hash ring assigns to a previously uploaded blob.
+// It reads the ring from node number `fallback`, and returns that number if it finds no running owner.
 func (c *Cluster) ownerOfLast(w *Workload, fallback int) int {
 	n := c.Running(fallback)
 	if n == nil {

@@ -24,9 +24,9 @@ func (c *Cluster) Configure(settings string) {
 	c.clients.Configure(c.anyRunning(), settings)
 }
 
-// WaitCollected waits until garbage collection is done: each running node holds exactly its share
-// of the content in `live`, as the ring assigns it. The time set with SetGrace must be short, and
-// no client may write during the call.
+// WaitCollected waits until garbage collection is done: each running node stores only blobs from
+// the list `live`, and exactly those that the hash ring assigns to it. The test must first shorten
+// the deletion delay with SetGrace. No client may write during the call.
 func (c *Cluster) WaitCollected(live ...storage.CID) {
 	c.tb.Helper()
 	live = slices.Clone(live)
@@ -34,8 +34,8 @@ func (c *Cluster) WaitCollected(live ...storage.CID) {
 	wait.Until(c.tb, convergeWait, "disks without garbage (invariant I13)", func() string { return c.garbage(live) })
 }
 
-// garbage describes how the nodes' copies differ from the live content. It returns "" if they do
-// not differ.
+// garbage describes each running node that still stores deleted blobs, or lacks its share of the
+// blobs in `live`. It returns "" if there is no such node.
 func (c *Cluster) garbage(live []storage.CID) string {
 	var why []string
 	for i := range c.nodes {
@@ -80,6 +80,6 @@ func (c *Cluster) Grow() int {
 	return i
 }
 
-// Forget exempts one upload from the checks at the end of the test: the content that the key's
-// account uploaded no longer has to be readable.
+// Forget exempts one upload from the final check that all uploads are readable. The upload is
+// identified by its account's API key and its CID.
 func (c *Cluster) Forget(key string, cid storage.CID) { c.clients.Journal.Forget(key, cid) }

@@ -16,7 +16,8 @@ import (
 	"ringbin/testcluster/wait"
 )
 
-// Join starts node i, one of the nodes that Options.Later held back, so that it joins the cluster.
+// Join starts node i, which then joins the cluster. It is for the nodes that Options.Later
+// configures but does not start.
 func (c *Cluster) Join(i int) {
 	c.tb.Helper()
 	c.mu.Lock()
@@ -56,8 +57,8 @@ func (c *Cluster) WaitLeft(i int) {
 	c.Gone(i)
 }
 
-// Gone closes a node that has stopped as the test intended, such as after leaving the cluster.
-// [Cluster.Restart] does not start it again.
+// Gone stops node i permanently: [Cluster.Restart] will not start it again. Tests call it for a
+// node that is expected to quit, for example because it has left the cluster.
 func (c *Cluster) Gone(i int) {
 	c.tb.Helper()
 	c.mu.Lock()
@@ -66,8 +67,8 @@ func (c *Cluster) Gone(i int) {
 	c.Stop(i)
 }
 
-// Readdress gives all nodes new addresses, as a move to another subnet does. It replaces the old
-// addresses in their --join lists, and adds no others. All nodes must be down.
+// Readdress gives all nodes new addresses, as if they had moved to another subnet. Each node's
+// --join list keeps the same peers, under their new addresses. All nodes must be down.
 func (c *Cluster) Readdress() {
 	c.tb.Helper()
 	is := map[string]string{} // new addresses by old ones
@@ -98,8 +99,8 @@ func joinAddr(c *node.Config) string {
 	return net.JoinHostPort(c.AdvertiseHost, port)
 }
 
-// HoldMoves pauses or resumes ring changes. If the argument `hold` is true, it cancels the current change and
-// prevents new ones, so content stays on its nodes.
+// HoldMoves pauses or resumes the rebalancing of content between nodes. If the argument `hold` is true, it
+// cancels the current change of the hash ring and prevents new ones. The request goes to node number `through`.
 func (c *Cluster) HoldMoves(through int, hold bool) {
 	c.tb.Helper()
 	// The request is repeated while its outcome is unknown. Repeating it is
@@ -120,9 +121,8 @@ func (c *Cluster) Wipe(i int) {
 	c.mu.Unlock()
 }
 
-// LoseDisk deletes all data of a node that is down, but does not remove its old member from the
-// cluster. When it is started again, it is a new node with the old name and address, which does not
-// replace the old member.
+// LoseDisk deletes all data of a node that is down. The node then restarts with a new identity, but with
+// its old name and address. Unlike with [Cluster.Wipe], its old identity remains a member of the cluster.
 func (c *Cluster) LoseDisk(i int) {
 	c.tb.Helper()
 	if c.Running(i) != nil {

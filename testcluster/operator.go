@@ -9,7 +9,7 @@ import (
 	"ringbin/storage"
 )
 
-// Actions of operators on stopped nodes, and on clusters that lost nodes.
+// This file has the test helpers for disaster recovery: what an operator does with stopped or permanently lost nodes.
 
 // DataDir returns a node's data directory.
 func (c *Cluster) DataDir(i int) string { return c.nodes[i].cfg.DataDir }

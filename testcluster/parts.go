@@ -72,11 +72,11 @@ type Trouble = simdisk.Trouble
 // History records client operations with their answers and their start and end times.
 type History = history.History
 
-// Operation is one operation of a client on an object.
+// Operation is one client request with its outcome, as recorded in a [History] for the linearizability check.
 type Operation = history.Operation
 
-// Object is the unit whose operations are checked for linearizability: one account's balance, one
-// key, one reference or one bin.
+// Object identifies what an operation acts on: an account's balance, an API key, an upload or a
+// JSON document. Linearizability is checked for each object separately.
 type Object = history.Object
 
 // Verdict is the result of checking a history.
@@ -90,7 +90,7 @@ const (
 	ObjectBin       = history.ObjectBin
 )
 
-// NewHistory begins a history.
+// NewHistory returns an empty [History] for recording client operations.
 func NewHistory() *History { return history.New() }
 
 // AccountObject returns the history [Object] for the operations on an account.
@@ -99,7 +99,7 @@ func AccountObject(id string) Object { return history.AccountObject(id) }
 // KeyObject returns the history [Object] for the operations on a key.
 func KeyObject(id string) Object { return history.KeyObject(id) }
 
-// BinObject returns the history [Object] for the operations on a bin.
+// BinObject returns the [Object] that identifies a JSON document (a bin of the JSONBin API) in a history.
 func BinObject(id string) Object { return history.BinObject(id) }
 
 // ReferenceObject returns the history [Object] for the operations on an account's upload of one content.
@@ -107,13 +107,13 @@ func ReferenceObject(account string, cid storage.CID) Object {
 	return history.ReferenceObject(account, cid)
 }
 
-// Replay is the result of applying a run's Raft log again to fresh metadata.
+// Replay is the result of applying a node's Raft log to an empty database, to check that the same state results.
 type Replay = replay.Result
 
 // OpenBurn tracks a burn-after-read paste of the PasteWizard API, and the answers that its readers got.
 type OpenBurn = workload.OpenBurn
 
-// BurnRace configures a race of several readers for one paste.
+// BurnRace configures a test in which several readers request the same burn-after-read paste at once.
 type BurnRace = workload.BurnRace
 
 // NewBurn creates a burn-after-read paste with a text of the given size in bytes.

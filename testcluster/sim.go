@@ -83,8 +83,8 @@ func SimOf(tb testing.TB) *Sim {
 	return sim
 }
 
-// Sim is a simulation. It is the environment of its clusters, and causes the
-// faults that only a simulation offers.
+// Sim is a simulation that provides test clusters with an in-memory network and in-memory disks.
+// Its methods inject faults, such as slow or full disks.
 type Sim struct {
 	tb      testing.TB
 	seed    uint64
@@ -149,7 +149,7 @@ func (s *Sim) Tune(t cluster.Tuning) {
 	s.raft = t
 }
 
-// Note adds an action of the test to the history, and counts it as a fault.
+// Note records a fault that the test injected by itself, so that it appears in the simulation's event log and report.
 func (s *Sim) Note(what string) { s.history.fault(what, simnet.ClientMachine) }
 
 // SetLinkFaults sets the delay, loss and connection failures of the whole network.
@@ -220,8 +220,8 @@ func (s *Sim) configure(i int, c *node.Config) {
 	c.Clock = func() time.Time { return time.Now().Add(time.Duration(m.clock.Load())) }
 }
 
-// simMoveBy is added to a machine's ports when it gets new addresses. For its peers, new ports have
-// the same effect as a new host.
+// simMoveBy is added to a machine's port numbers to simulate a move to another host. Changing the
+// ports is enough, because the old addresses stop working either way.
 const simMoveBy = 100
 
 func (s *Sim) move(_ int, c *node.Config) {
@@ -246,8 +246,8 @@ func (s *Sim) beforeOpen(i int, c *node.Config) {
 	s.mu.Unlock()
 }
 
-// down crashes node i, and freezes the disk contents that the node will find at its next start. Later writes of
-// the old process do not reach that disk, not even those that it makes while closing.
+// down crashes node i. It copies the node's disk at this moment, and the node restarts from that
+// copy. So anything that the old instance writes later is lost, even what it writes while closing.
 func (s *Sim) down(i int, how ending) {
 	m := s.machine(i)
 	kept := 100
@@ -288,17 +288,17 @@ func (s *Sim) finish(failed bool) {
 	}
 }
 
-// slowPaths are the folders in which a slow disk delays syncs. Virtual time stops while any
-// goroutine waits for a mutex, so a delayed sync must not hold a contended one. Syncs in these
-// folders hold none. Elsewhere, Pebble holds a mutex while it rotates its log file.
+// slowPaths are the only folders in which a slow disk delays syncs, because no contended mutex is held during
+// those syncs. Virtual time stops while a goroutine waits for a mutex, so a delay under such a mutex would
+// never end. That rules out the other folders, where Pebble holds a mutex while it rotates its log file.
 var (
 	slowPaths = []string{"/raft/", "/staging/"}
 	slowOps   = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 )
 
-// roomPaths are the folders in which a full disk fails every write. Writes to other folders never
-// fail, because Pebble does not survive a full disk. A node avoids that case by refusing writes
-// once its free space falls below a limit.
+// roomPaths are the only folders in which a simulated full disk makes writes fail. Other writes
+// still succeed, because Pebble does not survive a full disk. A real node protects Pebble by
+// refusing writes once free space falls below a limit.
 var (
 	roomPaths = []string{"/spool/", "/staging/"}
 	roomOps   = []errorfs.OpKind{errorfs.OpFileWrite, errorfs.OpCreate}

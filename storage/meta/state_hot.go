@@ -5,10 +5,10 @@ import (
 	"ringbin/storage/table"
 )
 
-// recordCache caches decoded records that are read often, which saves reading and decoding them. A
-// batch removes each record that it changes, after its commit and before its index becomes visible.
-// So a reader that waited for an index (invariant I4), or for the answer to a command (invariant
-// I14), never gets older data.
+// recordCache caches decoded records that are read often. Applying a batch of Raft log entries
+// evicts every record that the batch changes. The eviction happens after the database commit, but
+// before readers learn the new log index. So a reader never gets stale data after it has waited
+// for a log index (invariant I4) or for a command's result (invariant I14).
 type recordCache struct {
 	accounts table.Recent[string, Account]
 	keys     table.Recent[string, Key]
@@ -16,22 +16,21 @@ type recordCache struct {
 	shown    table.Recent[storage.CID, shown]
 }
 
-// shown is the cached metadata of content that has an unexpired upload. It is valid in the time
-// interval [from, until). `until` is when the oldest such upload expires, which would change
-// Blob.Uploaded.
+// shown is a cache entry: the metadata of content that has at least one unexpired upload. The entry is valid for
+// times in [from, until). It ends when the oldest of those uploads expires, because Blob.Uploaded changes then.
 type shown struct {
 	Blob
 	from, until int64
 }
 
-// changedRecords are the cached records that a batch changes.
+// changedRecords lists the cache entries to evict, because a batch of Raft log entries has changed their records.
 type changedRecords struct {
 	accounts, keys []string
 	keyIDs         [][32]byte
 	shown          []storage.CID
 }
 
-// add adds the record to which a changed row belongs.
+// add takes the database key of a changed row, and lists the cache entry that depends on that row for eviction.
 func (w *changedRecords) add(key []byte) {
 	switch key[0] {
 	case tableAccounts:

@@ -68,8 +68,8 @@ func (f *FSM) AccountByEmail(email string) (a Account, found bool, err error) {
 	return a, found, err
 }
 
-// Accounts lists accounts by id. cursor is what the call for the previous page returned
-// as next, or "" for the first page. next is "" on the last page.
+// Accounts returns one page of accounts, sorted by id. Pass "" as cursor for the first page, and
+// the returned next for the following page. After the last page, next is "".
 func (f *FSM) Accounts(cursor string, limit int) (page []Account, next string, err error) {
 	err = f.view("Accounts", func(r table.Reader) {
 		page, next = list(r, []byte{tableAccounts}, cursor, limit, isRow(r), func(_, v []byte) (a Account, ok bool) {
@@ -104,9 +104,9 @@ func isRow(r table.Reader) func(row []byte) bool {
 	return func(row []byte) bool { return table.Has(r, row) }
 }
 
-// list returns one page of the rows under a prefix. A cursor is the key of the last item, without
-// the prefix. So adding or removing rows between two pages never repeats or skips other rows. list
-// refuses a cursor if `known` returns false for its key.
+// list returns one page of the rows under a key prefix, and the cursor for the next page. A cursor encodes
+// the key of the page's last row, without the prefix. So paging never repeats or skips a row, even if other
+// rows are added or removed. list refuses a cursor if the function `known` returns false for its key.
 func list[T any](
 	r table.Reader, prefix []byte, cursor string, limit int, known func(row []byte) bool, item func(k, v []byte) (T, bool),
 ) ([]T, string) {
@@ -137,8 +137,7 @@ func list[T any](
 	return page, next
 }
 
-// KeyByHash returns the key whose secret has this SHA-256. The caller must not
-// change the key.
+// KeyByHash returns the API key whose secret has this SHA-256. The caller must not modify the result.
 func (f *FSM) KeyByHash(hash [32]byte) (Key, bool, error) {
 	id, found, err := readCached(f, "KeyByHash", &f.records.keyIDs, hash, func(r table.Reader) (string, bool) {
 		return text(r, key(tableKeyHashes).raw(hash[:]))
@@ -253,7 +252,8 @@ func referenceAt(r table.Reader, account string, cid storage.CID, now int64) (Re
 	return ref, live
 }
 
-// uploadAt returns an account's unexpired upload of a CID, without filenames, and the number of its set of filenames.
+// uploadAt returns an account's upload of a CID, unless it has expired. It does not load the
+// upload's filenames. Instead, the result `set` is the id under which they are stored.
 func uploadAt(r table.Reader, account string, cid storage.CID, now int64) (ref Reference, set uint64, live bool) {
 	b, ok := blobIn(r, cid)
 	if !ok || b.Blocked {
@@ -266,9 +266,8 @@ func uploadAt(r table.Reader, account string, cid storage.CID, now int64) (ref R
 	return Reference{CID: cid, Account: account, ContentType: b.ContentType, Uploaded: rec.Uploaded, Expires: rec.Expires}, rec.Filenames, true
 }
 
-// References lists an account's uploads that have not expired, newest first, then by
-// CID. cursor is what the call for the previous page returned as next, or "" for the
-// first page.
+// References returns one page of an account's unexpired uploads, sorted newest first, then by CID.
+// Pass "" as cursor for the first page, and the returned next for the following page.
 func (f *FSM) References(account, cursor string, limit int, now int64) (page []Reference, next string, err error) {
 	err = f.view("References", func(r table.Reader) {
 		prefix := key(tableRefsOf).str(account).byte(refUpload)
@@ -280,9 +279,9 @@ func (f *FSM) References(account, cursor string, limit int, now int64) (page []R
 	return page, next, err
 }
 
-// isUploadRow reports whether b is a valid cursor for tableRefsOf: an upload time that is not in
-// the future, and a CID. The row itself may have been removed. Clocks of nodes differ, so times up
-// to a minute ahead of `now` are accepted.
+// isUploadRow reports whether b is a plausible cursor into an account's list of uploads: a
+// timestamp followed by a CID. It does not look up the row, which may have been removed. The
+// timestamp may be at most one minute after `now`, which allows for clock skew between nodes.
 func isUploadRow(b []byte, now int64) bool {
 	if len(b) < 8 {
 		return false
@@ -292,8 +291,8 @@ func isUploadRow(b []byte, now int64) bool {
 	return err == nil && uploaded <= uint64(now)+60_000
 }
 
-// History lists an account's ledger entries, newest first. cursor is what the call for
-// the previous page returned as next, or "" for the first page.
+// History returns one page of an account's ledger entries, newest first. Pass "" as cursor for the
+// first page, and the returned next for the following page.
 func (f *FSM) History(account, cursor string, limit int) (page []HistoryEntry, next string, err error) {
 	err = f.view("History", func(r table.Reader) {
 		page, next = history(r, account, cursor, limit)
@@ -337,9 +336,9 @@ func (e Entry) asHistory(account string) HistoryEntry {
 	return HistoryEntry{ID: e.ID, Type: e.Kind, AmountCents: amount, BalanceAfterCents: e.Balance, CID: e.CID, Created: e.Time}
 }
 
-// Blobs lists up to limit stored blobs that have an unexpired reference of any kind, sorted by CID.
-// If `after` is not nil, the list contains only CIDs above it. Content that was taken down is
-// included, because it was paid for and the operator might allow it again.
+// Blobs returns up to limit stored blobs that are still in use by an unexpired upload, paste or
+// other record. They are sorted by CID, and start after the CID `after` if it is not nil. Content
+// that the operator has blocked is included, because it was paid for and may be unblocked.
 func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err error) {
 	from := []byte{tableBlobs}
 	if after != nil {
@@ -378,7 +377,7 @@ func (f *FSM) IdempotentResult(scope string, k [32]byte) (fingerprint [32]byte, 
 	return fingerprint, res, found, err
 }
 
-// remembered returns the stored answer to a request.
+// remembered returns the stored result of the command with this request id, if that command was already applied.
 func (f *FSM) remembered(id RequestID) (res Result, found bool) {
 	err := f.view("remembered", func(r table.Reader) {
 		var s storedResult
@@ -389,14 +388,14 @@ func (f *FSM) remembered(id RequestID) (res Result, found bool) {
 	return res, found && err == nil
 }
 
-// Ring returns the current and the next ring; either may be nil. The caller must
-// not change them.
+// Ring returns the current hash ring, and the ring that will replace it if a change is in
+// progress. Either may be nil. The caller must not modify them.
 func (f *FSM) Ring() (cur, next *storage.Ring) {
 	s := f.state.Load()
 	return s.ring, s.next
 }
 
-// Nodes returns the members in the address book, by id.
+// Nodes returns the members of the cluster, sorted by id.
 func (f *FSM) Nodes() []Node {
 	s := f.state.Load()
 	all := make([]Node, 0, len(s.nodes))
@@ -416,8 +415,8 @@ func (f *FSM) Node(id storage.NodeID) (Node, bool) {
 // Settings returns the cluster's settings.
 func (f *FSM) Settings() Settings { return f.state.Load().settings }
 
-// SettingsStored reports whether the state contains every setting. If not, each
-// node uses its program's defaults for the others.
+// SettingsStored reports whether the replicated state has a value for every setting. For a missing
+// setting, each node uses its own built-in default.
 func (f *FSM) SettingsStored() bool { return f.state.Load().whole }
 
 // Counts returns how many records of each type the state contains.

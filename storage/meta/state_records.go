@@ -2,9 +2,9 @@ package meta
 
 import "ringbin/storage"
 
-// All times in records are dates in Unix milliseconds unless a comment says otherwise, see
-// package clock. Below the level LevelDates a date is the latest timestamp that a leader has
-// written into the Raft log.
+// Unless a comment says otherwise, times in records are wall-clock times in Unix milliseconds; see
+// package clock. Until the cluster is upgraded to feature level LevelDates, the current time is
+// the latest timestamp that a leader has written into the Raft log.
 
 // Account owns content and pays for it.
 type Account struct { //nolint:recvcheck // readers get copies, counters are changed in place
@@ -16,8 +16,8 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Created      int64  `cbor:"6,keyasint"`
 	QuotaBytes   int64  `cbor:"7,keyasint,omitempty"` // 0: Settings.QuotaBytes applies
 	UsedBytes    int64  `cbor:"8,keyasint,omitempty"` // stored bytes of all its content
-	// UnverifiedEmail is the e-mail address of an account without Email. Nobody has
-	// verified it.
+	// UnverifiedEmail is an e-mail address that the owner gave but has not verified. It is for
+	// accounts whose Email field is empty.
 	UnverifiedEmail string `cbor:"9,keyasint,omitempty"`
 	Pastes          int64  `cbor:"10,keyasint,omitempty"` // pastes that it owns, including expired ones that are not removed yet
 	Links           int64  `cbor:"11,keyasint,omitempty"`
@@ -26,19 +26,19 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Admin  bool  `cbor:"13,keyasint,omitempty"` // the account has the role of an administrator in PasteWizard
 	Notes  int64 `cbor:"14,keyasint,omitempty"` // notes with content, including expired ones that are not removed yet
 
-	// Paid and Free count what the account has stored since the cluster reached the
-	// feature level LevelBuckets: content that it pays for, and all other content.
+	// Paid counts the stored content that the account pays for, and Free the content that it stores at no
+	// charge. Both omit content that was stored before the cluster was upgraded to feature level LevelBuckets.
 	Paid Usage `cbor:"15,keyasint,omitzero"`
 	Free Usage `cbor:"16,keyasint,omitzero"`
 
-	// DepositedCents is the sum of all deposits. DepositedCents minus BalanceCents is what
-	// the account has spent. It is stored from the feature level LevelBuckets on.
+	// DepositedCents is the sum of all deposits, so the account has spent DepositedCents minus
+	// BalanceCents. The field is 0 until the cluster is upgraded to feature level LevelBuckets.
 	DepositedCents int64 `cbor:"17,keyasint,omitempty"`
-	// LastUpload is the timestamp of the account's newest upload (refRecord.Uploaded). It is used to keep
-	// uploads made within the same second in order. It is stored from the feature level LevelBuckets on.
+	// LastUpload is the timestamp of the account's newest upload (refRecord.Uploaded). It keeps uploads made
+	// within the same second in order. It is 0 until the cluster is upgraded to feature level LevelBuckets.
 	LastUpload int64 `cbor:"18,keyasint,omitempty"`
-	// Strangers counts what requests without a key have written to the account's public bins. It is
-	// stored from the feature level LevelDates on.
+	// Strangers counts the content that anonymous clients have written to the account's public JSON
+	// documents (bins). It is zero until the cluster is upgraded to feature level LevelDates.
 	Strangers Usage `cbor:"19,keyasint,omitzero"`
 }
 
@@ -57,25 +57,24 @@ type Key struct {
 	Scopes        []string `cbor:"10,keyasint,omitempty"`
 	RatePerMinute int64    `cbor:"11,keyasint,omitempty"` // 0: [Settings].RateKeyPerMinute applies; for a token of PasteWizard: no limit
 
-	// Sealed is the encrypted secret, kept to show a JSONBin access key to its owner, or to verify S3 signatures.
+	// Sealed is the key's secret, encrypted. Only two kinds of key have it: JSONBin access keys, which
+	// their owner can view again, and S3 keys, whose secret is needed to verify request signatures.
 	Sealed []byte `cbor:"12,keyasint,omitempty"`
 
 	Number int64 `cbor:"13,keyasint,omitempty"` // id of a token in PasteWizard, from 1, never reused
 
-	// CreatedWith is the id of the key that created this one, directly or in a web session.
-	// It is empty if the operator created the key, and for all keys from before the
-	// feature level LevelBuckets.
+	// CreatedWith is the id of the API key that was used to create this key, directly or through a web session. It
+	// is empty if the operator created this key, or if the key predates the upgrade to feature level LevelBuckets.
 	CreatedWith string `cbor:"14,keyasint,omitempty"`
-	// Index is the index of the log entry that created a key of HashBin or Paste69. It
-	// orders keys of the same second. It is 0 for keys from before the feature level
-	// LevelBuckets.
+	// Index is the Raft log index at which the key was created. It orders keys created within the same second. It is
+	// set only for keys of the HashBin and Paste69 APIs that were created at feature level LevelBuckets or later.
 	Index uint64 `cbor:"15,keyasint,omitempty"`
 	// Buckets restricts an S3 key. Each entry is BUCKET, or BUCKET/PREFIX for the names that begin with
 	// PREFIX. If it is empty, the key works for all buckets of the account.
 	Buckets []string `cbor:"16,keyasint,omitempty"`
 }
 
-// Blob is the metadata of one CID, combined from all references to it.
+// Blob is the metadata of one CID. It summarizes all uploads and other records that refer to that content.
 type Blob struct {
 	CID         storage.CID
 	ContentType string
@@ -87,7 +86,7 @@ type Blob struct {
 	Condemned   uint64
 }
 
-// Reference is an account's own upload of a CID.
+// Reference records that an account has uploaded the content with a CID, and when that upload expires.
 type Reference struct {
 	CID         storage.CID
 	Account     string
@@ -109,7 +108,7 @@ type HistoryEntry struct {
 	Created           int64
 }
 
-// Node is a member in the address book, the replicated list of the cluster's nodes.
+// Node is one entry in the replicated list of the cluster's members.
 type Node struct {
 	ID          storage.NodeID `cbor:"1,keyasint"`
 	Name        string         `cbor:"2,keyasint"`
@@ -137,13 +136,13 @@ type Settings struct {
 	Copies              int      `cbor:"9,keyasint" json:"copies"`                // number of copies of each blob, if there are enough nodes
 	VoterTarget         int      `cbor:"10,keyasint" json:"voter_target"`         // number of nodes that vote in Raft; 0: chosen by the number of nodes
 
-	// DeletionGraceSeconds is how long deleted content is kept before nodes may erase
-	// it, in seconds of running time.
+	// DeletionGraceSeconds is how long deleted content is kept before nodes may erase it. Time in
+	// which the whole cluster is off does not count.
 	DeletionGraceSeconds int64 `cbor:"45,keyasint" json:"deletion_grace_seconds"`
 
-	// ClockProofSeconds is how long the clocks must agree on a date before anything that expired by
-	// that date is removed, in seconds of running time. 0: three days. It is stored from the feature
-	// level LevelDates on.
+	// ClockProofSeconds keeps a wrong clock from destroying data. If a clock jump makes records expire,
+	// they are removed only after the jump has lasted this many seconds of cluster uptime. 0 means
+	// three days. The setting is stored only after the cluster is upgraded to feature level LevelDates.
 	ClockProofSeconds int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds"`
 
 	Paste69 Paste69Settings `cbor:"46,keyasint" json:"paste69"`
@@ -152,12 +151,13 @@ type Settings struct {
 
 	PasteWizard PasteWizardSettings `cbor:"48,keyasint" json:"pastewizard"`
 
-	// Number of requests that one client may have in progress on a node at a time. They
-	// are stored from the feature level LevelBuckets on.
+	// ConcurrentKey and ConcurrentIP limit how many requests one client may have in progress on a
+	// node. They are stored only after the cluster is upgraded to feature level LevelBuckets.
 	ConcurrentKey int64 `cbor:"60,keyasint,omitempty" json:"concurrent_requests_key"` // requests with keys of one account; 0: no limit
 	ConcurrentIP  int64 `cbor:"61,keyasint,omitempty" json:"concurrent_requests_ip"`  // requests without a key from one client address; 0: no limit
 
-	// Limits of free content. They are stored from the feature level LevelBuckets on.
+	// The following settings limit unpaid use of the cluster. They are stored only after the cluster
+	// is upgraded to feature level LevelBuckets.
 
 	// FreeQuotaBytes limits what each account stores without paying for it. It does
 	// not apply to accounts with a quota of their own. 0: no quota.
@@ -165,19 +165,21 @@ type Settings struct {
 	// AnonymousDailyBytes is how much one client address may upload to a node in a day
 	// without a key. 0: no limit.
 	AnonymousDailyBytes int64 `cbor:"56,keyasint,omitempty" json:"anonymous_daily_bytes"`
-	// UnlimitedOK means that the health report does not warn about missing limits.
+	// UnlimitedOK turns off the health report's warning that quotas or other limits are not configured.
 	UnlimitedOK bool `cbor:"57,keyasint,omitempty" json:"unlimited_ok"`
-	// HideAfterReports is the number of people who must report an item as abuse to hide
-	// it from visitors until the operator has decided. 0: reports never hide an item.
+	// HideAfterReports is how many people must report a paste, link or other content as abuse before it is
+	// hidden. It then stays hidden from visitors until the operator reviews it. 0: reports never hide anything.
 	HideAfterReports int64 `cbor:"62,keyasint,omitempty" json:"hide_after_reports"`
-	// Contact is how people reach the operator: an e-mail address or a URL, or empty. It is
-	// stored from the feature level LevelBuckets on.
+	// Contact is an e-mail address or URL at which people can reach the operator; it may be empty. It
+	// is stored only after the cluster is upgraded to feature level LevelBuckets.
 	Contact string `cbor:"65,keyasint,omitempty" json:"contact"`
 
-	// HashBin is stored from the feature level LevelBuckets on.
+	// HashBin holds the settings of the HashBin API. They are stored only after the cluster is
+	// upgraded to feature level LevelBuckets.
 	HashBin HashBinSettings `cbor:"63,keyasint,omitzero" json:"hashbin"`
 
-	// S3 is stored from the feature level LevelBuckets on.
+	// S3 holds the settings of the S3 API. They are stored only after the cluster is upgraded to
+	// feature level LevelBuckets.
 	S3 S3Settings `cbor:"64,keyasint,omitzero" json:"s3"`
 }
 

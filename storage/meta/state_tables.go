@@ -7,10 +7,9 @@ import (
 	"ringbin/storage/table"
 )
 
-// The tables of the database. The first byte of a key identifies its table. In the list
-// below, the parts of a key are followed by -> and the value, if there is one. In most
-// tables about content, the CID is the first part, so that they can be split by
-// partition one day.
+// The tables of the database. The first byte of a key identifies its table. Each comment below has
+// the form "parts of the key -> value"; some tables have no value. Most tables about content put
+// the CID first in the key, so that they could be sharded by CID.
 const (
 	tableAccounts     byte = 0x01 // id -> Account
 	tableEmails       byte = 0x02 // lower-case email -> account id
@@ -94,7 +93,7 @@ const (
 	tableTargets      byte = 0x7c // name -> EventTarget
 )
 
-// Names in tableSingles.
+// Keys of the table tableSingles, which holds records that exist only once in the cluster, such as the settings.
 const (
 	singleTime       = "time" // the running time
 	singleClocks     = "clocks"
@@ -153,7 +152,7 @@ func (k keyBuilder) timeDesc(ms int64) keyBuilder { return k.u64(^uint64(ms)) }
 
 func single(name string) []byte { return key(tableSingles).str(name) }
 
-// cidIn returns the CID that a part of a key contains.
+// cidIn decodes b, a slice of a database key, as a CID.
 func cidIn(b []byte) storage.CID {
 	cid, err := storage.CIDFromBinary(b)
 	if err != nil {
@@ -162,7 +161,7 @@ func cidIn(b []byte) storage.CID {
 	return cid
 }
 
-// cutCID returns the CID with which a part of a key begins, and what follows it.
+// cutCID decodes the CID at the start of b, a slice of a database key. It also returns the bytes after the CID.
 func cutCID(b []byte) (cid storage.CID, rest []byte) {
 	n := storage.CIDBinaryLen(b)
 	if n < 0 || n > len(b) {
@@ -175,25 +174,23 @@ func cutCID(b []byte) (cid storage.CID, rest []byte) {
 type blobRecord struct {
 	ContentType string `cbor:"1,keyasint,omitempty"`
 	References  int64  `cbor:"2,keyasint,omitempty"` // including expired ones that are not removed yet
-	// Unreferenced is the running time when the last reference was removed or the content was taken down.
-	// It is 0 for all other content. A Condemn command, which allows nodes to erase the content, resets it
-	// to 0.
+	// Unreferenced is when the content was blocked or lost its last reference, on the cluster's monotonic clock.
+	// It is 0 while the content is in use, and again after a Condemn command has allowed nodes to erase it.
 	Unreferenced int64  `cbor:"3,keyasint,omitempty"`
 	Blocked      bool   `cbor:"4,keyasint,omitempty"`
 	Condemned    uint64 `cbor:"5,keyasint,omitempty"` // log index of the last Condemn
-	// CondemnedAt is the running time of the Condemn command that allowed nodes to erase the content. It
-	// is set only if the record remains as a tombstone, which DropCondemned removes later. Otherwise it is
-	// 0.
+	// CondemnedAt is when a Condemn command allowed nodes to erase the content, on the cluster's monotonic
+	// clock. It is 0 unless this record is a tombstone, which a DropCondemned command removes later.
 	CondemnedAt int64 `cbor:"6,keyasint,omitempty"`
-	// Only is the reference of content that has just one. After a second reference was
-	// added, Only stays empty until all references are gone.
+	// Only holds the content's sole reference (such as an upload) inline, which saves separate rows. Once
+	// a second reference is added, this field is cleared, and stays empty until all references are gone.
 	Only onlyRef `cbor:"7,keyasint,omitzero"`
-	// Deleted is set while the content has no reference and nodes must not erase it yet.
-	// It identifies the account whose quota the content still uses.
+	// Deleted identifies the account whose quota is still charged for the content after its deletion.
+	// It is set from the removal of the last reference until nodes are allowed to erase the content.
 	Deleted deletedBy `cbor:"8,keyasint,omitzero"`
 }
 
-// takedown is the audit record of a BlockContent or a BlockTarget.
+// takedown is an audit record: the operator blocked or unblocked some content or a short link's target URL.
 type takedown struct {
 	Block  bool   `cbor:"1,keyasint"`
 	Reason string `cbor:"2,keyasint"`
@@ -227,8 +224,8 @@ type Counts struct {
 	Objects int64 `cbor:"23,keyasint,omitempty" json:"objects"`
 }
 
-// syncedRecord lists the nodes that have copied all content that the next ring assigns
-// to them.
+// syncedRecord tracks a change of the hash ring. It lists the nodes that have finished copying the
+// content that the new ring assigns to them.
 type syncedRecord struct {
 	Version uint64           `cbor:"1,keyasint"`
 	Nodes   []storage.NodeID `cbor:"2,keyasint"` // sorted

@@ -6,7 +6,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// tx is the state while a batch of log entries is applied.
+// tx is the transaction in which one batch of Raft log entries is applied.
 type tx struct {
 	*table.Tx
 	outcome
@@ -46,7 +46,8 @@ func (t *tx) attempt(do func()) error {
 	return err
 }
 
-// refusal is the error of a command that is not allowed. carryOut adds the name of the command.
+// refusal returns the error for a command that is not allowed. It leaves Op empty; carryOut sets
+// it to the command's name.
 func refusal(kind storage.Kind, code string, details map[string]any) *storage.Error {
 	return &storage.Error{Kind: kind, Code: code, Details: details}
 }
@@ -62,10 +63,11 @@ func refuseIf(is bool, kind storage.Kind, code string) {
 	}
 }
 
-// missingIf refuses a command because what it names does not exist.
+// missingIf refuses the current command with the error not_found if the condition is true.
 func missingIf(is bool) { refuseIf(is, storage.KindNotFound, "not_found") }
 
-// invalidIf refuses a command because of one field. want describes a valid value.
+// invalidIf refuses the current command with the error invalid_parameter if the condition is true.
+// The error names the field, and includes `want` as the description of a valid value.
 func invalidIf(is bool, field, want string) {
 	if is {
 		table.Ensure(invalid(field, want))
@@ -76,7 +78,8 @@ func invalid(field, want string) *storage.Error {
 	return storage.Invalid("", "invalid_parameter", field, want)
 }
 
-// damagedIf halts the node, because the state contradicts itself.
+// damagedIf aborts the current command or read with table.ErrDamaged if the condition is true.
+// Callers use it when the stored state is inconsistent. In a command, this error halts the node.
 func damagedIf(is bool, what string) {
 	if is {
 		table.Damaged("%s", what)

@@ -35,7 +35,7 @@ type compactions struct {
 	running int
 }
 
-// begin admits compactions from now on.
+// begin allows compactions to run, and starts the goroutine that schedules the waiting ones.
 func (c *compactions) begin() {
 	c.mu.Lock()
 	c.opened = true

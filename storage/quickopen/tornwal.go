@@ -42,7 +42,8 @@ const (
 // walHeads maps a chunk's format byte to the length of its header in bytes. Format 0 has no content.
 var walHeads = [...]int{0, 7, 7, 7, 7, 11, 11, 11, 11, 19, 19, 19, 19}
 
-// tornWAL is a WAL that is read from its start to its end.
+// tornWAL wraps a write-ahead log file for sequential reading. It reads block by block, and marks
+// a partly written record as invalid before Pebble sees it.
 type tornWAL struct {
 	vfs.File
 	block []byte
@@ -64,8 +65,8 @@ func (w *tornWAL) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// markTorn finds the first chunk with a wrong checksum and gives it an invalid format. Pebble
-// treats both faults alike: it reads nothing after that chunk in this block.
+// markTorn finds the block's first chunk with a wrong checksum and, unless it is short, makes its format byte
+// invalid. Pebble stops reading the block at that chunk either way, but now skips its slow search for a flipped bit.
 func markTorn(block []byte) {
 	for at := 0; at+walHeadMin <= len(block); {
 		chunk := block[at:]

@@ -22,8 +22,8 @@ type line [8]atomic.Uint64
 // HashBytes is the length of a key's hash. All bits of the hash must be random.
 const HashBytes = 16
 
-// bitsPerKey is how many bits each key sets in its line. With 10 bits of memory for each key, the
-// filter fails to exclude about one missing key in 100.
+// bitsPerKey is how many bits each key sets in the Bloom filter, all within one cache line. With
+// 10 bits of memory per key, the false positive rate is about 1 %.
 const bitsPerKey = 6
 
 // New returns a filter that takes at most size bytes of memory, and at least 64.

@@ -3,7 +3,7 @@ package watch
 
 import "sync"
 
-// List holds the channels of all watchers of one thing. The zero value is ready for use.
+// List is a set of subscribers, each with a channel on which it is notified of changes. The zero value is ready for use.
 type List struct {
 	mu  sync.Mutex // protects the field all
 	all map[chan struct{}]struct{}

@@ -42,7 +42,7 @@ type Options struct {
 	// Program is the path of ringbin. Run also starts it as the bare HTTP server that the nodes are
 	// compared with.
 	Program string
-	// Progress gets a line for each workload; nil: none.
+	// Progress, if not nil, receives one line of text as each workload starts.
 	Progress io.Writer
 
 	// URLs, AdminURLs and Key give access to a cluster that is already running. AdminURLs has the same order
@@ -157,7 +157,7 @@ func (o *Options) check() error {
 	return nil
 }
 
-// bench is one run.
+// bench is the state of one benchmark run.
 type bench struct {
 	o      *Options
 	sizes  []int64
@@ -166,7 +166,7 @@ type bench struct {
 	report Report
 }
 
-// cluster measures the nodes.
+// cluster runs all selected workloads against the cluster and adds their results to the report.
 func (b *bench) cluster(ctx context.Context) error {
 	b.nodes = &nodes{urls: b.o.AdminURLs}
 	wanted := func(w string) bool { return slices.Contains(b.o.Workloads, w) }

@@ -33,7 +33,7 @@ const (
 // are only checked for their length. Hashing all of them would use more CPU time than the nodes do.
 const hashEvery = 64
 
-// content is the content of one size that a benchmark uploads and reads.
+// content generates upload and download requests for blobs of one size, and remembers the blobs that it has uploaded.
 type content struct {
 	size     int64
 	o        *Options
@@ -83,7 +83,7 @@ func (t *template) next() (storage.CID, []byte, error) {
 	return cid, tail, err
 }
 
-// put prepares an upload of new content.
+// put returns a function that uploads one new blob.
 func (c *content) put(w *loadWorker) (send, error) {
 	cid, tail, err := c.template.next()
 	if err != nil {
@@ -102,7 +102,7 @@ func (c *content) put(w *loadWorker) (send, error) {
 	}, nil
 }
 
-// stored records the outcome of an upload, and returns err.
+// stored remembers cid for later reads if its upload succeeded, that is, if err is nil. It returns err.
 func (c *content) stored(cid storage.CID, err error) error {
 	if err == nil {
 		c.mu.Lock()
@@ -114,8 +114,8 @@ func (c *content) stored(cid storage.CID, err error) error {
 
 func (c *content) url(w *loadWorker) string { return c.o.URLs[w.turn%len(c.o.URLs)] }
 
-// freeze makes later reads choose from the content that was uploaded so far. The argument `keys`
-// names the distribution, uniform or zipf. No load may be running.
+// freeze fixes the set of blobs that later reads pick from: those uploaded so far. The argument
+// `keys` names the random distribution of the picks, uniform or zipf. No requests may be in progress.
 func (c *content) freeze(keys string) {
 	n := uint64(len(c.cids))
 	c.choose = func(r *rand.Rand) uint64 { return r.Uint64N(n) }
@@ -124,7 +124,7 @@ func (c *content) freeze(keys string) {
 	}
 }
 
-// get prepares a read. It sends no API key, because content is public.
+// get returns a function that downloads one random blob. The request has no API key, because content is public.
 func (c *content) get(w *loadWorker) (send, error) {
 	cid := c.at(c.choose(w.rng))
 	url := c.url(w) + "/api/content/" + cid.String()
@@ -143,7 +143,7 @@ func (c *content) at(i uint64) storage.CID {
 	return c.cids[i]
 }
 
-// mixed prepares a read or an upload. Options.Reads is the percentage of reads.
+// mixed returns a function that sends either a download or an upload. Options.Reads is the percentage of downloads.
 func (c *content) mixed(w *loadWorker) (send, error) {
 	if w.rng.IntN(100) < c.o.Reads {
 		return c.get(w)
@@ -231,7 +231,7 @@ func (c *loadClient) send(req *http.Request, body io.Writer) (int64, error) {
 	return n, errors.Join(err, resp.Body.Close())
 }
 
-// balance prepares linearizable reads of a balance through one node.
+// balance returns a request generator for linearizable reads of an account's balance from the node at url.
 func (c *loadClient) balance(url, key string) func(*loadWorker) (send, error) {
 	header := http.Header{"Authorization": {"Bearer " + key}}
 	return func(*loadWorker) (send, error) {
@@ -239,8 +239,8 @@ func (c *loadClient) balance(url, key string) func(*loadWorker) (send, error) {
 	}
 }
 
-// blank prepares reads of the given size from the floor server, the bare HTTP server that nodes are
-// compared with.
+// blank returns a request generator for downloads of the given size from the bare HTTP server that
+// is the benchmark's baseline.
 func (c *loadClient) blank(url string, size int64) func(*loadWorker) (send, error) {
 	url += "/" + strconv.FormatInt(size, 10)
 	return func(*loadWorker) (send, error) {
@@ -248,7 +248,8 @@ func (c *loadClient) blank(url string, size int64) func(*loadWorker) (send, erro
 	}
 }
 
-// sink prepares uploads to the bare HTTP server that is the benchmark's baseline. That server discards them.
+// sink returns a request generator for uploads to the bare HTTP server that is the benchmark's
+// baseline. That server discards the data.
 func (c *loadClient) sink(url string, size int64) func(*loadWorker) (send, error) {
 	t := newTemplate(size)
 	return func(*loadWorker) (send, error) {

@@ -99,7 +99,8 @@ func (b *bench) floors(ctx context.Context) ([]Row, error) {
 	return rows, stop()
 }
 
-// startFloorServer returns the URL of the server and a function that stops it.
+// startFloorServer starts the bare HTTP server that is the benchmark's baseline, as a child
+// process. It returns the server's URL and a function that stops it.
 func startFloorServer(ctx context.Context, program string) (url string, stop func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, program, "bench", "floor-server")

@@ -57,9 +57,9 @@ func goalsOf(r *Report) []Goal {
 		g.Name, g.Unit, g.Figure = fmt.Sprintf("CPU of %s %s", kind, sizeText(size)), unitMicros, cpuOf(r.Rows, kind, size)
 		add(g)
 	}
-	// Each limit, Goal.Times, is a product of two factors. The first is SeaweedFS's CPU cost, with
-	// three copies and fsync, relative to a bare HTTP server; see docs/performance.md. The second
-	// is the share of that cost that ringbin may use.
+	// Goal.Times is the CPU limit as a multiple of what a bare HTTP server needs. Its first factor is the
+	// multiple measured for SeaweedFS, a comparable store, with three copies and fsync; see docs/performance.md.
+	// Its second factor is ringbin's target relative to SeaweedFS: 0.8 means 20 % less CPU.
 	cpu(workPut, kib, Goal{Floor: putKiB, Times: 24 * 0.8})
 	cpu(workGet, kib, Goal{Floor: getKiB, Times: 2.6 * 0.9})
 	cpu(workPut, 64*kib, Goal{Floor: putKiB, Times: 45 * 1.0})

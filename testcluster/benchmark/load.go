@@ -20,20 +20,19 @@ const (
 	failurePause   = 10 * time.Millisecond // avoids flooding a cluster that refuses everything
 )
 
-// send sends a prepared request and returns after its answer.
+// send is a function that sends one prepared request and waits for the response.
 type send func(ctx context.Context) error
 
-// load generates requests of one kind. In a closed loop, the given number of
-// requests is always running. In an open loop, requests are due at a fixed rate.
-// If all workers are still waiting for answers, a request starts late, and the
-// delay counts towards its latency. Slow answers therefore do not hide the
-// waiting time that they cause (coordinated omission).
+// load generates requests of one kind. If rate is 0, it keeps a fixed number of requests in flight
+// (closed loop). Otherwise it schedules requests at that rate (open loop). A request that finds
+// all workers busy starts late, and the delay counts towards its latency. This avoids coordinated
+// omission, where slow responses hide the queueing that they cause.
 type load struct {
 	concurrency int
 	duration    time.Duration
 	rate        float64 // requests a second; 0: closed loop
 	opsMax      int64   // ends the load before its duration; 0: no limit
-	// prepare prepares a request. Its time does not count towards the latency.
+	// prepare builds a request and returns the function that sends it. Building does not count towards the latency.
 	prepare func(*loadWorker) (send, error)
 }
 
@@ -48,7 +47,7 @@ type loadWorker struct {
 	err    error // the first error
 }
 
-// loadResult is the result of a load.
+// loadResult holds the request counts and latencies that one run of the load generator measured.
 type loadResult struct {
 	ops, failed int64
 	elapsed     time.Duration

@@ -125,7 +125,7 @@ func (n *nodes) settle(ctx context.Context) (sample, error) {
 	}
 }
 
-// restsSince reports whether the blob stores have been idle since the last sample.
+// restsSince reports whether the metrics in s show no activity of the blob stores since the earlier sample `last`.
 func (s sample) restsSince(last sample) bool {
 	for i, m := range s {
 		if m[metricRunning] != 0 || m[metricUnsettled] != 0 || m[metricStored] != last[i][metricStored] {

@@ -17,7 +17,7 @@ const bucket = "/bench"
 // s3Key is an access key of S3.
 type s3Key struct{ id, secret string }
 
-// sign returns the headers that sign a request. They leave the body unsigned, as clients over HTTPS do.
+// sign returns the headers that authenticate an S3 request. The signature omits the body, as is usual over HTTPS.
 func (k s3Key) sign(method, url string) (http.Header, error) {
 	req, err := http.NewRequest(method, url, http.NoBody) //nolint:noctx // it is only signed
 	if err != nil {
@@ -45,7 +45,7 @@ func (k s3Key) makeBucket(ctx context.Context, url string) error {
 	return resp.Body.Close()
 }
 
-// putObject prepares an upload of new content by S3.
+// putObject returns a function that uploads one new object through the S3 API.
 func (c *content) putObject(w *loadWorker) (send, error) {
 	cid, tail, err := c.template.next()
 	if err != nil {
@@ -58,7 +58,7 @@ func (c *content) putObject(w *loadWorker) (send, error) {
 	}, err
 }
 
-// getObject prepares a read by S3.
+// getObject returns a function that downloads one random object through the S3 API.
 func (c *content) getObject(w *loadWorker) (send, error) {
 	cid := c.at(c.choose(w.rng))
 	url := c.url(w) + bucket + "/" + cid.String()

@@ -39,14 +39,14 @@ type Row struct {
 	P99Millis   float64 `json:"p99_ms"`
 	P999Millis  float64 `json:"p999_ms"`
 	MaxMillis   float64 `json:"max_ms"`
-	// ServerCPUMicros is the CPU time of all nodes per request, up to the last answer. AfterCPUMicros is their CPU
-	// time per request from then until they are idle. It covers background replication, compactions and idling.
+	// ServerCPUMicros is the CPU time per request that all nodes used while the load ran.
+	// AfterCPUMicros is the CPU time per request that they used afterwards, until background
+	// replication and compactions had finished. It includes their idle CPU use in that period.
 	ServerCPUMicros float64 `json:"server_cpu_us_per_op"`
 	AfterCPUMicros  float64 `json:"server_cpu_after_us_per_op"`
-	// WrittenPerByte is the write amplification: the bytes that the nodes wrote per stored byte.
-	// Bytes that are still only in a write-ahead log count twice, because they will be written at
-	// least once more. StoreWrittenPerByte is the part that the blob stores wrote, by reason, such
-	// as a compaction.
+	// WrittenPerByte is the write amplification: the bytes that the nodes wrote per stored byte. Bytes
+	// that are still only in a write-ahead log count twice, because they will be written at least once
+	// more. StoreWrittenPerByte breaks down the blob stores' share of it by cause, such as compaction.
 	WrittenPerByte      float64            `json:"written_per_stored_byte"`
 	StoreWrittenPerByte map[string]float64 `json:"store_written_per_stored_byte,omitempty"`
 	// CommandsPerRound is the average number of commands in one append to the Raft log.
@@ -72,7 +72,7 @@ func newRow(kind string, size int64, l load, r loadResult) Row {
 
 func millis(micros int64) float64 { return float64(micros) / 1000 }
 
-// use records in the row the resources that the nodes used between two samples of their metrics.
+// use fills in the row's CPU time per request and its commands per Raft append, from two samples of the nodes' metrics.
 func (r *Row) use(before, after sample) {
 	r.ServerCPUMicros = perOp(grown(before, after, metricCPU), r.Ops)
 	if rounds := grown(before, after, metricRounds); rounds > 0 {
@@ -87,7 +87,8 @@ func perOp(seconds float64, ops int64) float64 {
 	return seconds * 1e6 / float64(ops)
 }
 
-// settle adds the values that are known only once the nodes are idle again.
+// settle fills in the row's background CPU time and write amplification. It needs three samples of
+// the nodes' metrics: before the load, right after it, and once the nodes are idle again.
 func (r *Row) settle(before, after, settled sample) {
 	if strings.HasPrefix(r.Kind, "floor") {
 		return

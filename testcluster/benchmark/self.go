@@ -37,8 +37,8 @@ const (
 	selfLogTail = 2000    // bytes of each log that an error includes
 )
 
-// ownCluster is a cluster of separate processes, as in production. So their CPU time
-// and memory do not include the load generator.
+// ownCluster is a cluster that the benchmark starts itself. Each node is a separate process, as in
+// production, so that its measured CPU time and memory do not include the load generator.
 type ownCluster struct {
 	dir          string
 	token        string
@@ -151,8 +151,8 @@ func sparePorts(ctx context.Context, n int) ([]string, error) {
 	return nil, fmt.Errorf("fewer than %d free ports from %d to %d", n, sparePortsFirst, sparePortsEnd-1)
 }
 
-// nodeEnv returns the environment of a child process. It has the variables of the
-// Go runtime, but none that would change a node's options.
+// nodeEnv returns the environment for a child process. It passes on PATH and the Go runtime's
+// variables, such as GOGC. It drops all others, because they could change a node's options.
 func nodeEnv(tmp string) []string {
 	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + tmp, "TMPDIR=" + tmp}
 	for _, name := range []string{"GOGC", "GOMEMLIMIT", "GODEBUG", "GOMAXPROCS"} {
@@ -234,7 +234,7 @@ func (c *ownCluster) settle(ctx context.Context, op *client.Client) error {
 	}
 }
 
-// prepare waits for the ring, raises the rate limits and creates an account.
+// prepare waits until the hash ring is stable, raises the rate limits and creates an account.
 func (c *ownCluster) prepare(ctx context.Context) error {
 	op, err := client.New(c.urls, c.token, selfReady)
 	if err != nil {

@@ -50,7 +50,7 @@ func (c *Complaints) add(form string, a ...any) {
 	c.all = append(c.all, fmt.Sprintf(form, a...))
 }
 
-// Take returns the complaints since the last call of Take.
+// Take returns the browser's errors and warnings since the last call of Take.
 func (c *Complaints) Take() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,7 +93,7 @@ func Emulate(s Screen) chromedp.Action[chromedp.Void] {
 	})
 }
 
-// Layout is the browser's layout of a page.
+// Layout describes the problems found in a page as the browser rendered it.
 type Layout struct {
 	TooWide []string // up to five elements that reach beyond the screen
 	Styled  bool     // the style sheet was applied
@@ -132,7 +132,7 @@ func CollectComplaints(ctx context.Context) (*Complaints, error) {
 	return said, chromedp.Do(ctx, listening)
 }
 
-// listening enables the events that report errors.
+// listening makes the browser send its log and audit events, which report a page's errors and warnings.
 func listening(ctx context.Context, target *chromedp.Target) (nothing chromedp.Void, err error) {
 	if _, err = cdp.Call(ctx, target, log.Enable, cdp.Empty{}); err == nil {
 		_, err = cdp.Call(ctx, target, audits.Enable, cdp.Empty{})

@@ -64,8 +64,7 @@ func Faults(document *html.Node, base string) []string {
 	return found
 }
 
-// OutsidePrefix lists the links and forms of a page that leave the path prefix of its
-// site.
+// OutsidePrefix lists a page's href, src and action attributes whose absolute path does not begin with prefix.
 func OutsidePrefix(document *html.Node, prefix string) []string {
 	var found []string
 	for _, n := range Elements(document) {

@@ -38,7 +38,7 @@ type Nodes interface {
 	Transport() http.RoundTripper
 }
 
-// Factory makes the clients of one cluster. They share a journal.
+// Factory creates HTTP clients for one test cluster. All its clients record their uploads in the same Journal.
 type Factory struct {
 	Journal *Journal
 	Secrets *Secrets

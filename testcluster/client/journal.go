@@ -23,8 +23,7 @@ type Journal struct {
 	file   *os.File   // nil: no file is written
 }
 
-// journalAccount is one account as its client knows it. The journal finds it by
-// its API key.
+// journalAccount is the journal's record of one account: its opening balance and the uploads sent for it.
 type journalAccount struct {
 	id      string
 	opening int64                     // balance in cents
@@ -82,7 +81,7 @@ func (j *Journal) Readable(now time.Time) []storage.CID {
 	return cids
 }
 
-// Account is an account as its client knows it.
+// Account summarizes what the journal has recorded for one account, so that a test can check its balance.
 type Account struct {
 	ID, Key string
 	Opening int64   // balance in cents
@@ -131,15 +130,15 @@ func (j *Journal) Forget(key string, cid storage.CID) {
 	}
 }
 
-// ForgetAccount removes the account that owns an API key from the journal.
+// ForgetAccount removes an account from the journal. The account is identified by its API key.
 func (j *Journal) ForgetAccount(key string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	delete(j.accounts, key)
 }
 
-// ForgetUnknown removes an account's uploads whose outcome is not known. It is for uploads that the
-// cluster refused for good.
+// ForgetUnknown removes all unacknowledged uploads of an account from the journal. Call it when
+// the test knows that the cluster has rejected them and will never apply them.
 func (j *Journal) ForgetUnknown(key string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

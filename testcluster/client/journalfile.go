@@ -42,8 +42,8 @@ func (j *Journal) CreateFile(tb testing.TB) {
 // Path returns the path of the journal's file; "" if there is none.
 func (j *Journal) Path() string { return j.path }
 
-// Write appends a line and returns after its fsync. So the line survives any failure of the
-// cluster.
+// Write appends an acknowledged operation to the journal's file and fsyncs it. The file is outside
+// the cluster, so the record survives any failure of the cluster.
 func (j *Journal) Write(a Acknowledged) error {
 	if j.file == nil {
 		return nil
@@ -58,7 +58,7 @@ func (j *Journal) Write(a Acknowledged) error {
 	return errors.Join(err, j.file.Sync())
 }
 
-// Lines returns all lines of the file.
+// Lines returns all acknowledged operations in the journal's file, one per line.
 func (j *Journal) Lines() ([]Acknowledged, error) {
 	f, err := os.Open(j.path)
 	if err != nil {

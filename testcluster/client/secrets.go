@@ -67,8 +67,8 @@ func (s *Secrets) In(b []byte) []string {
 // bodies are content that the client uploaded itself.
 const watchedMax = 64 << 10
 
-// watch searches an answer for secrets. Callers add a new key to the secrets only after the answer
-// that creates the key, because that answer must contain it.
+// watch fails the test if a response contains a known secret. The response that creates an API key
+// must contain that key, so callers register a new key as a secret only afterwards.
 func (s *Secrets) watch(tb testing.TB, request string, a Answer) {
 	tb.Helper()
 	var b bytes.Buffer

@@ -181,7 +181,7 @@ func (d *Dialect) Check(ctx context.Context, q Request, a Answer) error {
 		Status:                 a.Status, Header: a.Header, Body: io.NopCloser(bytes.NewReader(a.Body)),
 		Options: &openapi3filter.Options{
 			IncludeResponseStatus: true,
-			// Content is bytes of any type; only JSON has a form to check.
+			// Only JSON bodies are validated against a schema. Stored content is skipped, because it can be any bytes.
 			ExcludeResponseBody: route.Operation.Responses.Status(a.Status).Value.Content.Get("application/json") == nil ||
 				d.IsContent != nil && d.IsContent(route.Operation.OperationID, a),
 		},
@@ -202,9 +202,9 @@ func undescribed(d *Dialect, q Request, a Answer) error {
 	return nil
 }
 
-// CheckCoverage fails the test if the dialogues (files of requests and expected answers) leave part
-// of the API untested. Every operation must have had a successful answer, except those in the
-// argument `but`. Every name in `notes` must have been returned by [Dialect.Note] for some answer.
+// CheckCoverage fails the test if the dialogues (files of requests and expected answers) leave part of the
+// API untested. Every operation must have succeeded at least once, except those listed in `but`. The argument
+// `notes` lists further cases, such as error codes, that [Dialect.Note] must have returned for some response.
 func (d *Dialect) CheckCoverage(t *testing.T, but, notes []string) {
 	t.Helper()
 	c, err := d.load()
@@ -227,7 +227,8 @@ func (d *Dialect) CheckCoverage(t *testing.T, but, notes []string) {
 	}
 }
 
-// note records the name that Dialect.Note returns for an answer, for [Dialect.CheckCoverage].
+// note records which case a response covers, such as an error code, so that
+// [Dialect.CheckCoverage] can find untested cases.
 func (d *Dialect) note(a Answer) {
 	c, err := d.load()
 	if err != nil || d.Note == nil {

@@ -19,8 +19,8 @@ type Correction struct {
 	Reason string // what was wrong for clients; required
 }
 
-// Corrections lists all corrections. Clients rely on the answers of released versions. So an answer
-// is corrected only if it was wrong, not if it could merely be better.
+// Corrections lists the patches that make the API tests of older releases pass against this version. Clients
+// rely on released behaviour, so a response may change only if it was wrong, not merely to improve it.
 var Corrections = []Correction{
 	{"pastewizard/tokens.txtar", "revoked=yes", "revoked=perhaps", "yes is a word for a flag, as forms send it"},
 	{"pastewizard/read.txtar", "\"password\": 1}", "\"password\": [1]}", "a number stands for its text: clients write passwords of digits without quotes"},
@@ -234,26 +234,26 @@ var Corrections = []Correction{
 	{"s3/uploads.txtar", "\nX-Amz-Checksum-Crc32: AAAAAA==\nX-Amz-Mp-Object-Size: 5242885\n", "\nX-Amz-Mp-Object-Size: 5242885\n", "a wrong checksum of the whole object was accepted"},
 }
 
-// noRange is the Correction.Reason for answers to a Range header that is malformed or not in bytes.
+// noRange explains why the response to a malformed or non-byte Range header differs from that of older releases.
 const noRange = "RFC 9110 has servers ignore a Range that they do not understand"
 
-// notDeleted is the Correction.Reason for answers to a GET request for a deletion URL.
+// notDeleted explains why a GET request for a deletion URL returns 405, where older releases returned 200.
 const notDeleted = "the answer said success, and nothing was deleted"
 
-// plantedKey is the Correction.Reason for renaming the cookie that passes a new API key to the page that shows it.
+// plantedKey explains why the cookie that carries a newly created API key has another name than in older releases.
 const plantedKey = "pages of other hosts below the same domain could set the cookie, and the site showed their key"
 
-// Reasons for corrections of the S3 API.
+// Reasons why some responses of the S3 API differ from those of older releases.
 const (
 	policies   = "policies of buckets were missing"
 	objectACLs = "programs that choose the ACL of each upload could not use a bucket with another one"
 )
 
-// pastDate is the reason for replacing a hard-coded expiry date in an older release's dialogue. The
+// pastDate explains why a hard-coded expiry date in an older release's test file is replaced. The
 // date was in the future when that release was made.
 const pastDate = "an expiry must lie ahead"
 
-// parseReleased reads a dialogue of an older release and applies its corrections.
+// parseReleased reads a txtar test file of an older release, and applies the patches that [Corrections] has for it.
 func parseReleased(file string) (*txtar.Archive, error) {
 	b, err := os.ReadFile(file)
 	if err != nil {

@@ -79,40 +79,39 @@ import (
 type Dialect struct {
 	Document      []byte // the OpenAPI description
 	TrailingSlash bool   // a slash at the end of a path makes no difference
-	// Open allows answers to have JSON members that a dialogue does not list. Dialogues that check
-	// stored data set it, because they must still pass with later versions of an API. The field
-	// Document may be nil if IsForeign returns true for all requests.
+	// Open allows JSON responses to have more members than the test file expects. Tests of data written
+	// by older releases set it, because they must still pass with later versions of an API. Those tests
+	// also leave Document nil, which is allowed if IsForeign returns true for all requests.
 	Open bool
 
-	// Grows means that the API may add JSON members to its answers, because its clients must ignore
-	// unknown ones. So the dialogues of an older release accept new members.
+	// Grows means that new versions of the API may add members to JSON responses, because its clients
+	// must ignore unknown ones. The test files of older releases then accept such extra members.
 	Grows bool
 
 	// Kinds defines additional placeholders for this API's dialogues. It maps each name to a regular expression.
 	Kinds map[string]string
-	// Configure changes the node's configuration according to the archive's
-	// variables. May be nil.
+	// Configure adjusts the node's configuration, based on the variables that the test file defines. May be nil.
 	Configure func(c *node.Config, vars map[string]string)
-	// Begin prepares the node and sets variables for the archive.
+	// Begin is called before a test file runs. It sets up the node, and adds to vars the variables that the file can use.
 	Begin func(t *testing.T, r *Fixture, vars map[string]string)
-	// Holdings returns, as text, the stored state that a failed request must leave unchanged. It
-	// returns "" for requests that may change it. May be nil.
+	// Holdings returns a text dump of the stored state. It is called before and after each request, to check
+	// that a failed request changes nothing. It returns "" to exempt a request from this check. May be nil.
 	Holdings func(t *testing.T, r *Fixture, q Request, vars map[string]string) string
-	// Shorthands are macros for expected bodies, by name. If a body's first word is such a name,
-	// the function returns the full body. arg is the text after that word.
+	// Shorthands are named macros for the response bodies that test files expect. If an expected body begins
+	// with a macro's name, the macro is called with the rest of the text as arg, and returns the full body.
 	Shorthands map[string]func(arg string, vars map[string]string) (string, error)
-	// Rules checks the rules that all answers of the API follow.
+	// Rules returns an error if a response breaks a convention that all responses of this API must follow.
 	Rules func(q Request, a Answer) error
-	// IsForeign reports whether a request is for another API, which the OpenAPI description does
-	// not cover. May be nil.
+	// IsForeign reports whether a request belongs to a different API. The response to such a request
+	// is not validated against this API's OpenAPI description. May be nil.
 	IsForeign func(q Request) bool
-	// IsUnknown reports whether a 404 means that the path does not exist.
+	// IsUnknown reports whether a 404 response means "no such endpoint", as opposed to "no such resource".
 	IsUnknown func(a Answer) bool
 	// IsContent reports whether the body is stored content, which the OpenAPI description does not
 	// cover. May be nil.
 	IsContent func(operationID string, a Answer) bool
-	// Note names the test case that an answer represents, so that [Dialect.CheckCoverage] can
-	// require that case. May be nil.
+	// Note returns a label for a response, such as its error code. [Dialect.CheckCoverage] can then
+	// require that the tests produced certain labels. May be nil.
 	Note func(a Answer) string
 
 	once     sync.Once
@@ -157,10 +156,10 @@ func Archives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	return all, released
 }
 
-// Run runs the [Archives]. If all of them passed, it calls the function `covered`, which checks their coverage.
+// Run runs the test files that [Archives] returns. If all pass, it calls the function `covered` to check their coverage.
 //
-// With the archives of an older release, answers of the admin API may have new JSON members. If Grows is set,
-// all answers may. Run does not call `covered` then, because old archives do not cover newer answers.
+// Test files of an older release are treated differently. They accept extra JSON members in responses of the admin
+// API, or in all responses if Grows is set. Their coverage is not checked, because they cannot cover newer features.
 func (d *Dialect) Run(t *testing.T, covered func(t *testing.T)) {
 	t.Helper()
 	archives, released := Archives(t)
@@ -185,7 +184,7 @@ func (d *Dialect) Run(t *testing.T, covered func(t *testing.T)) {
 	})
 }
 
-// session is the state of one archive while it runs.
+// session is the state of one txtar test file while its requests run.
 type session struct {
 	dialect *Dialect
 	rig     *Fixture
@@ -215,7 +214,7 @@ func (d *Dialect) start(t *testing.T, ar *txtar.Archive) *session {
 	return k
 }
 
-// define sets the variables that an archive defines.
+// define sets a variable for each line "NAME = value" in the comment at the top of a txtar test file.
 func (k *session) define(t *testing.T, ar *txtar.Archive) {
 	t.Helper()
 	for _, m := range definition.FindAllStringSubmatch(string(ar.Comment), -1) {
@@ -223,8 +222,8 @@ func (k *session) define(t *testing.T, ar *txtar.Archive) {
 	}
 }
 
-// RunFile runs one archive against an existing node. The archive can use the variables in vars, and
-// adds its own to that map.
+// RunFile runs the requests of one txtar test file against an existing node. The file can use the
+// variables in vars. Variables that the file sets are added to that map.
 func (d *Dialect) RunFile(t *testing.T, r *Fixture, file string, vars map[string]string) {
 	t.Helper()
 	ar, err := txtar.ParseFile(file)
@@ -249,7 +248,8 @@ func (k *session) run(t *testing.T, ar *txtar.Archive) {
 
 var timesLine = regexp.MustCompile(`(?m)^!times (\d+)$`)
 
-// section runs one section of a dialogue. It sends the request as often as specified, and checks each answer.
+// section runs one section of a txtar test file: a request and its expected response. It repeats
+// the request if the section has a "!times" or "!eventually" line.
 func (k *session) section(t *testing.T, text string) {
 	t.Helper()
 	ask, want, ok := strings.Cut("\n"+text, "\n=> ")
@@ -286,8 +286,9 @@ func (k *session) exchange(t *testing.T, q Request, want string) error {
 	before := k.holdings(t, q)
 	a := k.rig.Send(t, q)
 	k.dialect.note(a)
-	// The operator's API is our own, and later versions add members to its answers. The other
-	// APIs must match the contracts that existing clients were written for.
+	// Decide whether the response may have JSON members that the test file does not list. An older
+	// release's tests allow them in the admin API, which we define and extend. The other APIs must by
+	// default match exactly what their existing clients expect.
 	k.open = k.dialect.Open || k.released && (k.dialect.Grows || strings.HasPrefix(q.Target, "/api/admin/"))
 	err := k.compare(t, want, a)
 	if after := k.holdings(t, q); a.Status >= 400 && after != before {
@@ -340,7 +341,7 @@ func (k *session) request(t *testing.T, text string) Request {
 
 var variable = regexp.MustCompile(`\$\{([a-z]+):([^}]*)\}|\$([A-Z][A-Z0-9_]*)`)
 
-// expand replaces variables and functions by their values.
+// expand replaces variables such as $NAME, and function calls such as ${cid:TEXT}, with their values.
 func (k *session) expand(t *testing.T, s string) string {
 	t.Helper()
 	return variable.ReplaceAllStringFunc(s, func(found string) string {
@@ -375,7 +376,8 @@ func (k *session) logged(t *testing.T, pattern string) string {
 	return found[len(found)-1][1]
 }
 
-// content returns the text that the argument of ${cid:} or ${gzip:} stands for. It expands repeat:N:TEXT.
+// content evaluates the argument of ${cid:ARG} or ${gzip:ARG} in a test file. The argument
+// "repeat:N:TEXT" yields TEXT repeated N times. Any other argument is returned unchanged.
 func content(t *testing.T, arg string) string {
 	t.Helper()
 	if rest, ok := strings.CutPrefix(arg, "repeat:"); ok {

@@ -196,8 +196,8 @@ var commonKinds = map[string]string{
 	"any": `.*`, "text": `.+`, "int": `-?\d+`, "time": `\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`,
 }
 
-// match compares a text with an expected text, which may contain placeholders. It stores the values
-// of placeholders that name a variable.
+// match compares got with want, which may contain placeholders such as <int>. A placeholder such
+// as <time=NAME> also captures the matched text for the variable NAME.
 func (k *session) match(t *testing.T, want, got string) error {
 	t.Helper()
 	if want == got && !k.dialect.pattern.MatchString(want) {
@@ -240,8 +240,8 @@ func (k *session) match(t *testing.T, want, got string) error {
 
 var spans = map[string]time.Duration{"d": 24 * time.Hour, "h": time.Hour, "s": time.Second}
 
-// later adds `count` units to the time in the dialogue variable `name`. The result has the same
-// format as the variable.
+// later evaluates a placeholder such as <NAME+30d>: it adds the duration to the time stored in the
+// variable NAME. The result has the same format as the stored time.
 func (k *session) later(t *testing.T, name, count, unit string) string {
 	t.Helper()
 	layout := time.RFC3339

@@ -20,14 +20,14 @@ import (
 // exceeds it is reported as undecided.
 const checkTimeout = 20 * time.Second
 
-// Object is the unit whose operations are checked together: one account's balance, one key, one
-// reference or one bin. A history is linearizable if the history of each object is linearizable.
+// Object identifies what an operation acts on: an account's balance, an API key, an upload ("reference") or a JSON
+// document ("bin"). Each object is checked separately, since a history is linearizable if it is so for every object.
 type Object struct {
 	Kind string `json:"kind"` // account, key, reference, bin
 	ID   string `json:"id"`
 }
 
-// The kinds of objects.
+// The values of Object.Kind: an account's balance, an API key, an account's upload, and a JSON document.
 const (
 	ObjectAccount   = "account"
 	ObjectKey       = "key"
@@ -61,7 +61,7 @@ type History struct {
 	ops []Operation
 }
 
-// New begins a history.
+// New returns an empty History whose clock starts now.
 func New() *History { return &History{start: time.Now()} }
 
 // Now returns the time since the history began, in nanoseconds.
@@ -170,8 +170,8 @@ func keepDir(tb testing.TB) string {
 	return dir
 }
 
-// models define the valid answers for each kind of object. The state of an object is an int64, such
-// as a balance.
+// models are the sequential specifications for the linearizability checker, one for each kind of
+// object. Each models the object's state as an int64, such as a balance.
 var models = map[string]porcupine.Model{
 	ObjectAccount:   nondeterministic(stepAccount),
 	ObjectKey:       nondeterministic(stepKey),
@@ -182,9 +182,9 @@ var models = map[string]porcupine.Model{
 // absentState is the state of an object before its first operation.
 const absentState = int64(-1)
 
-// nondeterministic converts a step function into a model. The step function returns the state after
-// an operation that took effect, and whether the operation's answer is consistent with the two
-// states. An operation without an answer may also have had no effect.
+// nondeterministic builds a model for the linearizability checker from a step function. The function
+// applies one operation to a state. It returns the new state, and whether the client's response fits that
+// transition. For an operation with an unknown outcome, the model allows both the old and the new state.
 func nondeterministic(step func(state int64, o Operation) (int64, bool)) porcupine.Model {
 	m := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{absentState} },
@@ -209,8 +209,8 @@ func nondeterministic(step func(state int64, o Operation) (int64, bool)) porcupi
 	return m.ToModel()
 }
 
-// stepAccount models an account's operations "open", "deposit", "charge" and "read". The state is the balance,
-// which each answer contains.
+// stepAccount applies an "open", "deposit", "charge" or "read" operation to an account's balance.
+// It returns the new balance, and whether the response that the client got agrees with it.
 func stepAccount(balance int64, o Operation) (int64, bool) {
 	after := balance
 	switch o.What {
@@ -228,7 +228,7 @@ func stepAccount(balance int64, o Operation) (int64, bool) {
 	return after, after >= 0 && (o.Unknown || o.Got == after)
 }
 
-// States of keys and references.
+// The modelled states of an API key or an upload: it exists, or it was revoked or deleted.
 const (
 	stateLive = int64(1)
 	stateGone = int64(2)
@@ -246,8 +246,8 @@ func stepKey(state int64, o Operation) (int64, bool) {
 	return state, o.Refused == (state != stateLive)
 }
 
-// stepReference models the operations "put", "delete" and "read" on one upload of an account. A
-// read that finds nothing counts as refused.
+// stepReference applies a "put", "delete" or "read" operation to the modelled state of one upload. It returns
+// the new state, and whether the client's response agrees with it. For a read, o.Refused means "not found".
 func stepReference(state int64, o Operation) (int64, bool) {
 	live := state == stateLive
 	switch o.What {
@@ -262,8 +262,8 @@ func stepReference(state int64, o Operation) (int64, bool) {
 	return state, o.Refused != live
 }
 
-// recordBits splits the int64 that models a JSONBin bin. This many low bits identify the bin's
-// record, and the higher bits hold its revision.
+// recordBits defines how the state of a JSON document (a bin) is packed into an int64. The low
+// recordBits bits identify the document's content, and the higher bits hold its revision number.
 const recordBits = 32
 
 // stepBin models a JSONBin bin's operations "create", "update" and "read". An update states the revision
@@ -285,10 +285,10 @@ func stepBin(state int64, o Operation) (int64, bool) {
 // AccountObject returns the Object for the operations on an account.
 func AccountObject(id string) Object { return Object{Kind: ObjectAccount, ID: id} }
 
-// KeyObject returns the Object for the operations on a key.
+// KeyObject returns the Object that identifies an API key in a history.
 func KeyObject(id string) Object { return Object{Kind: ObjectKey, ID: id} }
 
-// BinObject returns the Object for the operations on a bin.
+// BinObject returns the Object that identifies a JSON document (a bin of the JSONBin API) in a history.
 func BinObject(id string) Object { return Object{Kind: ObjectBin, ID: id} }
 
 // ReferenceObject returns the Object for the operations on an account's upload of one content.

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Tests run in parallel, and a goroutine does not show which test started it. So leaks are checked
-// only when the last cluster has ended, against the goroutines that existed before the first one.
+// Tests run in parallel, and a goroutine cannot be traced to the test that started it. So the leak check runs
+// only when the last cluster has ended. It ignores goroutines that existed before the first cluster started.
 var (
 	mu     sync.Mutex // protects the variables below; also held during the search for goroutines
 	inUse  int        // running clusters
@@ -19,8 +19,8 @@ var (
 	failed bool // after a failed test, remaining goroutines are not reported
 )
 
-// endingWait is how long goroutines get to exit after the last cluster has ended, since a busy machine delays
-// them. A goroutine that waits for a request timeout, 5 s or more, is still reported.
+// endingWait is how long goroutines get to exit after the last cluster has ended, which may take a while on a busy
+// machine. It is shorter than the request timeouts (5 s or more), so a goroutine stuck in a request counts as a leak.
 const endingWait = 3 * time.Second
 
 // Watch checks for leaked goroutines. Tests call it before they start a cluster. The cluster must
@@ -55,7 +55,7 @@ func ended(tb testing.TB) {
 	}
 }
 
-// find gives remaining goroutines about half a second to end.
+// find returns an error that lists the leaked goroutines. It first gives them about half a second to exit.
 func find() error {
 	return goleak.Find(before,
 		goleak.IgnoreAnyFunction("testing.tRunner"), // a test that is starting or ending

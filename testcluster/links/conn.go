@@ -112,7 +112,8 @@ func (w *faultyConn) SetWriteDeadline(t time.Time) error {
 	return w.Conn.SetWriteDeadline(t)
 }
 
-// burst records when one direction of a stream last carried bytes. The delay applies once per burst of bytes.
+// burst records when one direction of a connection last carried bytes. Simulated latency is added
+// only at the start of a burst of traffic, not to bytes that follow immediately.
 type burst struct {
 	mu   sync.Mutex // protects last
 	last time.Time

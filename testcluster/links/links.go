@@ -29,8 +29,8 @@ type Links struct {
 	changed chan struct{} // closed and replaced at each change
 }
 
-// Cuts are the kinds of traffic that one direction drops. Streams carry Raft and
-// peer RPC. Gossip is memberlist's packets and streams.
+// Cuts selects the traffic to drop from one node to another. Streams stands for Raft and peer RPC
+// connections. Gossip stands for all of memberlist's traffic, both UDP and TCP.
 type Cuts struct{ Streams, Gossip bool }
 
 // Faults are the delay, loss and bandwidth of one direction between two nodes. The zero value
@@ -47,12 +47,13 @@ type Faults struct {
 	BytesPerSecond int64
 }
 
-// New returns links without nodes.
+// New returns a Links with no nodes registered and no faults set.
 func New() *Links {
 	return &Links{owner: map[string]int{}, cut: map[[2]int]Cuts{}, faults: map[[2]int]Faults{}, dead: map[int]bool{}, lives: map[int]int{}, changed: make(chan struct{})}
 }
 
-// Claim records that a node listens on an address. A node that [Links.Sever] cut off can then connect again.
+// Claim records that node number `who` listens on addr. If [Links.Sever] had disconnected that
+// node, it may connect again.
 func (l *Links) Claim(addr string, who int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,8 +92,8 @@ func (l *Links) Sever(i int) {
 	l.changed = make(chan struct{})
 }
 
-// ends holds, for the nodes at both ends of a connection, how often [Links.Sever] has cut them off.
-// The connection is broken if either count has changed since it was dialed.
+// ends holds two counters, one for the node at each end of a connection: how often [Links.Sever] has
+// disconnected it. A connection counts as broken once either counter differs from its value at dial time.
 type ends [2]int
 
 // ends returns how often [Links.Sever] has cut off each of two nodes. It returns false if either is cut off now.
@@ -132,10 +133,10 @@ func (l *Links) losesGossip(from, to int) bool {
 	return l.cut[d].Gossip || l.faults[d].Loss > 0 && rand.Float64() < l.faults[d].Loss
 }
 
-// Network returns the network of one node.
+// Network returns the dialer and listeners for node i. Their traffic is subject to the faults that are set on l.
 func (l *Links) Network(i int) node.Network { return network{l: l, me: i} }
 
-// network is the network of one node.
+// network implements node.Network for the node with the index `me`, and injects the faults that are set on l.
 type network struct {
 	l  *Links
 	me int
@@ -204,8 +205,8 @@ func (s network) ListenGossip(_ context.Context, addr string) (node.GossipTransp
 	return &gossip{NodeAwareTransport: inner, network: s}, bound, nil
 }
 
-// gossip drops packets and refuses streams where gossip is cut. Only the direction from the sender
-// to the receiver matters. For a stream, the sender is the node that opens it.
+// gossip wraps memberlist's transport. It drops packets and refuses connections to a node if the test
+// has cut gossip from this node to that one. A cut in the opposite direction has no effect here.
 type gossip struct {
 	memberlist.NodeAwareTransport
 	network network

@@ -192,8 +192,8 @@ func (p *Cluster) adminGet(i int, path string) ([]byte, error) {
 	return b, errors.Join(err, resp.Body.Close())
 }
 
-// Forget removes the unacknowledged uploads of an account from the journal. It is for uploads that
-// the cluster refused for good. [Cluster.Check] then expects no charge for these uploads.
+// Forget removes all unacknowledged uploads of an account from the clients' journal, so that [Cluster.Check] expects
+// no charge for them. Call it when the test knows that the cluster has rejected them and will never apply them.
 func (p *Cluster) Forget(key string) { p.clients.Journal.ForgetUnknown(key) }
 
 // Remove asks node number `via` to remove a dead member from the cluster. An error is only logged, so

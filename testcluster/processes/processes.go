@@ -390,8 +390,8 @@ func (p *Cluster) unconverged() string {
 	return ""
 }
 
-// settled reports whether a node has checked, for every upload that it has applied, that it holds
-// its copy. Until then, the node's status may not count a missing copy.
+// settled reports whether node i has finished checking that it stores its copies of all uploads
+// that it knows of. Until then, the node's status may report too few missing copies.
 func (p *Cluster) settled(i int) bool {
 	b, err := p.adminGet(i, "/metrics")
 	return err == nil && bytes.Contains(b, []byte("\nringbin_replica_unsettled 0\n"))

@@ -20,7 +20,7 @@ import (
 	"ringbin/testcluster/simdisk"
 )
 
-// Result is the result of a replay.
+// Result counts what happened while a Raft log was replayed several times, and how many replays ended in a wrong state.
 type Result struct {
 	Entries int `json:"entries"` // Raft log entries applied each time
 	Ways    int `json:"ways"`    // number of replays, each with other batches and interruptions
@@ -104,8 +104,8 @@ func readLog(dir string, upTo uint64) (runLog, error) {
 	return l, fmt.Errorf("the log lacks entry %d, and no snapshot has it", first-1)
 }
 
-// unbroken returns the longest run of consecutive log entries that ends at the index upTo. Raft leaves a gap in a log
-// when the node receives a snapshot: older entries stay, and the next entry is the one after the snapshot.
+// unbroken returns the longest run of consecutive log entries that ends at the index upTo. A log can have a
+// gap: when a node receives a snapshot, Raft keeps the older entries and continues after the snapshot's index.
 func unbroken(log raft.LogStore, upTo uint64) ([]*raft.Log, error) {
 	var entries []*raft.Log
 	for at := upTo; at > 0; at-- {
@@ -174,7 +174,7 @@ func (p *replayer) run(l runLog, want [32]byte) error {
 	return errors.Join(err, p.fsm.RecomputeStateHash(context.Background()), p.fsm.Close())
 }
 
-// begin restores the snapshot before the log's first entry, if there is one.
+// begin restores the snapshot that the log starts from. It does nothing if the log is complete without a snapshot.
 func (p *replayer) begin(l runLog) error {
 	if l.id == "" {
 		return nil
@@ -186,8 +186,8 @@ func (p *replayer) begin(l runLog) error {
 	return p.fsm.Restore(from)
 }
 
-// turn interrupts the replay: it restarts the metadata, moves it to another disk,
-// or simulates a power loss.
+// turn interrupts the replay in one of three random ways. It closes and reopens the database,
+// moves it to a new disk through a snapshot, or simulates a power loss.
 func (p *replayer) turn() error {
 	switch p.r.IntN(3) {
 	case 0:
@@ -207,7 +207,7 @@ func (p *replayer) turn() error {
 	return p.open()
 }
 
-// move restores a snapshot into fresh metadata, where the replay continues.
+// move takes a snapshot of the database and restores it into a new, empty one. The replay continues on the new one.
 func (p *replayer) move() error {
 	p.res.Moves++
 	was := p.fsm
@@ -228,7 +228,7 @@ func (p *replayer) move() error {
 	return errors.Join(err, was.Close())
 }
 
-// pipeSink streams a snapshot directly into its restore.
+// pipeSink is a raft.SnapshotSink that writes to a pipe, so that a snapshot can be restored while it is being written.
 type pipeSink struct{ *io.PipeWriter }
 
 // ID implements raft.SnapshotSink.

@@ -39,8 +39,7 @@ type Trouble struct {
 const (
 	diskBytes     = 64 << 30
 	diskFreeBytes = 32 << 30
-	// FloorBytes is the free space below which a node on such a disk must refuse
-	// uploads.
+	// FloorBytes is the minimum free space for a node with a simulated disk. With less, the node must refuse uploads.
 	FloorBytes = 1 << 30
 )
 
@@ -74,8 +73,7 @@ func (d *Disk) Stalled() bool {
 	return d.trouble.Stalled
 }
 
-// Release ends a stall so that the node can close. The node's pending writes do not reach the
-// disk.
+// Release unblocks a stalled disk so that the node can close. The writes that were blocked are lost.
 func (d *Disk) Release() {
 	d.LosePower(100, rand.New(rand.NewPCG(0, 0)))
 	d.Set(Trouble{})
@@ -87,7 +85,7 @@ func (d *Disk) Wipe(name string) error {
 	return fs.RemoveAll(fs.PathJoin(d.data, name))
 }
 
-// FS returns the file system that the node uses from one start until it stops.
+// FS returns the disk as a file system. A node must get a new one each time it starts.
 func (d *Disk) FS() vfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()

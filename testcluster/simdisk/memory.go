@@ -49,8 +49,7 @@ type tableFile struct {
 	written *bytes.Buffer
 }
 
-// tableBuffers holds the buffers of closed tables for reuse, which saves allocating one for each
-// table.
+// tableBuffers is a pool of write buffers for sstable and blob files, which saves allocating one for each file.
 var tableBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func newTableFile(f vfs.File) tableFile {

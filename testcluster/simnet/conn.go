@@ -164,7 +164,7 @@ func (s *stream) fail(err error) {
 	}
 }
 
-// finish sends the end of the stream after the bytes written before.
+// finish closes the stream for writing, like a TCP FIN. The reader gets io.EOF after all bytes written earlier.
 func (s *stream) finish() {
 	delay, _, _ := s.net.draw()
 	s.mu.Lock()
@@ -206,8 +206,8 @@ func (s *stream) write(p []byte) (int, error) {
 	return written, nil
 }
 
-// put sends the beginning of p as one segment as soon as there is room, and returns the segment's
-// length.
+// put waits until the send window has room, then sends up to segmentBytes of p as one segment. It
+// returns the number of bytes sent.
 func (s *stream) put(p []byte, delay time.Duration) (int, error) {
 	for {
 		dead, ended := s.to.endSeen()
@@ -270,8 +270,8 @@ func (s *stream) read(p []byte) (int, error) {
 	}
 }
 
-// takeLocked reads from the first segment. It never removes the empty segment that marks the end,
-// so that further reads return io.EOF too.
+// takeLocked copies bytes from the oldest queued segment into p. An empty segment marks the end of
+// the stream. It stays in the queue, so that every later read returns io.EOF too.
 func (s *stream) takeLocked(p []byte) (int, error) {
 	first := &s.segments[0]
 	if len(first.b) == 0 {

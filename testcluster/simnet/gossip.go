@@ -32,7 +32,7 @@ func (h *Host) ListenGossip(_ context.Context, addr string) (node.GossipTranspor
 	return g, addr, nil
 }
 
-// gossip is the transport of memberlist. It loses packets instead of blocking.
+// gossip implements memberlist's transport on the simulated network. It drops a packet if the receiver's queue is full.
 type gossip struct {
 	host    *Host
 	addr    address

@@ -33,9 +33,8 @@ const (
 
 // Network connects machines, which are identified by numbers.
 type Network struct {
-	// Links holds the cuts between the machines, for each direction. In a simulation, a cut of
-	// streams also cuts gossip. Cuts of gossip alone have no effect. Delays and losses that are set
-	// for single directions have no effect either.
+	// Links records which directions between machines are cut. The simulated network uses only Cuts.Streams, and
+	// applies it to all traffic, including gossip. It ignores Cuts.Gossip, and the delays and losses set on Links.
 	Links *links.Links
 
 	mu        sync.Mutex // protects the fields below; never held while waiting
@@ -76,7 +75,7 @@ func (n *Network) draw() (delay time.Duration, lost, reset bool) {
 	return delay, n.rng.Float64() < n.faults.Loss, n.rng.Float64() < n.faults.Reset
 }
 
-// Host is a machine on the network, from one boot until it goes down. That period is called a run.
+// Host is a machine on the network, from one boot until it goes down. Each boot creates a new Host.
 type Host struct {
 	net     *Network
 	machine int           // ClientMachine for the machine of the clients
@@ -134,8 +133,8 @@ func (h *Host) over() bool {
 	}
 }
 
-// endSeen reports whether peers can notice by now that this host has gone down. If they can't, the
-// returned channel closes when that may have changed.
+// endSeen reports whether this host has gone down and its peers can detect that. After a power loss they can do so
+// only once the machine has rebooted. If the result is false, the returned channel closes when it may have changed.
 func (h *Host) endSeen() (bool, <-chan struct{}) {
 	if !h.over() {
 		return false, h.gone

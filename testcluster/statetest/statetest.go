@@ -34,7 +34,7 @@ type Log struct {
 	before  func(entry int) error
 }
 
-// New returns a state that is always caught up, and its log. Both end with the test.
+// New returns a State that never lags behind its fake Raft log, and that log. The database is closed when the test ends.
 func New(tb testing.TB) (*state.State, *Log) {
 	tb.Helper()
 	fsm, err := meta.Open("meta", meta.Options{FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
@@ -130,24 +130,24 @@ func (l *Log) apply(entry []byte) {
 	l.FSM.Apply(&raft.Log{Index: l.index, Term: 1, Type: raft.LogCommand, Data: entry})
 }
 
-// Set sets the faults for later entries. If `lose` is true, entries are held back for
-// [Log.CommitLost], and their outcome is unknown. If `down` is true, there is no leader.
+// Set injects faults into later proposals. If `lose` is true, a proposal fails with an unknown outcome, and
+// its entry is saved for [Log.CommitLost]. If `down` is true, a proposal fails because there is no leader.
 func (l *Log) Set(lose, down bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lose, l.down = lose, down
 }
 
-// Before sets a function that is called before each entry, with the entry's number. The
-// function may call [Log.Insert]. If it returns an error, the entry is not committed.
+// Before installs a hook that runs just before each log entry is committed, and gets the entry's
+// number. The hook may call [Log.Insert]. If the hook returns an error, the entry is not committed.
 func (l *Log) Before(f func(entry int) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.before = f
 }
 
-// Insert commits a command before the entry that is being proposed. Only the function
-// that was given to Before may call it.
+// Insert commits a command ahead of the entry that is being proposed, as if another client had
+// been faster. It may be called only from the hook installed with [Log.Before].
 func (l *Log) Insert(c meta.Command) error {
 	b, err := meta.Encode(l.Named(meta.Header{}), c)
 	if err == nil {
@@ -156,8 +156,8 @@ func (l *Log) Insert(c meta.Command) error {
 	return err
 }
 
-// CommitLost commits the entries that [Log.Set] held back with an unknown outcome. It imitates a
-// leader that commits them while the node can't reach it.
+// CommitLost commits the entries whose proposals failed with an unknown outcome because of [Log.Set]. It
+// imitates a leader that received these entries and commits them, although its replies never reached the node.
 func (l *Log) CommitLost(tb testing.TB) {
 	tb.Helper()
 	l.mu.Lock()

@@ -54,7 +54,7 @@ func createBurn(c *client.Client, text string) (client.Answer, error) {
 	return c.Do(http.MethodPost, "/api/v1/paste_create.php", map[string]string{"Content-Type": "application/json"}, bytes.NewReader(b))
 }
 
-// burnOf returns the paste that an answer to createBurn describes.
+// burnOf parses the response to the request that created a burn-after-read paste, and returns a tracker for that paste.
 func burnOf(a client.Answer, token, text string) (*OpenBurn, error) {
 	var made struct {
 		OK   bool
@@ -99,10 +99,10 @@ var burnWays = []struct {
 	}},
 }
 
-// BurnRace configures a race of several readers for one paste.
+// BurnRace configures a test in which several readers request the same burn-after-read paste at once.
 type BurnRace struct {
 	Readers int
-	// HangUp is the share of first tries that a reader abandons after it has sent the request.
+	// HangUp is the probability that a reader disconnects on its first try, after it has sent the request.
 	HangUp float64
 	// Nodes is the number of nodes. Client returns a client of one of them.
 	Nodes  int
@@ -170,7 +170,7 @@ func (b *OpenBurn) record(who string, a client.Answer, err error) (final bool) {
 	return false
 }
 
-// Edit replaces the paste's text. It has no effect if the paste is burned.
+// Edit replaces the paste's text. It has no effect if the paste was already read, and thereby deleted.
 func (b *OpenBurn) Edit(c *client.Client, size int) {
 	text := newBurnText(size)
 	b.mu.Lock()
@@ -195,9 +195,9 @@ func (b *OpenBurn) Winners() int {
 	return len(b.got)
 }
 
-// Judge checks the readers' answers. Call it after every reader has a final answer. Exactly one reader must have
-// got the text (invariant I9). The text may reach nobody only if some request had no answer or an unknown outcome.
-// If an edit was acknowledged, the reader must have got the text of the newest acknowledged edit (invariant I4).
+// Judge checks that exactly one reader got the text of the burn-after-read paste (invariant I9). Zero readers
+// are acceptable only if some request had no answer or an unknown outcome. If edits were acknowledged, the
+// reader must have got the newest text (invariant I4). Call Judge after all readers have finished.
 func (b *OpenBurn) Judge() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -29,7 +29,7 @@ const (
 	listPage        = 40 // so that lists have several pages
 )
 
-// firstPart is the first part of every upload with several parts. Nodes deduplicate it, so it is stored only once.
+// firstPart is the data that every multipart upload sends as part 1. Nodes deduplicate it, so it is stored only once.
 var firstPart = make([]byte, firstPartBytes)
 
 // Bucket is an S3 bucket that one client uses, with the objects that the client expects in it.
@@ -43,8 +43,8 @@ type Bucket struct {
 type StoredObject struct {
 	CID  storage.CID // of the whole content
 	ETag string      // in quotes; "": there is no object
-	// Repeated means that the client retried a write, and that an earlier try may still take effect at any
-	// time. The client does not write to this name again, because the late try could overwrite that write.
+	// Repeated means that the client retried a write of this object, so an earlier try may still take effect at
+	// any time. The client never writes this name again, because that delayed try could overwrite the newer data.
 	Repeated bool
 }
 
@@ -107,7 +107,7 @@ func once(condition, etag string) map[string]string {
 	return map[string]string{condition: etag, "Amz-Sdk-Invocation-Id": cryptorand.Text()}
 }
 
-// putObject writes an object. Half of the writes carry an If-Match or If-None-Match header that should hold.
+// putObject writes an object. Half of the writes are conditional (If-Match or If-None-Match), and must succeed too.
 func (cl *worker) putObject(b *Bucket, name string) error {
 	content := cl.bytes(1 + cl.r.IntN(objectBytesMax))
 	var header map[string]string

@@ -17,7 +17,7 @@ import (
 	"ringbin/testcluster/history"
 )
 
-// worker is one of the [Clients], with a goroutine of its own.
+// worker is one simulated user of the cluster. Each worker runs in its own goroutine.
 type worker struct {
 	w  *Clients
 	id int
@@ -350,8 +350,8 @@ func (cl *worker) register() error {
 	o.Refused, o.Node = a.Status == http.StatusNotFound, i
 	cl.w.History.Add(o)
 	if o.Refused && cl.late {
-		// The cluster does not remember a 404 under the Idempotency-Key. So an earlier, unanswered
-		// try of this delete may still take effect and remove a later upload.
+		// The cluster does not store a 404 under the request's Idempotency-Key. So an earlier, unanswered try of this
+		// delete may still take effect and remove a later upload. Record that try as an operation with an unknown outcome.
 		cl.w.History.Add(history.Operation{Object: o.Object, Client: o.Client, What: o.What, Call: o.Call, Unknown: true})
 	}
 	if o.Refused {
@@ -461,7 +461,7 @@ func (cl *worker) look() error {
 	var who *customer
 	var cid storage.CID
 	if n := len(cl.w.accounts); n > 0 {
-		// Clients use the newest accounts.
+		// Pick one of the newest accounts, because those are the ones that the other clients are still changing.
 		who = cl.w.accounts[n-1-cl.r.IntN(min(n, int(cl.w.started.Load())))]
 	}
 	if n := len(cl.w.acked); n > 0 {
@@ -496,8 +496,8 @@ func (cl *worker) readBalance(i int, who *customer) error {
 	return nil
 }
 
-// readRegisters lists an account's uploads. The list counts as a linearizable read of each content
-// that the account's client uploads and deletes repeatedly.
+// readRegisters lists an account's uploads. The account's client keeps uploading and deleting a few fixed blobs. For
+// each of them, readRegisters records in the history whether it was listed, as a read for the linearizability check.
 func (cl *worker) readRegisters(i int, who *customer) error {
 	call := cl.w.History.Now()
 	c := cl.w.factory.Client(i, who.key)

@@ -81,7 +81,7 @@ type Clients struct {
 	deleted  map[storage.CID]bool // contents that a client tried to delete; the durability audit skips them
 }
 
-// customer is an account in the cluster, with its client's state for that account.
+// customer is an account that a simulated user has opened, with its credentials and what the user has done with it.
 type customer struct {
 	id, key   string
 	token     string // PasteWizard token; "" until the first paste
@@ -100,7 +100,7 @@ type Attempt struct {
 	CID  storage.CID
 }
 
-// Cluster is the cluster that the clients use.
+// Cluster gives the workload access to the nodes of the cluster under test.
 type Cluster interface {
 	// Len returns the number of nodes, including those that are down.
 	Len() int
@@ -181,7 +181,8 @@ func (w *Clients) More(n int) {
 	})
 }
 
-// refused records a try that had no final answer.
+// refused logs a request that failed and must be retried. Only the newest few are kept for each
+// client, for error messages.
 func (w *Clients) refused(who, through int, a client.Answer, err error) {
 	text := fmt.Sprintf("%7.2f s, client %d, node %d: %d %s", w.Elapsed().Seconds(), who, through, a.Status, bytes.TrimSpace(a.Body))
 	if err != nil {
@@ -196,7 +197,7 @@ func (w *Clients) refused(who, through int, a client.Answer, err error) {
 	w.refusals[who] = kept[max(0, len(kept)-refusalsKept):]
 }
 
-// refusalText lists the newest tries without a final answer, by client.
+// refusalText lists each client's most recent requests that failed and had to be retried, one per line.
 func (w *Clients) refusalText() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -223,9 +224,9 @@ func (s Span) overlaps(others []Span) bool {
 	return slices.ContainsFunc(others, func(o Span) bool { return s[0] < o[1] && o[0] < s[1] })
 }
 
-// WriteGap returns the longest gap between two acknowledged writes. It considers only gaps that
-// overlap the argument `in`, and skips those that overlap a span in `except`. Time that falls
-// within a span in `less` is subtracted from a gap.
+// WriteGap returns the longest time between two consecutive acknowledged writes. Only gaps that
+// overlap the interval `in` count. A gap that overlaps an interval in `except` is ignored. The
+// intervals in `less` only shorten a gap: their overlap with it is subtracted.
 func (w *Clients) WriteGap(in Span, except, less []Span) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -254,8 +255,8 @@ func longestGap(at []time.Duration, in Span, except, less []Span) (gap time.Dura
 	return gap
 }
 
-// LastUpload returns one of the acknowledged uploads, usually the newest. It returns the zero CID
-// if there is none.
+// LastUpload returns the CID of an acknowledged upload, or the zero CID if there is none. It is the
+// newest upload until readableMax uploads have been made. After that, it is usually an older one.
 func (w *Clients) LastUpload() storage.CID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -308,7 +309,7 @@ func (w *Clients) Deleted() map[storage.CID]bool {
 	return maps.Clone(w.deleted)
 }
 
-// Buckets returns the buckets of all clients of S3. The clients must have stopped.
+// Buckets returns the S3 buckets that the clients have used. The clients must have stopped.
 func (w *Clients) Buckets() []*Bucket {
 	w.mu.Lock()
 	defer w.mu.Unlock()

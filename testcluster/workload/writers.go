@@ -183,8 +183,7 @@ func (w *Writers) Gaps(from, to time.Time) (all time.Duration, each []time.Durat
 	return gapOf(merged, from, to), each
 }
 
-// gapOf returns the longest gap between the sorted times in [from, to]. The gaps before the first
-// time and after the last one count, too.
+// gapOf returns the longest part of the interval [from, to] that contains none of the given times, which must be sorted.
 func gapOf(times []time.Time, from, to time.Time) time.Duration {
 	last, longest := from, time.Duration(0)
 	for _, t := range times {
