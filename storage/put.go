@@ -144,7 +144,12 @@ func (s *Store) header(cid CID, m Mark) (key, value []byte) {
 // database. Pebble ingests the file only if the hash matches.
 func (s *Store) putLarge(ctx context.Context, cid CID, body io.Reader, m Mark) (BlobInfo, error) {
 	path := s.fs.PathJoin(s.staging, fmt.Sprintf("%d.sst", s.staged.Add(1)))
-	if err := s.writeTable(ctx, path, cid, body, m); err != nil {
+	var fresh *freshBlob
+	if _, upload := body.(verifiedBody); upload { // nobody waits to read the copies that repair makes
+		fresh = s.fresh.begin(cid)
+		defer s.fresh.release(fresh)
+	}
+	if err := s.writeTable(ctx, path, newVerifier(cid, body), m, fresh); err != nil {
 		return BlobInfo{}, errors.Join(err, s.unstage(path))
 	}
 	unlock := s.locks.lock(cid)
@@ -158,6 +163,7 @@ func (s *Store) putLarge(ctx context.Context, cid CID, body io.Reader, m Mark) (
 	default:
 		if err = s.ingest(ctx, path, info, ok || held.marked); err == nil && !ok {
 			s.counts.add(cid, 1)
+			s.fresh.publish(fresh)
 		}
 	}
 	return info, errors.Join(err, s.unstage(path))
@@ -194,13 +200,13 @@ func (s *Store) unstage(path string) error {
 	return nil
 }
 
-func (s *Store) writeTable(ctx context.Context, path string, cid CID, body io.Reader, m Mark) error {
+func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark, fresh *freshBlob) error {
 	f, err := directfile.Create(s.fs, path, valueOverhead+int(s.lay.chunk))
 	if err != nil {
 		return DiskError("storage.Put", err)
 	}
 	t := blobTable{out: f}
-	if err := s.writeChunks(ctx, &t, cid, body, m); err != nil {
+	if err := s.writeChunks(ctx, &t, v, m, fresh); err != nil {
 		_ = f.Close() // the file is discarded
 		return err
 	}
@@ -210,12 +216,12 @@ func (s *Store) writeTable(ctx context.Context, path string, cid CID, body io.Re
 	return nil
 }
 
-// writeChunks reads the body directly into the table's write buffer.
-func (s *Store) writeChunks(ctx context.Context, t *blobTable, cid CID, body io.Reader, m Mark) error {
+// writeChunks reads the body directly into the table's write buffer. It also copies the body to `fresh`, unless that is nil.
+func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Mark, fresh *freshBlob) error {
+	cid := v.cid
 	if err := t.set(s.lay.leadKey(cid), nil); err != nil {
 		return DiskError("storage.Put", err)
 	}
-	v := newVerifier(cid, body)
 	for i := range s.lay.chunks(cid.Size()) {
 		if err := s.Room(); err != nil { // other writers have taken the space that Put found free
 			return err
@@ -231,7 +237,9 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, cid CID, body io.
 		if n < len(value.bytes) {
 			return v.verdict() // the body ended early
 		}
-		value.end(v.sum(value.bytes))
+		sum := v.sum(value.bytes)
+		fresh.add(value.bytes, sum)
+		value.end(sum)
 	}
 	if _, err := v.fill(ctx, nil); err != nil {
 		return err

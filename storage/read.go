@@ -112,6 +112,9 @@ func (s *Store) openCopy(ctx context.Context, cid CID, offset, length int64) (*R
 	if err != nil {
 		return nil, err
 	}
+	if s.lay.class(cid.Size()) == classLarge {
+		r.fresh = s.fresh.open(cid)
+	}
 	direct := r.offset < r.end && (s.lay.chunks(cid.Size()) == 1 || s.files.has(cid))
 	if direct {
 		c, err := s.readMark(cid)
@@ -208,8 +211,9 @@ type Reader struct {
 	end    int64
 	buf    []byte // memory for chunks; nil for inline and tiny blobs
 	pool   *bufferPool
-	scrub  bool   // read through Pebble, which also checks the blocks around the chunks
-	done   func() // called by Close; may be nil
+	fresh  *freshBlob // the content, if it is still in memory from its upload; otherwise nil
+	scrub  bool       // read through Pebble, which also checks the blocks around the chunks
+	done   func()     // called by Close; may be nil
 }
 
 // Close releases the reader's memory.
@@ -218,6 +222,8 @@ func (r *Reader) Close() error {
 		r.pool.put(r.buf)
 		r.dropBuffer()
 	}
+	r.s.fresh.release(r.fresh)
+	r.fresh = nil
 	if r.done != nil {
 		r.done()
 		r.done = nil
@@ -242,6 +248,10 @@ func (r *Reader) piece() ([]byte, error) {
 	}
 	if err := r.ctx.Err(); err != nil {
 		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
+	}
+	if piece := r.s.fresh.piece(r.fresh, r.offset, r.end); piece != nil {
+		r.offset += int64(len(piece))
+		return piece, nil
 	}
 	i, end, buf := r.offset/r.s.lay.chunk, r.end, r.buf
 	type loaded struct {

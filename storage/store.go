@@ -26,6 +26,7 @@ const (
 	defaultCacheBytes = 64 << 20
 	memTableBytesMin  = 4 << 20
 	memTableBytesMax  = 16 << 20
+	freshShare        = 2  // large blobs that were just uploaded take up to half of the cache size, in addition to the cache
 	rowFilterShare    = 32 // the row filter takes 1/32 of the cache size, in addition to the cache
 )
 
@@ -89,6 +90,7 @@ type Store struct {
 	lay    layout
 	cache  *pebble.Cache
 	files  *blobFiles
+	fresh  *freshBlobs
 	sync   *pebble.WriteOptions
 
 	path   string // of the database
@@ -144,6 +146,7 @@ func newStore(dir string, o StoreOptions) *Store {
 		opts: o, fs: o.FS, dir: dir, logger: o.Logger, lay: o.layout, sync: pebble.Sync,
 		damage:  damage{full: make(chan struct{}, 1), tables: map[string]bool{}, rows: map[CID]map[string]error{}},
 		files:   &blobFiles{lay: o.layout, open: map[CID]*blobFile{}},
+		fresh:   &freshBlobs{chunk: o.layout.chunk, bytesMax: o.CacheBytes / freshShare, blobs: map[CID]*freshBlob{}},
 		rows:    rowfilter.New(o.CacheBytes / rowFilterShare),
 		staging: o.FS.PathJoin(dir, storeStagingDir), cancel: func() {},
 	}
@@ -224,6 +227,7 @@ func (s *Store) prepare() ([]int, error) {
 func (s *Store) Close() error {
 	s.cancel()
 	s.wg.Wait()
+	s.fresh.clear()
 	err := s.db.Close()
 	if s.old != nil {
 		err = errors.Join(err, s.old.Close())
