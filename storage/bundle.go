@@ -20,8 +20,8 @@ const (
 	BundleNamesMax = BundleBlobsMax * cidBinaryMax // total size of the binary CIDs
 )
 
-// VerifiedBlob is a blob in memory whose bytes were verified against its CID. Only [VerifyBlob] and
-// [VerifySentBlob] make one. The bytes must not change afterwards.
+// VerifiedBlob is a blob in memory whose bytes were verified against its CID. Only the functions
+// below make one. The bytes must not change afterwards.
 type VerifiedBlob struct {
 	cid     CID
 	content []byte
@@ -30,15 +30,16 @@ type VerifiedBlob struct {
 
 // VerifyBlob verifies content against cid. If they do not match, the error is KindInvalid with code
 // hash_mismatch.
-func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) {
-	if int64(len(content)) != cid.Size() {
-		return VerifiedBlob{}, LengthMismatch(cid.Size(), int64(len(content)))
+func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) { return CheckHash(cid).Blob(content) }
+
+// Blob checks a whole blob at once, and returns the errors of [Check.Err]. Nothing may have been written to c.
+func (c *Check) Blob(content []byte) (VerifiedBlob, error) {
+	crc := crcOfPiece(crcOfCID(c.CID()), 0, content) // first, so that a later bit flip fails this CRC or the check
+	_, _ = c.Write(content)                          // never fails
+	if err := c.Err(); err != nil {
+		return VerifiedBlob{}, err
 	}
-	crc := crcOfPiece(crcOfCID(cid), 0, content) // first, so that a later bit flip fails the CRC or the hash
-	if got := SumCID(content); got != cid {
-		return VerifiedBlob{}, DigestMismatch(cid, got)
-	}
-	return VerifiedBlob{cid: cid, content: content, crc: crc}, nil
+	return VerifiedBlob{cid: c.CID(), content: content, crc: crc}, nil
 }
 
 // VerifySentBlob is VerifyBlob for content that another node has verified and sent together with its

@@ -81,6 +81,14 @@ func NewPiece(room int64) *Piece {
 	return p
 }
 
+// PieceMemory returns how many bytes of memory NewPiece takes for a piece with so much room.
+func PieceMemory(room int64) int64 {
+	if room < pooledMin {
+		return room
+	}
+	return PieceBytes
+}
+
 // Retain adds a reference.
 func (p *Piece) Retain() { p.refs.Add(1) }
 

@@ -74,3 +74,14 @@ func (p *Pieces) WriteTo(w io.Writer) (int64, error) {
 		}
 	}
 }
+
+// Fill reads until b is full or the body ends. Unlike io.ReadFull, it returns io.EOF whenever the
+// body ends regularly. So io.ErrUnexpectedEOF can only come from the body itself.
+func Fill(body io.Reader, b []byte) (n int, err error) {
+	for n < len(b) && err == nil {
+		var k int
+		k, err = body.Read(b[n:])
+		n += k
+	}
+	return n, err //nolint:wrapcheck // an error of the body
+}

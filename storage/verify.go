@@ -27,7 +27,7 @@ func (b verifiedBody) lastSum(n int) (uint32, bool) {
 type verifier struct {
 	cid  CID
 	body io.Reader
-	hash *Hasher // nil if the sender hashes the body
+	hash *Check // nil if the sender hashes the body
 	read int64
 	done bool // the body has ended
 }
@@ -35,7 +35,7 @@ type verifier struct {
 func newVerifier(cid CID, body io.Reader) *verifier {
 	v := &verifier{cid: cid, body: body}
 	if _, ok := body.(verifiedBody); !ok {
-		v.hash = NewHasher()
+		v.hash = CheckHash(cid)
 	}
 	return v
 }
@@ -110,11 +110,7 @@ func (v *verifier) verdict() error {
 		}
 		return nil
 	}
-	got, err := v.hash.CID()
-	if err == nil && got != v.cid {
-		err = DigestMismatch(v.cid, got)
-	}
-	return err
+	return v.hash.Err()
 }
 
 // LengthMismatch returns the error for a body that is longer or shorter than its CID says. The
@@ -152,15 +148,11 @@ func (s *Store) Verify(ctx context.Context, cid CID) (bool, error) {
 	}
 	defer func() { _ = r.Close() }()
 	r.scrub = true
-	hash := NewHasher()
+	hash := CheckHash(cid)
 	if _, err := r.WriteTo(hash); err != nil {
 		return false, err
 	}
-	got, err := hash.CID()
-	if err == nil && got != cid {
-		err = DigestMismatch(cid, got)
-	}
-	if err != nil {
+	if err := hash.Err(); err != nil {
 		return false, s.corrupt(cid, err)
 	}
 	if err := s.verifyLead(cid); err != nil {

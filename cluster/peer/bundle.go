@@ -40,12 +40,10 @@ const bundleWireBytes = storage.BundleBytesMax + storage.BundleNamesMax
 // KindUnknown, the bundle may have arrived.
 func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error) {
 	const op = "peer.PutBlobs"
-	body, size := bundleBody(blobs)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address(string(to), pathBundle), body)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address(string(to), pathBundle), bytes.NewReader(bundleBody(blobs)))
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	req.ContentLength = size
 	req.Header.Set(crcsHeader, crcsOf(blobs))
 	wire, err := receive[[]bundleVerdict](c.byID, op, req)
 	if err != nil {
@@ -68,15 +66,15 @@ func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storag
 	return verdicts, nil
 }
 
-// bundleBody returns the body of a bundle and its size in bytes. It does not copy any content.
-func bundleBody(blobs []storage.VerifiedBlob) (body io.Reader, size int64) {
-	parts := make([]io.Reader, 0, 2*len(blobs))
+// bundleBody returns the body of a bundle. It copies the blobs into one slice, because each separate
+// slice would cost a TLS record and a system call.
+func bundleBody(blobs []storage.VerifiedBlob) []byte {
+	parts := make([][]byte, 0, 2*len(blobs))
 	for _, p := range blobs {
 		name, _ := p.CID().MarshalBinary() // never fails
-		parts = append(parts, bytes.NewReader(name), bytes.NewReader(p.Content()))
-		size += int64(len(name)) + p.CID().Size()
+		parts = append(parts, name, p.Content())
 	}
-	return io.MultiReader(parts...), size
+	return bytes.Join(parts, nil)
 }
 
 // crcsOf returns the value of crcsHeader for a bundle.

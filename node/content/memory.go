@@ -80,8 +80,9 @@ func CommitContent[T any](
 // the owners already have the content, for example when a bin gets the same record
 // again, they only confirm that. This saves sending the bytes.
 func (s *Service) storeRecord(ctx context.Context, content []byte) (*Stored, error) {
+	digest := storage.DigestOf(content)
 	kept := &Stored{
-		CID:   storage.SumCID(content),
+		CID:   digest.CID,
 		again: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
 	}
 	if kept.CID.Inline() {
@@ -99,7 +100,7 @@ func (s *Service) storeRecord(ctx context.Context, content []byte) (*Stored, err
 			return kept, nil
 		}
 	}
-	kept.receipts, err = s.replicate(ctx, kept.CID, bytes.NewReader(content))
+	kept.receipts, err = s.replicateHashed(ctx, digest, bytes.NewReader(content))
 	return kept, err
 }
 

@@ -170,7 +170,7 @@ func (in *Incoming) checkDeclared(ctx context.Context) error {
 func (in *Incoming) Earlier() *meta.UploadResult { return in.earlier }
 
 // Read reads the body. If its CID is known, the bytes go straight to their owners.
-// If not, they are written to this node's disk first.
+// If not, this node keeps them until the body has ended.
 func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 	s := in.s
 	if in.u.CID == nil {
@@ -302,7 +302,7 @@ type Received struct {
 	release func() // releases the quota that is reserved for the content; nil: none is reserved
 }
 
-// Close removes the body from this node's disk.
+// Close removes the body from the spool.
 func (r *Received) Close() {
 	if r.release != nil {
 		r.release()
@@ -310,7 +310,7 @@ func (r *Received) Close() {
 	r.File.Close()
 }
 
-// Receive writes a body of at most limit bytes to this node's disk. declared is the size that
+// Receive keeps a body of at most limit bytes in this node's spool. declared is the size that
 // the client announced, or negative if it announced none. The first `head` bytes are also
 // returned in Received.Head. The caller closes the result.
 func (s *Service) Receive(ctx context.Context, body io.Reader, limit, declared int64, head int) (*Received, error) {
@@ -373,7 +373,7 @@ func (s *Service) send(ctx context.Context, received *Received) (*Stored, error)
 	if err != nil {
 		return nil, err
 	}
-	receipts, err := s.replicate(ctx, received.CID, body)
+	receipts, err := s.replicateHashed(ctx, received.Digest, body)
 	if err = errors.Join(err, body.Close()); err != nil {
 		return nil, err
 	}
@@ -390,6 +390,14 @@ func (s *Service) replicate(ctx context.Context, cid storage.CID, body io.Reader
 		return nil, verifyInline(cid, body)
 	}
 	return s.replicas.Put(ctx, cid, body)
+}
+
+// replicateHashed is like replicate, for bytes that this node has hashed already.
+func (s *Service) replicateHashed(ctx context.Context, d storage.Digest, body io.Reader) ([]storage.Receipt, error) {
+	if d.CID.Inline() {
+		return nil, nil
+	}
+	return s.replicas.PutHashed(ctx, d, body)
 }
 
 func verifyInline(cid storage.CID, body io.Reader) error {

@@ -1,5 +1,5 @@
-// Package spool keeps bodies on disk until they are stored. The node keeps bodies whose CID is not
-// known before their end, and bodies that it must read twice, for example to find out their format.
+// Package spool keeps bodies in memory or on disk until they are stored. The node keeps bodies whose CID
+// is not known before their end, and bodies that it must read twice, for example to find out their format.
 // It refuses bodies before the volume is full. Losing spooled bodies in a crash is harmless, since
 // none has been acknowledged to its client yet.
 package spool
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sync/semaphore"
 
 	"ringbin/node/share"
 	"ringbin/storage"
@@ -35,8 +36,9 @@ type Spool struct {
 	dir    string
 	volume Volume
 	logger *slog.Logger
-	names  atomic.Uint64 // number of the last file; the directory was empty at the start
-	twice  *share.Pool   // files of TwiceRead
+	names  atomic.Uint64       // number of the last file; the directory was empty at the start
+	twice  *share.Pool         // files of TwiceRead
+	memory *semaphore.Weighted // bytes of memory for the pieces of all Files
 
 	mu   sync.Mutex       // protects held
 	held map[string]int64 // bytes on disk, by customer and by the IPv6 networks that contain its address
@@ -50,63 +52,11 @@ func Open(fs vfs.FS, dir string, volume Volume, logger *slog.Logger) (*Spool, er
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	return &Spool{fs: fs, dir: dir, volume: volume, logger: logger, twice: share.New(twiceFilesMax, twiceFilesEach), held: map[string]int64{}}, nil
+	return &Spool{
+		fs: fs, dir: dir, volume: volume, logger: logger, held: map[string]int64{},
+		twice: share.New(twiceFilesMax, twiceFilesEach), memory: semaphore.NewWeighted(allMemoryMax),
+	}, nil
 }
-
-// File is a whole body in the spool.
-type File struct {
-	CID  storage.CID
-	disk *diskWriter
-}
-
-// Write writes a body to disk and computes its CID. The argument `declared` is the size that the
-// client announced, or negative if it announced none. Write returns KindTooLarge
-// (payload_too_large) if the body has more than `limit` bytes, and KindFull (insufficient_storage)
-// if the volume has too little free space.
-func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64) (*File, error) {
-	if declared > limit {
-		return nil, &storage.Error{
-			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large",
-			Details: map[string]any{"max_bytes": limit, "size_bytes": declared},
-		}
-	}
-	if declared < 0 {
-		declared = limit / unknownSizeDivisor
-	}
-	if err := s.checkSpace(declared); err != nil {
-		return nil, err
-	}
-	disk, err := s.create(ctx)
-	if err != nil {
-		return nil, err
-	}
-	f := &File{disk: disk}
-	h := storage.NewHasher()
-	// Hash before writing to disk, because a [vfs.File] may modify the slice that is passed to Write.
-	size, err := io.Copy(io.MultiWriter(h, disk), io.LimitReader(body, limit+1))
-	if disk.err != nil {
-		err = disk.err
-	}
-	if err == nil && size > limit {
-		err = &storage.Error{
-			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": limit},
-		}
-	}
-	if err == nil {
-		f.CID, err = h.CID()
-	}
-	if err = errors.Join(err, disk.Close()); err != nil {
-		f.Close()
-		return nil, err
-	}
-	return f, nil
-}
-
-// Open returns a reader of the whole body.
-func (f *File) Open() (io.ReadCloser, error) { return f.disk.open() }
-
-// Close removes the file.
-func (f *File) Close() { f.disk.remove() }
 
 // unknownSizeDivisor estimates the size of a body whose length was not declared. The first check of
 // free space assumes the body's size limit divided by this number.

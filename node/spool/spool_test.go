@@ -1,14 +1,19 @@
 package spool
 
 import (
+	"bytes"
+	"errors"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sync/semaphore"
 
 	"ringbin/node/share"
 	"ringbin/storage"
@@ -122,7 +127,7 @@ func TestStopsBeforeTheDiskIsFull(t *testing.T) {
 func TestOneCustomerLeavesSpace(t *testing.T) {
 	t.Parallel()
 	s := open(t, t.TempDir(), volume{})
-	s.volume = smallVolume{}
+	s.volume, s.memory = smallVolume{}, semaphore.NewWeighted(0)
 	greedy, other := share.WithCustomer(t.Context(), share.Account("greedy")), share.WithCustomer(t.Context(), share.Account("other"))
 	body := func() io.Reader { return strings.NewReader(strings.Repeat("x", 4*spaceCheckBytes)) }
 	first, err := s.Write(greedy, body(), 1<<30, -1)
@@ -177,4 +182,55 @@ func TestWrite(t *testing.T) {
 		}
 	}
 	wantEmpty(t, dir)
+}
+
+// TestMemoryThenDisk: a body comes back whole, however it is divided between memory and disk, and frees both.
+func TestMemoryThenDisk(t *testing.T) {
+	t.Parallel()
+	const piece = storage.PieceBytes
+	for name, c := range map[string]struct {
+		size, declared, memory int64
+		files                  int
+	}{
+		"empty":                {0, 0, piece, 0},
+		"small":                {100, 100, 101, 0},
+		"whole pieces":         {2 * piece, 2 * piece, 2 * piece, 0},
+		"unknown size":         {2*piece + 1, -1, 3 * piece, 0},
+		"longer than declared": {piece + 5, 3, 3 * piece, 0},
+		"no memory":            {100, 100, 0, 1},
+		"memory runs out":      {3 * piece, 3 * piece, piece, 1},
+		"too large for memory": {fileMemoryMax + 1, -1, allMemoryMax, 1},
+	} {
+		dir, b := t.TempDir(), make([]byte, c.size)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(b)
+		s := open(t, dir, volume{})
+		s.memory = semaphore.NewWeighted(c.memory)
+		cutOff := io.MultiReader(bytes.NewReader(b), iotest.ErrReader(io.ErrUnexpectedEOF))
+		if _, err := s.Write(t.Context(), cutOff, 1<<30, c.declared); !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("%s, cut off: %v", name, err)
+		}
+		f, err := s.Write(t.Context(), bytes.NewReader(b), 1<<30, c.declared)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		if files, _ := os.ReadDir(dir); len(files) != c.files || f.Digest != storage.DigestOf(b) {
+			t.Errorf("%s: %d files, want %d; CID %v", name, len(files), c.files, f.CID)
+		}
+		r, err := f.Open()
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		f.Close()
+		other, err := s.Write(t.Context(), bytes.NewReader(make([]byte, c.size)), 1<<30, c.declared) // must not get the memory that r reads
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		other.Close()
+		if got, err := io.ReadAll(r); errors.Join(err, r.Close()) != nil || !bytes.Equal(got, b) {
+			t.Errorf("%s: %d bytes are read, %v", name, len(got), err)
+		}
+		if wantEmpty(t, dir); !s.memory.TryAcquire(c.memory) {
+			t.Errorf("%s: memory is still reserved", name)
+		}
+	}
 }

@@ -15,6 +15,7 @@ const (
 	bundleWaitingMax   = 1024                   // blobs that wait for one owner
 	bundlesInFlightMax = 4                      // bundles that are being sent to one owner
 	bundlePatience     = 100 * time.Millisecond // longest wait for a reply before the next bundle is sent anyway
+	bundleGatherMax    = 10 * time.Millisecond  // longest pause between two bundles while blobs keep arriving
 	bundleTimeout      = 10 * time.Second       // a bundle without a reply fails after this time
 )
 
@@ -24,14 +25,14 @@ var errWaiting = errors.New("too many blobs wait for this owner")
 // other blobs in a bundle.
 func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]storage.Receipt, error) {
 	content := make([]byte, p.cid.Size()+1)
-	n, err := fill(body, content)
+	n, err := storage.Fill(body, content)
 	switch {
 	case int64(n) > p.cid.Size():
 		return nil, storage.LengthMismatch(p.cid.Size(), int64(n))
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, err
 	}
-	blob, err := storage.VerifyBlob(p.cid, content[:n])
+	blob, err := p.check.Blob(content[:n])
 	if err != nil {
 		return nil, err
 	}
@@ -133,9 +134,20 @@ func (b *bundles) sendAll(l *ownerQueue) {
 			return
 		}
 		answered := b.watch(l)
+		began := time.Now()
 		b.sendBundle(l.to, parcels)
 		answered()
+		if len(parcels)+b.waitingFor(l) > 1 { // under load, collect more blobs for the next call and its fsync
+			time.Sleep(min(time.Since(began), bundleGatherMax))
+		}
 	}
+}
+
+// waitingFor returns the number of blobs in an owner's queue.
+func (b *bundles) waitingFor(l *ownerQueue) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(l.waiting)
 }
 
 // take removes the next batch of blobs from an owner's queue and returns it. If the batch is empty,

@@ -47,12 +47,23 @@ var errDropped = errors.New("dropped: this owner is too slow")
 // completely before any owner receives it. If the caller cancels while a bundle is being sent,
 // owners may keep the blob, but no reference names it.
 func (r *Replicator) Put(ctx context.Context, cid storage.CID, body io.Reader) ([]storage.Receipt, error) {
+	return r.put(ctx, storage.CheckHash(cid), body)
+}
+
+// PutHashed is like Put for a body that this node has hashed already, and does not hash it again. It
+// returns KindCorrupt if the bytes have changed since then.
+func (r *Replicator) PutHashed(ctx context.Context, d storage.Digest, body io.Reader) ([]storage.Receipt, error) {
+	return r.put(ctx, storage.CheckCRC(d), body)
+}
+
+func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Reader) ([]storage.Receipt, error) {
+	cid := check.CID()
 	rings, err := r.rings()
 	if err != nil {
 		return nil, err
 	}
 	p := newPut(cid, rings)
-	p.late = &r.late
+	p.late, p.check = &r.late, check
 	if cid.Size() <= storage.BundledMax {
 		return r.putBundled(ctx, p, body)
 	}
@@ -119,11 +130,9 @@ type put struct {
 	got    map[storage.NodeID]storage.Receipt
 	failed map[storage.NodeID]error
 
-	late *lateOwners
-
-	// The next fields are only for a body that is streamed.
-	hash   *storage.Hasher
-	framer *storage.Framer
+	late   *lateOwners
+	check  *storage.Check
+	framer *storage.Framer // nil unless the body is streamed
 }
 
 func newPut(cid storage.CID, rings []*storage.Ring) *put {
@@ -142,10 +151,10 @@ func newPut(cid storage.CID, rings []*storage.Ring) *put {
 	return p
 }
 
-// stream sets up the hasher and the per-owner queues with which the method feed sends a large body in
+// stream sets up the per-owner queues with which the method feed sends a large body in
 // pieces. Small bodies are sent in bundles instead.
 func (p *put) stream() {
-	p.hash, p.framer = storage.NewHasher(), storage.NewFramer(p.cid, 0)
+	p.framer = storage.NewFramer(p.cid, 0)
 	for _, s := range p.sends {
 		s.pieces = make(chan *storage.Piece, piecesQueued)
 	}
@@ -175,15 +184,15 @@ func (p *put) feed(ctx context.Context, body io.Reader) error {
 // first and adds the piece to the content hash afterwards. So a bit flip in memory is always caught:
 // an early one makes the hash wrong, and a later one makes the checksum wrong.
 func (p *put) feedPiece(ctx context.Context, body io.Reader) (last bool, err error) {
-	left := p.cid.Size() - p.hash.Size()
+	left := p.cid.Size() - p.check.Size()
 	piece := storage.NewPiece(min(storage.PieceBytes, left+1)) // one byte more, to notice a body that is too long
 	defer piece.Release()
-	n, err := fill(body, piece.Buffer())
+	n, err := storage.Fill(body, piece.Buffer())
 	if n > 0 {
 		p.framer.Frame(piece, n)
-		_, _ = p.hash.Write(piece.Bytes()) // never fails
-		if p.hash.Size() > p.cid.Size() {
-			return false, storage.LengthMismatch(p.cid.Size(), p.hash.Size())
+		_, _ = p.check.Write(piece.Bytes()) // never fails
+		if p.check.Size() > p.cid.Size() {
+			return false, storage.LengthMismatch(p.cid.Size(), p.check.Size())
 		}
 		p.offer(ctx, piece)
 	}
@@ -193,30 +202,13 @@ func (p *put) feedPiece(ctx context.Context, body io.Reader) (last bool, err err
 	return false, err
 }
 
-// fill reads until b is full or the body ends. Unlike io.ReadFull, it returns io.EOF whenever the
-// body ends regularly. So io.ErrUnexpectedEOF can only come from the body itself.
-func fill(body io.Reader, b []byte) (n int, err error) {
-	for n < len(b) && err == nil {
-		var k int
-		k, err = body.Read(b[n:])
-		n += k
-	}
-	return n, err //nolint:wrapcheck // an error of the body
-}
-
 var errTooFew = errors.New("too few owners are left")
 
 // verdict compares the body's hash with the CID. If they match, it sends the end of the stream to all
 // owners. Otherwise the caller must call abort.
 func (p *put) verdict() error {
-	got, err := p.hash.CID()
-	switch {
-	case err != nil:
+	if err := p.check.Err(); err != nil {
 		return err
-	case got.Size() != p.cid.Size():
-		return storage.LengthMismatch(p.cid.Size(), got.Size())
-	case got != p.cid:
-		return storage.DigestMismatch(p.cid, got)
 	}
 	for _, s := range p.sends {
 		s.end = p.framer.End() // confirms to the owners that the hash matched
@@ -302,7 +294,7 @@ func (p *put) record(s *send) {
 	}
 	p.got[s.to] = s.receipt
 	delete(p.failed, s.to)
-	if p.hash != nil {
+	if p.framer != nil {
 		p.late.answered(s.to)
 	}
 }

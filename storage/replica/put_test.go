@@ -512,3 +512,27 @@ func TestPutWithoutARing(t *testing.T) {
 		}
 	})
 }
+
+// TestPutHashed: a body that was hashed before is stored, unless one of its bits has changed since then.
+func TestPutHashed(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{100, 300 << 10, 1<<20 + 1} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			b := content(1, size)
+			d := storage.DigestOf(b)
+			changed := bytes.Clone(b)
+			changed[size/2] ^= 1
+			if _, err := c.r.PutHashed(t.Context(), d, bytes.NewReader(changed)); storage.KindOf(err) != storage.KindCorrupt {
+				t.Errorf("%d changed bytes: %v", size, err)
+			}
+			synctest.Wait()
+			c.mustHold(d.CID)
+			if _, err := c.r.PutHashed(t.Context(), d, bytes.NewReader(b)); err != nil {
+				t.Errorf("%d bytes: %v", size, err)
+			}
+			synctest.Wait()
+			c.mustHold(d.CID, "n1", "n2", "n3")
+		})
+	}
+}

@@ -1,0 +1,195 @@
+package spool
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"sync"
+
+	"ringbin/storage"
+)
+
+// Limits of the memory for Files. A body that gets no memory goes to disk, so no upload waits or is refused.
+const (
+	allMemoryMax  = 32 << 20 // bytes for all bodies of a node
+	fileMemoryMax = 16 << 20 // bytes of one body; larger than the parts that most S3 clients send
+	scarcePiece   = 32 << 10 // bytes that are read at a time when allMemoryMax is used up
+)
+
+// File is a whole body in the spool. Its first pieces may be in memory, and the rest is on disk.
+type File struct {
+	storage.Digest
+
+	spool  *Spool
+	pieces []piece
+	disk   *diskWriter // nil if all bytes are in memory
+}
+
+// piece is memory for consecutive bytes of a body.
+type piece struct {
+	*storage.Piece
+
+	filled   int   // bytes of the body in it
+	reserved int64 // bytes that it takes from Spool.memory; 0: it must not be kept
+}
+
+// newPiece returns memory for the next bytes of a body, of which `left` more are expected.
+func (s *Spool) newPiece(left int64) piece {
+	room := min(left+1, storage.PieceBytes) // one byte more, to see the body's end in the same piece
+	if cost := storage.PieceMemory(room); s.memory.TryAcquire(cost) {
+		return piece{Piece: storage.NewPiece(room), reserved: cost}
+	}
+	return piece{Piece: storage.NewPiece(min(room, scarcePiece))}
+}
+
+func (s *Spool) release(p piece) {
+	p.Release()
+	s.memory.Release(p.reserved)
+}
+
+func (p piece) content() []byte { return p.Buffer()[:p.filled] }
+
+// Write keeps a body and computes its CID. The argument `declared` is the size that the
+// client announced, or negative if it announced none. Write returns KindTooLarge
+// (payload_too_large) if the body has more than `limit` bytes, and KindFull (insufficient_storage)
+// if the volume has too little free space.
+func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64) (*File, error) {
+	if declared > limit {
+		return nil, &storage.Error{
+			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large",
+			Details: map[string]any{"max_bytes": limit, "size_bytes": declared},
+		}
+	}
+	expected := declared
+	if declared < 0 {
+		expected = limit / unknownSizeDivisor
+	}
+	if err := s.checkSpace(expected); err != nil {
+		return nil, err
+	}
+	f := &File{spool: s}
+	err := f.read(ctx, io.LimitReader(body, limit+1), declared)
+	if err == nil && f.CID.Size() > limit {
+		err = &storage.Error{
+			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": limit},
+		}
+	}
+	if f.disk != nil {
+		err = errors.Join(err, f.disk.Close())
+	}
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// read reads the body to its end and sets f.Digest. A second goroutine hashes and keeps each piece while the
+// next one is read. So the SHA-512 runs at the same time as any hashes that the body's reader computes.
+func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
+	var (
+		digester = storage.NewDigester()
+		keeping  sync.WaitGroup
+		keepErr  error
+	)
+	for size := int64(0); ; {
+		left := declared - size
+		if left < 0 {
+			left = storage.PieceBytes
+		}
+		p := f.spool.newPiece(left)
+		var err error
+		p.filled, err = storage.Fill(body, p.Buffer())
+		size += int64(p.filled)
+		ended, fits := errors.Is(err, io.EOF), max(size, declared) <= fileMemoryMax
+		if keeping.Wait(); keepErr != nil || err != nil && !ended {
+			f.spool.release(p)
+			return cmp.Or(keepErr, err)
+		}
+		keep := func() {
+			_, _ = digester.Write(p.content()) // first, because a [vfs.File] may modify the slice that it writes
+			keepErr = f.keep(ctx, p, fits)
+		}
+		if !ended {
+			keeping.Go(keep)
+			continue
+		}
+		keep()
+		f.Digest, err = digester.Digest()
+		return cmp.Or(keepErr, err)
+	}
+}
+
+// keep appends a piece to the body, and takes over its memory. Once one piece has gone to disk, all
+// later ones follow it.
+func (f *File) keep(ctx context.Context, p piece, fits bool) (err error) {
+	if f.disk == nil && fits && p.reserved > 0 && p.filled > 0 {
+		f.pieces = append(f.pieces, p)
+		return nil
+	}
+	defer f.spool.release(p)
+	if p.filled == 0 {
+		return nil
+	}
+	if f.disk == nil {
+		if f.disk, err = f.spool.create(ctx); err != nil {
+			return err
+		}
+	}
+	_, _ = f.disk.Write(p.content()) // sets f.disk.err
+	return f.disk.err
+}
+
+// Open returns a reader of the whole body. It must not be called after Close, but the reader may outlive the File.
+func (f *File) Open() (io.ReadCloser, error) {
+	r := &fileReader{pieces: f.pieces}
+	if f.disk != nil {
+		var err error
+		if r.disk, err = f.disk.open(); err != nil {
+			return nil, err
+		}
+	}
+	parts := make([]io.Reader, 0, len(f.pieces)+1)
+	for _, p := range f.pieces {
+		p.Retain()
+		parts = append(parts, bytes.NewReader(p.content()))
+	}
+	if r.disk != nil {
+		parts = append(parts, r.disk)
+	}
+	r.Reader = io.MultiReader(parts...)
+	return r, nil
+}
+
+// Close frees the body's memory and removes its file.
+func (f *File) Close() {
+	for _, p := range f.pieces {
+		f.spool.release(p)
+	}
+	if f.disk != nil {
+		f.disk.remove()
+	}
+	f.pieces, f.disk = nil, nil
+}
+
+// fileReader reads a File. It holds a reference to each piece, so that no other upload reuses that memory.
+type fileReader struct {
+	io.Reader
+
+	pieces []piece
+	disk   io.ReadCloser // nil if all bytes are in memory
+}
+
+// Close implements io.Closer.
+func (r *fileReader) Close() error {
+	for _, p := range r.pieces {
+		p.Release()
+	}
+	r.Reader, r.pieces = bytes.NewReader(nil), nil
+	if r.disk == nil {
+		return nil
+	}
+	return r.disk.Close() //nolint:wrapcheck // a reader returns errors unchanged
+}
