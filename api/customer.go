@@ -131,7 +131,7 @@ const networkMax = requestsMax / 4
 // keys in the query or the body, so such requests count against the concurrency limit of the client's address.
 func secretsOf(h http.Header) []string {
 	var found []string
-	if _, secret, ok := strings.Cut(h.Get("Authorization"), " "); ok {
+	if scheme, secret, ok := strings.Cut(h.Get("Authorization"), " "); ok && !strings.HasPrefix(scheme, "AWS") { // a signature is no secret
 		found = append(found, strings.TrimSpace(secret))
 	}
 	for _, name := range []string{"X-Api-Key", "X-Master-Key", "X-Access-Key", "X-Admin-Token"} {

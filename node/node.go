@@ -54,6 +54,7 @@ type Node struct {
 
 	dir           *datadir.Dir
 	trust         *cluster.Trust
+	sealers       sync.Map // *secrets.Sealer by sealerName
 	identity      *cluster.Identity
 	listeners     ports.Listeners
 	own           *ownAddresses

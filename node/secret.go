@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"ringbin/cluster"
@@ -86,8 +87,14 @@ func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	if err != nil {
 		return nil, err
 	}
+	clusters := append([]string{id}, epoch.FormerClusters...)
+	name := sealerName{kind, strings.Join(clusters, " ")}
+	kept, _ := n.sealers.Load(name) // each S3 request needs a sealer, and deriving its keys is slow
+	if s, ok := kept.(*secrets.Sealer); ok {
+		return s, nil
+	}
 	var keys []cluster.SealKey
-	for _, id := range append([]string{id}, epoch.FormerClusters...) {
+	for _, id := range clusters {
 		of, err := n.trust.SealKeys(id, kind)
 		if err != nil {
 			return nil, err
@@ -95,7 +102,17 @@ func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 		keys = append(keys, of...)
 	}
 	s, err := secrets.New(keys)
-	return s, storage.Wrap(op, storage.KindInternal, err)
+	if err != nil {
+		return nil, storage.E(op, storage.KindInternal, err)
+	}
+	n.sealers.Store(name, s)
+	return s, nil
+}
+
+// sealerName is the key of a cached sealer. It leaves out the cluster secrets, which never change while a node runs.
+type sealerName struct {
+	kind     cluster.SealInfo
+	clusters string // the ids of this cluster and of those that it was restored from
 }
 
 // openSecrets returns the configured secret files that every user of this machine can read.

@@ -178,9 +178,23 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, size); err != nil {
 		return err
 	}
+	// Asking the leader costs more than sending a small body in vain. But a refusal must not rest on outdated metadata.
+	if size >= 0 && size <= uncheckedMax && s.state.Applied.Level() >= meta.LevelDates && s.checkLocally(ctx, c, w, size) == nil {
+		return s.content.CheckLeader()
+	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
+	return s.checkLocally(ctx, c, w, size)
+}
+
+// uncheckedMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
+// only from LevelDates on: below it, [Service.traits] needs the bucket's current settings.
+const uncheckedMax = 1 << 20
+
+// checkLocally checks a write against this node's metadata, which may be outdated.
+func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, size int64) error {
+	const op = "node.CheckObject"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
 		err = permitted(op, c, found.Bucket, meta.ActAdd, w.Key)
@@ -244,11 +258,13 @@ func (s *Service) Put(
 		return Object{}, takenDown(op, err)
 	}
 	o := writtenObject(w.Bucket, w.Key, w.Header, written)
-	o.Expires, o.Rule = old.Bucket.Expiry(o.Key, o.Modified)
+	if b, found, err := s.state.Applied.Bucket(w.Bucket); err == nil && found { // read again: `old` may lack the newest rules
+		o.Expires, o.Rule = b.Expiry(o.Key, o.Modified)
+	}
 	return o, nil
 }
 
-// incoming is a body on this node's disk.
+// incoming is a body in this node's spool.
 type incoming struct {
 	*content.Received
 
@@ -256,7 +272,7 @@ type incoming struct {
 	sum  Checksum
 }
 
-// receive writes a body to this node's disk.
+// receive reads a body into this node's spool.
 func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finish func() (string, Checksum, error)) (incoming, error) {
 	received, err := s.content.Receive(ctx, body, s.state.Settings().MaxUploadBytes, size, 0)
 	if err != nil {

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -307,5 +308,30 @@ func TestPlaces(t *testing.T) {
 	}
 	if _, err := s.CreateBucket(t.Context(), c, NewBucket{Name: "photos"}); storage.CodeOf(err) != "bucket_owned" {
 		t.Errorf("create the bucket that is there: %v", err)
+	}
+}
+
+// TestCheckAsksTheLeader: only a small write that this node's metadata allows needs no up-to-date metadata.
+func TestCheckAsksTheLeader(t *testing.T) {
+	t.Parallel()
+	s, st, c := newService(t)
+	asked := 0
+	st.CatchUp = func(context.Context) error { asked++; return nil }
+	for name, w := range map[string]struct {
+		bucket string
+		size   int64
+		asks   int
+		code   string
+	}{
+		"small":          {"one", uncheckedMax, 0, ""},
+		"large":          {"one", uncheckedMax + 1, 1, ""},
+		"unknown size":   {"one", -1, 1, ""},
+		"unknown bucket": {"two", 1, 1, "no_such_bucket"},
+	} {
+		asked = 0
+		err := s.Check(t.Context(), c, Write{Bucket: w.bucket, Key: "k"}, w.size)
+		if asked != w.asks || (err == nil) != (w.code == "") || err != nil && storage.CodeOf(err) != w.code {
+			t.Errorf("%s: the leader was asked %d times, want %d; %v", name, asked, w.asks, err)
+		}
 	}
 }

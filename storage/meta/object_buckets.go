@@ -259,8 +259,14 @@ func (t *tx) endBucket(row, id []byte, limit int) int {
 
 // Bucket returns a bucket by its name.
 func (f *FSM) Bucket(name string) (b Bucket, found bool, err error) {
+	b, found, drops := f.records.buckets.Get(name)
+	if found {
+		return b, true, nil
+	}
 	err = f.view("Bucket", func(r table.Reader) {
-		b, found = buckets.Get(r, name)
+		if b, found = buckets.Get(r, name); found && len(b.Rules)+len(b.Grants)+len(b.Events) <= cachedRulesMax {
+			f.records.buckets.Put(b.Name, b, drops)
+		}
 	})
 	return b, found, err
 }

@@ -97,9 +97,16 @@ func (t *tx) removeBucketTexts(b Bucket) {
 
 // BucketText returns a configuration of a bucket, or nil if it has none of this kind.
 func (f *FSM) BucketText(b Bucket, kind string) (text []byte, err error) {
+	id := BucketText{Number: b.Number, Kind: kind}.id()
+	_, none, drops := f.records.noText.Get(id)
+	if none {
+		return nil, nil
+	}
 	err = f.view("BucketText", func(r table.Reader) {
-		v, _ := bucketTexts.Get(r, BucketText{Number: b.Number, Kind: kind}.id())
-		text = v.Text
+		v, found := bucketTexts.Get(r, id)
+		if text = v.Text; !found {
+			f.records.noText.Put(id, struct{}{}, drops)
+		}
 	})
 	return text, err
 }

@@ -106,8 +106,9 @@ func (t *tx) checkEpoch(c NewEpoch) {
 
 // Epoch returns the current epoch, the period since the cluster's last disaster recovery ([NewEpoch]).
 func (f *FSM) Epoch() (e Epoch, err error) {
-	err = f.view("Epoch", func(r table.Reader) {
-		e, _ = table.Get[Epoch](r, single(singleEpoch))
+	e, _, err = readCached(f, "Epoch", &f.records.epoch, struct{}{}, func(r table.Reader) (Epoch, bool) {
+		e, _ := table.Get[Epoch](r, single(singleEpoch))
+		return e, true // the zero value is cached, too
 	})
 	return e, err
 }

@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"bytes"
+
 	"ringbin/storage"
 	"ringbin/storage/table"
 )
@@ -14,6 +16,9 @@ type recordCache struct {
 	keys     table.Recent[string, Key]
 	keyIDs   table.Recent[[32]byte, string] // key ids by the SHA-256 of the secret
 	shown    table.Recent[storage.CID, shown]
+	buckets  table.Recent[string, Bucket] // only those with up to cachedRulesMax rules
+	epoch    table.Recent[struct{}, Epoch]
+	noText   table.Recent[string, struct{}] // ids of bucket configurations that do not exist
 }
 
 // shown is a cache entry: the metadata of content that has at least one unexpired upload. The entry is valid for
@@ -23,11 +28,15 @@ type shown struct {
 	from, until int64
 }
 
+// cachedRulesMax keeps large bucket records out of the cache, which limits only the number of its entries.
+const cachedRulesMax = 4
+
 // changedRecords lists the cache entries to evict, because a batch of Raft log entries has changed their records.
 type changedRecords struct {
-	accounts, keys []string
-	keyIDs         [][32]byte
-	shown          []storage.CID
+	accounts, keys, buckets, texts []string
+	keyIDs                         [][32]byte
+	epoch                          []struct{}
+	shown                          []storage.CID
 }
 
 // add takes the database key of a changed row, and lists the cache entry that depends on that row for eviction.
@@ -37,6 +46,14 @@ func (w *changedRecords) add(key []byte) {
 		w.accounts = append(w.accounts, string(key[1:len(key)-1]))
 	case tableKeys:
 		w.keys = append(w.keys, string(key[1:len(key)-1]))
+	case tableBuckets:
+		w.buckets = append(w.buckets, string(key[1:len(key)-1]))
+	case tableBucketTexts:
+		w.texts = append(w.texts, string(key[1:len(key)-1]))
+	case tableSingles:
+		if bytes.Equal(key, single(singleEpoch)) {
+			w.epoch = []struct{}{{}}
+		}
 	case tableKeyHashes:
 		w.keyIDs = append(w.keyIDs, [32]byte(key[1:]))
 	case tableBlobs, tableRefs, tableRefsUploaded, tableRefsExpiring:
@@ -52,6 +69,9 @@ func (c *recordCache) drop(w changedRecords) {
 	c.keys.Drop(w.keys)
 	c.keyIDs.Drop(w.keyIDs)
 	c.shown.Drop(w.shown)
+	c.epoch.Drop(w.epoch)
+	c.buckets.Drop(w.buckets)
+	c.noText.Drop(w.texts)
 }
 
 // clear empties the cache, because the database was replaced.
@@ -60,4 +80,7 @@ func (c *recordCache) clear() {
 	c.keys.Clear()
 	c.keyIDs.Clear()
 	c.shown.Clear()
+	c.epoch.Clear()
+	c.buckets.Clear()
+	c.noText.Clear()
 }

@@ -77,3 +77,29 @@ func TestRestoreDropsWhatIsHot(t *testing.T) {
 		t.Errorf("balance %d after a restore, want 1500", a.BalanceCents)
 	}
 }
+
+// TestHotBuckets checks that a cached bucket, and a cached absence of its configuration, follow each change.
+func TestHotBuckets(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(LevelNewest))
+	for _, c := range []struct {
+		command Command
+		want    string
+	}{
+		{CreateBucket{Name: "one", Account: "ann"}, "true false "},
+		{UpdateBucket{Name: "one", Public: new(true)}, "true true "},
+		{SetBucketText{Bucket: "one", Kind: TextCORS, Text: []byte("rules")}, "true true rules"},
+		{SetBucketText{Bucket: "one", Kind: TextCORS}, "true true "},
+		{DeleteBucket{Name: "one"}, "false false "},
+	} {
+		w.must(c.command)
+		for range 2 { // the second read comes from the cache
+			b, found, err := w.f.Bucket("one")
+			text, textErr := w.f.BucketText(b, TextCORS)
+			if got := fmt.Sprintf("%t %t %s", found, b.Public, text); got != c.want || err != nil || textErr != nil {
+				t.Errorf("after %T: %q, want %q; %v, %v", c.command, got, c.want, err, textErr)
+			}
+		}
+	}
+}
