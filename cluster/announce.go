@@ -55,7 +55,7 @@ func (p *announcements) replaced(id storage.NodeID) bool {
 
 // AnnounceCommit sends all followers an AppendEntries without entries, which says that an index is
 // committed. Otherwise the followers receive the new commit index with the next entries or
-// heartbeat, up to twice commitTimeout later.
+// heartbeat, up to twice commitTimeout later. A lagging follower that lacks the entry gets the index with its next entries.
 func (r *Raft) AnnounceCommit(index uint64) {
 	var l raft.Log
 	if err := r.log.entries.GetLog(index, &l); err != nil || !r.IsLeader() || r.Term() != l.Term {
@@ -66,7 +66,7 @@ func (r *Raft) AnnounceCommit(index uint64) {
 		Term:      l.Term, PrevLogEntry: index, PrevLogTerm: l.Term, LeaderCommitIndex: index,
 	}
 	for _, s := range r.Servers() {
-		if s.ID == r.opts.ID || !r.announcements.begin(s.ID, req) {
+		if s.ID == r.opts.ID || r.lags.lacks(s.ID, index) || !r.announcements.begin(s.ID, req) {
 			continue
 		}
 		r.wg.Go(func() {

@@ -56,6 +56,7 @@ type followers struct {
 	// node. The callback `watch` returns a channel that is signaled whenever that answer changes.
 	sends    func(id storage.NodeID, term uint64) bool
 	watch    func() (ticks <-chan struct{}, stop func())
+	lag      func(id storage.NodeID, sent *raft.AppendEntriesRequest) // delays the next append; see [Raft.lag]
 	contacts *contacts
 
 	handling sync.RWMutex // held for reading while a heartbeat of the leader is handled
@@ -63,7 +64,7 @@ type followers struct {
 }
 
 func newFollowers(r *Raft, log hclog.Logger) *followers {
-	f := &followers{sends: r.sends, watch: r.Watch, contacts: newContacts()}
+	f := &followers{sends: r.sends, watch: r.Watch, lag: r.lag, contacts: newContacts()}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, began: f.contacts.record, ended: r.electEarly}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
@@ -242,6 +243,7 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		}
 		f.contacts.recordIndex(storage.NodeID(id), part.PrevLogEntry)
 		if len(rest) == 0 || storage.BugEnabled(storage.BugPartAsWhole) {
+			f.lag(storage.NodeID(id), args)
 			return nil
 		}
 	}

@@ -261,6 +261,7 @@ func TestAppendsInParts(t *testing.T) {
 					}}
 					r.ctx, r.cancel = context.WithCancel(t.Context())
 					f := newFollowers(r, newHCLog(logger, "raft"))
+					f.lag = func(storage.NodeID, *raft.AppendEntriesRequest) {}
 					f.sends = func(storage.NodeID, uint64) bool { return true }
 					return f, mux
 				}

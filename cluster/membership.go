@@ -114,6 +114,7 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	r.transfers.Add(1)
 	defer r.transfers.Add(-1)
 	r.watchers.Tick()
+	r.hurryVoters()
 	return r.change(ctx, op, func() raft.Future {
 		return r.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))
 	})

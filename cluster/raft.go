@@ -91,6 +91,7 @@ type Raft struct {
 	inFlight      atomic.Int64
 	inSnapshot    atomic.Int64 // bytes that had been stored in the log when the last snapshot began
 	announcements announcements
+	lags          *lags
 	electing      atomic.Bool
 	transfers     atomic.Int32              // calls of TransferLeadership in progress
 	verified      atomic.Pointer[time.Time] // when the last successful check by verifyLeadership began
@@ -109,7 +110,7 @@ type Raft struct {
 // error is KindCorrupt if a snapshot is damaged.
 func OpenRaft(o Options) (*Raft, error) {
 	const op = "cluster.OpenRaft"
-	r := &Raft{opts: o, log: o.Log, opened: make(chan struct{})}
+	r := &Raft{opts: o, log: o.Log, lags: newLags(), opened: make(chan struct{})}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.log.Close()))
@@ -178,6 +179,7 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 		r.inFlight.Add(-1)
 		return 0, &storage.Error{Op: "cluster.Apply", Kind: storage.KindUnavailable, Code: "overloaded"}
 	}
+	defer time.AfterFunc(commitPatience, r.hurryVoters).Stop()
 	var f raft.ApplyFuture
 	err := r.futures.wait(ctx, func() raft.Future {
 		f = r.raft.Apply(data, applyTimeout(ctx))

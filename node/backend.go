@@ -92,6 +92,9 @@ func (b backend) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.R
 	}
 	asker, _ := peer.Caller(ctx)
 	index, err := b.n.readIndexFor(ctx, raft, asker, q.Term)
+	if err == nil {
+		raft.Hurry(asker, index)
+	}
 	return peer.ReadIndexReply{Index: index, Term: raft.Term()}, err
 }
 

@@ -1,6 +1,7 @@
 package testcluster_test
 
 import (
+	"cmp"
 	"os"
 	"strconv"
 	"strings"
@@ -55,7 +56,11 @@ func TestChaos(t *testing.T) {
 		o.Only = strings.Split(s, ",")
 	}
 	t.Logf("seed %d", o.Seed)
-	c := testcluster.Start(t, 3, chaosOptions)
+	nodes, err := strconv.Atoi(cmp.Or(os.Getenv("RINGBIN_CHAOS_NODES"), "3"))
+	if err != nil {
+		t.Fatalf("RINGBIN_CHAOS_NODES: %v", err)
+	}
+	c := testcluster.Start(t, nodes, chaosOptions)
 	c.RunChaos(o).Print(t.Output())
 }
 

@@ -192,6 +192,26 @@ func TestFiveNodes(t *testing.T) {
 	}
 }
 
+// TestLaggingMembersReadStrongly writes through one of seven nodes, so that others get the log in batches.
+// A balance that is read on any node must still show the upload before it (invariant I4).
+func TestLaggingMembersReadStrongly(t *testing.T) {
+	testcluster.Parallel(t)
+	const nodes, cents = 7, 1000
+	c := testcluster.Start(t, nodes, testcluster.Options{})
+	_, key := c.Account(cents)
+	for i := range 6 * nodes {
+		if _, err := c.PutUntil(t.Context(), 0, key, content(uint64(i), 200), 30); err != nil {
+			t.Fatal(err)
+		}
+		if i%2 == 0 {
+			continue // the next upload finds the members in their pause
+		}
+		if got, err := c.Client(i%nodes, key).Balance(); err != nil || got != int64(cents-i-1) {
+			t.Fatalf("node %d has the balance %d after %d uploads of one cent each: %v", i%nodes, got, i+1, err)
+		}
+	}
+}
+
 // TestManyClients uploads the same and different contents concurrently for two
 // accounts. Each account must pay once for each content.
 func TestManyClients(t *testing.T) {

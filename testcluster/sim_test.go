@@ -47,6 +47,7 @@ var simScenarios = []struct {
 	run  func(t *testing.T)
 }{
 	{"five nodes", true, TestFiveNodes},
+	{"lagging members read strongly", false, TestLaggingMembersReadStrongly},
 	{"many clients", true, TestManyClients},
 	{"poor accounts", true, TestPoorAccounts},
 	{"join", false, TestJoin},

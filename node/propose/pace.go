@@ -14,7 +14,7 @@ import (
 // work. A single command does not wait.
 const (
 	packPause       = 2 * time.Millisecond  // shortest time between the starts of a node's packs
-	gatherThreshold = 4                     // after a pack with this many commands a node collects for longer
+	gatherThreshold = 2                     // after a pack with this many commands a node collects for longer
 	gatherMax       = 50 * time.Millisecond // upper limit of that longer collection
 	joinMax         = 2 * time.Millisecond  // longest wait of the leader for packs of other nodes
 )

@@ -74,6 +74,8 @@ func (l *oneLog) Term() uint64 {
 
 func (l *oneLog) AnnounceCommit(uint64) {}
 
+func (l *oneLog) HurryNext(storage.NodeID) {}
+
 func (l *oneLog) elect(id storage.NodeID, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
