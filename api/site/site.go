@@ -18,6 +18,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 
 	"ringbin/api/web"
 	"ringbin/storage"
@@ -123,7 +124,10 @@ const policyFormat = "default-src 'none'; style-src 'self'; script-src %s; img-s
 	"media-src 'self'; frame-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
 // Pages holds the parsed HTML templates for the pages of one package.
-type Pages struct{ sheets map[string]*template.Template }
+type Pages struct {
+	// sheets parse their page on first use. Each has a copy of the layout, which many nodes never need.
+	sheets map[string]func() (*template.Template, error)
+}
 
 // Parse parses a package's page templates and combines each with the shared layout. Each file must define a template
 // named "main". `shared` optionally names a file of definitions for all pages, and `more` adds template functions.
@@ -141,22 +145,18 @@ func Parse(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
 			return nil, fmt.Errorf("site: %s: %w", shared, err)
 		}
 	}
-	p := &Pages{sheets: map[string]*template.Template{}}
-	if p.sheets["problem"], err = layout.Clone(); err != nil {
-		return nil, fmt.Errorf("site: problem: %w", err)
-	}
+	p := &Pages{sheets: map[string]func() (*template.Template, error){"problem": sync.OnceValues(layout.Clone)}}
 	for _, file := range names {
 		if path.Base(file) == shared {
 			continue
 		}
-		sheet, err := layout.Clone()
-		if err == nil {
-			sheet, err = sheet.ParseFS(own, file)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("site: %s: %w", file, err)
-		}
-		p.sheets[strings.TrimSuffix(path.Base(file), ".html")] = sheet
+		p.sheets[strings.TrimSuffix(path.Base(file), ".html")] = sync.OnceValues(func() (*template.Template, error) {
+			sheet, err := layout.Clone()
+			if err != nil {
+				return nil, fmt.Errorf("site: %s: %w", file, err)
+			}
+			return sheet.ParseFS(own, file)
+		})
 	}
 	return p, nil
 }
@@ -169,7 +169,11 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 		Page
 		Route string
 	}{page, r.URL.Path}
-	if err := p.sheets[page.Name].ExecuteTemplate(&text, "layout", in); err != nil {
+	sheet, err := p.sheets[page.Name]()
+	if err == nil {
+		err = sheet.ExecuteTemplate(&text, "layout", in)
+	}
+	if err != nil {
 		return &storage.Error{Op: "site.Show", Kind: storage.KindInternal, Err: err}
 	}
 	h := w.Header()

@@ -1,13 +1,18 @@
 package main
 
 import (
+	"context"
 	"math"
+	"os"
 	"runtime/debug"
+	"runtime/metrics"
+	"time"
 
 	"github.com/spf13/pflag"
 
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
+	"ringbin/node/duty"
 )
 
 // memoryOptions set the garbage collector's trade-off between memory and CPU time.
@@ -24,7 +29,7 @@ type memoryOptions struct {
 const memoryLeast = 64 << 20
 
 func (o *memoryOptions) bind(f *pflag.FlagSet) {
-	f.IntVar(&o.gcPercent, "gc-percent", 0, "how much the heap may grow, in percent of what is in use, before it is collected; 0: GOGC, or 100; -1: only at the memory limit")
+	f.IntVar(&o.gcPercent, "gc-percent", 0, "how much the heap may grow, in percent of what is in use, before it is collected; 0: GOGC, or by load; -1: only at the memory limit")
 	quantity.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "collect more often from so much memory on, 64MiB at least; 0: GOMEMLIMIT, or no limit")
 }
 
@@ -45,4 +50,54 @@ func (o *memoryOptions) set() error {
 		debug.SetMemoryLimit(o.limitMemory)
 	}
 	return nil
+}
+
+// Values by which followLoad paces the garbage collector.
+const (
+	loadEvery       = 2 * time.Second
+	busyBytes       = 4 << 20  // a node that allocates more within loadEvery is busy
+	busyHeadroom    = 40 << 20 // bytes of garbage that a busy node allows between two collections
+	busyPercentMin  = 50       // a large heap consists of buffers, which are cheap to scan
+	idlePercent     = 30
+	idleAfterRounds = 15 // rounds of loadEvery without load, after which a node returns its spare memory
+)
+
+// followLoad paces the garbage collector until ctx ends, unless the operator has chosen a percentage. A node's
+// heap is small, so Go's default would collect many times a second under load, and keep unused memory after it.
+func (o *memoryOptions) followLoad(ctx context.Context) {
+	if o.gcPercent != 0 || os.Getenv("GOGC") != "" {
+		return
+	}
+	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	var pace collectorPace
+	was := 0
+	duty.Repeat(ctx, loadEvery, nil, func(context.Context) {
+		metrics.Read(samples)
+		percent := pace.next(samples[0].Value.Uint64(), samples[1].Value.Uint64())
+		if percent == was {
+			return
+		}
+		debug.SetGCPercent(percent)
+		if was = percent; percent == idlePercent {
+			debug.FreeOSMemory()
+		}
+	})
+}
+
+// collectorPace chooses the garbage collector's percentage from what the process has allocated.
+type collectorPace struct {
+	allocated uint64 // bytes since the start, at the last call
+	busyFor   int    // further rounds in which the node counts as busy
+}
+
+// next returns the percentage for the next round. Its arguments are in bytes.
+func (p *collectorPace) next(allocated, live uint64) int {
+	p.busyFor = max(p.busyFor-1, 0)
+	if p.allocated > 0 && allocated-p.allocated > busyBytes {
+		p.busyFor = idleAfterRounds
+	}
+	if p.allocated = allocated; p.busyFor == 0 {
+		return idlePercent
+	}
+	return max(busyPercentMin, int(100*busyHeadroom/max(live, busyBytes)))
 }

@@ -25,3 +25,30 @@ func TestMemoryOptionsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestCollectorFollowsLoad(t *testing.T) {
+	t.Parallel()
+	const mib = 1 << 20
+	var p collectorPace
+	var allocated uint64
+	for _, c := range []struct {
+		name         string
+		rounds       int
+		more, live   uint64
+		wantsPercent int
+	}{
+		{"the start is no load", 1, 50 * mib, 10 * mib, idlePercent},
+		{"idle", 3, mib, 10 * mib, idlePercent},
+		{"load with a small heap", 1, 50 * mib, 10 * mib, 400},
+		{"load with a large heap", 1, 50 * mib, 500 * mib, busyPercentMin},
+		{"a pause in the load", idleAfterRounds - 1, 0, 20 * mib, 200},
+		{"idle again", 1, 0, 20 * mib, idlePercent},
+	} {
+		for range c.rounds {
+			allocated += c.more
+			if got := p.next(allocated, c.live); got != c.wantsPercent {
+				t.Errorf("%s: %d %%, want %d", c.name, got, c.wantsPercent)
+			}
+		}
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -121,7 +122,12 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		if waits {
 			profileWaits()
 		}
-		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
+		var pacing sync.WaitGroup
+		defer pacing.Wait()
+		ctx, stop := context.WithCancel(cmd.Context())
+		defer stop()
+		pacing.Go(func() { memory.followLoad(ctx) })
+		return use(ctx, cmd.ErrOrStderr(), cfg)
 	}
 	return cmd
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/alecthomas/chroma/v2"
@@ -48,15 +49,13 @@ const (
 
 // Renderer renders documents. A document may contain HTML, so the sanitiser checks
 // the whole output, and it alone decides what reaches a page.
-type Renderer struct {
-	code   *highlight.Highlighter
-	policy *bluemonday.Policy
-}
+type Renderer struct{ code *highlight.Highlighter }
 
 // New returns a Renderer that colours code blocks with the given highlighter and shares its time budget.
-func New(code *highlight.Highlighter) *Renderer {
-	return &Renderer{code: code, policy: prosePolicy()}
-}
+func New(code *highlight.Highlighter) *Renderer { return &Renderer{code: code} }
+
+// policy is built on first use, because its patterns take a megabyte of memory.
+var policy = sync.OnceValue(prosePolicy)
 
 // prosePolicy allows the elements of prose. It removes images, because loading them would reveal the page's
 // readers to the image's host. It also removes styles, forms, and all ids except the ids of headings.
@@ -109,7 +108,7 @@ func (m *Renderer) Render(ctx context.Context, source string) (prose template.HT
 		var dirty bytes.Buffer
 		err := converter(ctx).Convert([]byte(source), &dirty, parser.WithContext(parser.NewContext(parser.WithIDs(headings{}))))
 		if err == nil {
-			prose = template.HTML(m.policy.SanitizeReader(&dirty).String()) //nolint:gosec // the sanitiser's output
+			prose = template.HTML(policy().SanitizeReader(&dirty).String()) //nolint:gosec // the sanitiser's output
 			rendered = true
 		}
 	})
