@@ -27,6 +27,7 @@ const (
 	workPut     = "put"
 	workGet     = "get"
 	workMixed   = "mixed"
+	workReread  = "reread"  // each operation is one put, followed by ten gets of the same content
 	workS3      = "s3"      // S3 puts and gets; needs Options.Self, since only then is there an S3 key
 	workBalance = "balance" // linearizable reads through a follower
 	workMemory  = "memory"  // memory use of idle nodes, and of nodes that receive large uploads
@@ -34,7 +35,7 @@ const (
 
 // Workloads returns the names that Options.Workloads may have.
 func Workloads() []string {
-	return []string{workPut, workGet, workMixed, workS3, workBalance, workMemory}
+	return []string{workPut, workGet, workMixed, workReread, workS3, workBalance, workMemory}
 }
 
 // Options are the options of the command "ringbin bench". Start from [Defaults].
@@ -206,6 +207,7 @@ func (b *bench) size(ctx context.Context, size int64, wanted func(string) bool) 
 		{workPut, c, c.put, wanted(workPut)},
 		{workGet, c, c.get, wanted(workGet)},
 		{workMixed, c, c.mixed, wanted(workMixed)},
+		{workReread, c, c.reread, wanted(workReread)},
 		{workS3 + " " + workPut, objects, objects.putObject, s3},
 		{workS3 + " " + workGet, objects, objects.getObject, s3},
 	} {

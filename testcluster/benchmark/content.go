@@ -89,6 +89,11 @@ func (c *content) put(w *loadWorker) (send, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.putOf(w, cid, tail), nil
+}
+
+// putOf returns a function that uploads the template with the given last bytes.
+func (c *content) putOf(w *loadWorker, cid storage.CID, tail []byte) send {
 	header := http.Header{
 		"Authorization": {"Bearer " + c.o.Key}, "Content-Type": {"application/octet-stream"},
 		"X-Content-Hash": {cid.String()}, "X-Retention-Days": {"30"},
@@ -99,6 +104,25 @@ func (c *content) put(w *loadWorker) (send, error) {
 	url := c.url(w) + "/api/content"
 	return func(ctx context.Context) error {
 		return c.stored(cid, c.client.upload(ctx, http.MethodPost, url, header, c.template.head, tail))
+	}
+}
+
+// rereads is the number of downloads that follow each upload in the workload "reread".
+const rereads = 10
+
+// reread returns a function that uploads one new blob, and then downloads it from the nodes in turn.
+func (c *content) reread(w *loadWorker) (send, error) {
+	cid, tail, err := c.template.next()
+	if err != nil {
+		return nil, err
+	}
+	put := c.putOf(w, cid, tail)
+	return func(ctx context.Context) error {
+		err := put(ctx)
+		for i := 0; i < rereads && err == nil; i++ {
+			err = c.client.get(ctx, c.o.URLs[(w.turn+i)%len(c.o.URLs)]+"/api/content/"+cid.String(), nil, cid.Size())
+		}
+		return err
 	}, nil
 }
 
