@@ -35,6 +35,9 @@ func (p *Cluster) Join(bin string, flags ...string) int {
 // Admin returns the address of a node's admin port.
 func (p *Cluster) Admin(i int) string { return p.procs[i].admin }
 
+// Pid returns the process id of a running node.
+func (p *Cluster) Pid(i int) int { return p.procs[i].cmd.Process.Pid }
+
 // OperatorToken returns the operator's token.
 func (p *Cluster) OperatorToken() string { return p.clients.OperatorToken() }
 
