@@ -17,9 +17,9 @@ import (
 // writes at most twice as much as without snapshots. The upper limits keep startup fast, because a
 // node reads its whole log before it takes part.
 const (
-	snapshotThreshold = 8192            // new entries; fewer are never worth a snapshot
+	snapshotThreshold = 8192            // new entries; fewer are worth a snapshot only if they are very large
 	snapshotDelayMax  = 8               // a log of this many times the threshold always gets a snapshot
-	snapshotLogMax    = 256 << 20       // bytes in new entries, after which a snapshot is taken in any case
+	snapshotLogMax    = 256 << 20       // bytes in new entries, after which a snapshot is taken, however large it is
 	snapshotCheap     = 8 << 20         // bytes; a smaller snapshot is taken at the threshold
 	snapshotInterval  = 2 * time.Minute // between checks; a random time of the same length is added
 	snapshotsKept     = 2
@@ -33,8 +33,11 @@ type newLog struct {
 	snapshot int64 // size of the last snapshot in bytes
 }
 
-// due reports whether to take a snapshot now. threshold is the smallest number of new entries.
+// due reports whether to take a snapshot now. threshold is the usual minimum of new entries.
 func (l newLog) due(threshold uint64) bool {
+	if l.bytes >= max(snapshotLogMax, l.snapshot) { // under heavy load, few entries hold many commands
+		return true
+	}
 	return l.entries >= threshold &&
 		(l.bytes+snapshotCheap >= l.snapshot || l.bytes >= snapshotLogMax || l.entries >= snapshotDelayMax*threshold)
 }

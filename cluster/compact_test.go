@@ -18,6 +18,8 @@ func TestSnapshotDue(t *testing.T) {
 		due bool
 	}{
 		"little is new":              {newLog{entries: threshold - 1, bytes: 100 * mb}, false},
+		"few large entries":          {newLog{entries: 100, bytes: 300 * mb, snapshot: 300 * mb}, true},
+		"few entries, much metadata": {newLog{entries: 100, bytes: 300 * mb, snapshot: 5000 * mb}, false},
 		"the first snapshot":         {newLog{entries: threshold, bytes: threshold * kb}, true},
 		"a small snapshot":           {newLog{entries: threshold, bytes: kb, snapshot: 8 * mb}, true},
 		"the log is smaller":         {newLog{entries: threshold, bytes: 8 * mb, snapshot: 300 * mb}, false},
