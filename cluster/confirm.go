@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -23,6 +25,26 @@ type confirmations struct {
 	mu     sync.Mutex // protects the fields below
 	rounds map[storage.NodeID]*SharedRound[uint64]
 	closed bool
+
+	quickest atomic.Pointer[[]storage.NodeID] // the voters that completed the last majority; needs no lock
+}
+
+// confirmPatience is how long ConfirmTerm waits for a bare majority before it asks all other voters, too.
+const confirmPatience = 5 * time.Millisecond
+
+// quickestFirst moves the voters that completed the last majority to the front.
+func (c *confirmations) quickestFirst(voters []storage.NodeID) {
+	quickest := c.quickest.Load()
+	if quickest == nil {
+		return
+	}
+	front := 0
+	for i, id := range voters {
+		if slices.Contains(*quickest, id) {
+			voters[front], voters[i] = id, voters[front]
+			front++
+		}
+	}
 }
 
 // enter increments wg and returns true. Once the node is closing, it leaves wg alone and returns
@@ -43,7 +65,7 @@ func (c *confirmations) close() {
 }
 
 // ConfirmTerm returns nil if a majority of the voters confirms that the current term is still the
-// given one. ConfirmTerm asks each voter after the call began. So success proves that no other
+// given one. ConfirmTerm asks the voters after the call began. So success proves that no other
 // leader had been elected when ConfirmTerm was called. Otherwise it returns KindUnavailable
 // (not_leader).
 //
@@ -69,24 +91,41 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers := make(chan error, len(voters))
-	for _, id := range voters {
-		r.wg.Go(func() { // the goroutine ends with ctx
-			in, err := r.askTerm(ctx, id)
-			if err == nil && in != term {
-				err = errNewerTerm
-			}
-			answers <- err
-		})
+	type answer struct {
+		from storage.NodeID
+		err  error
 	}
-	newer := false
-	for left := len(voters); left >= missing; left-- {
-		err := <-answers
-		if newer = newer || errors.Is(err, errNewerTerm); err != nil {
-			continue
+	answers, asked := make(chan answer, len(voters)), 0
+	r.confirmations.quickestFirst(voters)
+	askUpTo := func(n int) {
+		for ; asked < n; asked++ {
+			id := voters[asked]
+			r.wg.Go(func() { // the goroutine ends with ctx
+				in, err := r.askTerm(ctx, id)
+				if err == nil && in != term {
+					err = errNewerTerm
+				}
+				answers <- answer{id, err}
+			})
 		}
-		if missing--; missing == 0 {
-			return nil
+	}
+	askUpTo(min(missing, len(voters)))
+	late := time.NewTimer(confirmPatience)
+	defer late.Stop()
+	newer := false
+	var confirmed []storage.NodeID
+	for left := len(voters); len(confirmed)+left >= missing; {
+		select {
+		case <-late.C:
+			askUpTo(len(voters))
+		case a := <-answers:
+			left--
+			if newer = newer || errors.Is(a.err, errNewerTerm); a.err != nil {
+				askUpTo(len(voters))
+			} else if confirmed = append(confirmed, a.from); len(confirmed) == missing {
+				r.confirmations.quickest.Store(&confirmed)
+				return nil
+			}
 		}
 	}
 	if newer {

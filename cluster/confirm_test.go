@@ -153,3 +153,29 @@ func TestConfirmTerm(t *testing.T) {
 		t.Errorf("with one voter and two non-voters: %v", err)
 	}
 }
+
+// TestConfirmTermFindsOtherVoters checks that the leader asks other voters when its usual ones are gone.
+func TestConfirmTermFindsOtherVoters(t *testing.T) {
+	t.Parallel()
+	rt := newRaftTest(t, 5)
+	rt.bootstrap()
+	rt.apply("a")
+	gone := map[storage.NodeID]bool{}
+	for range 3 {
+		var usual []storage.NodeID
+		for usual == nil { // an election may come in between
+			if leader := rt.leader(); leader.raft.ConfirmTerm(t.Context(), leader.raft.Term()) == nil {
+				usual = *leader.raft.confirmations.quickest.Load()
+			}
+		}
+		if len(usual) != 2 || gone[usual[0]] || gone[usual[1]] {
+			t.Fatalf("confirmed by %v; gone are %v", usual, gone)
+		}
+		for _, node := range rt.nodes {
+			if node.id == usual[0] && len(gone) < 2 {
+				rt.stop(node)
+				gone[node.id] = true
+			}
+		}
+	}
+}
