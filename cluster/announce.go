@@ -33,7 +33,8 @@ func (p *announcements) begin(id storage.NodeID, req *raft.AppendEntriesRequest)
 	return !busy
 }
 
-// next returns the newest request that arrived while another one was in flight, or nil.
+// next dequeues and returns the request that is queued for a follower. If there is none, it returns nil and
+// records that no request to this follower is in flight any more.
 func (p *announcements) next(id storage.NodeID) *raft.AppendEntriesRequest {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,16 +47,16 @@ func (p *announcements) next(id storage.NodeID) *raft.AppendEntriesRequest {
 	return req
 }
 
-// replaced reports whether a newer request than the one in flight waits for its turn.
+// replaced reports whether a newer request is queued for a follower, behind the one that is in flight.
 func (p *announcements) replaced(id storage.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.newer[id] != nil
 }
 
-// AnnounceCommit sends all followers an AppendEntries without entries, which says that an index is
-// committed. Otherwise the followers receive the new commit index with the next entries or
-// heartbeat, up to twice commitTimeout later. A lagging follower that lacks the entry gets the index with its next entries.
+// AnnounceCommit notifies the followers at once that the entry at index is committed, by sending them an empty
+// AppendEntries. Raft alone would take up to twice commitTimeout. AnnounceCommit skips a follower from which the
+// leader is still holding back that entry: the follower gets the commit index with its next batch of entries.
 func (r *Raft) AnnounceCommit(index uint64) {
 	var l raft.Log
 	if err := r.log.entries.GetLog(index, &l); err != nil || !r.IsLeader() || r.Term() != l.Term {
@@ -84,9 +85,9 @@ const (
 	announcePause = 4 * time.Millisecond
 )
 
-// announce sends req to one follower. The entries go over another connection, so the announcement
-// may arrive before the entry that it is about, and the follower refuses it. Then announce repeats
-// it. If that fails too, Raft informs the follower later.
+// announce sends a new commit index (req) to one follower. Log entries use another connection, so req may
+// arrive before the committed entry does. The follower then rejects req, and announce retries. If all retries
+// fail, Raft sends the commit index later.
 func (r *Raft) announce(id storage.NodeID, req *raft.AppendEntriesRequest) {
 	pause := announcePause
 	for range announceTries {

@@ -12,14 +12,13 @@ import (
 	"ringbin/storage"
 )
 
-// Rules for taking snapshots. A snapshot has all metadata, so its cost grows with what is stored. A
-// node therefore waits until the log since the last snapshot is as large as that snapshot. Then it
-// writes at most twice as much as without snapshots. The upper limits keep startup fast, because a
-// node reads its whole log before it takes part.
+// Rules for taking snapshots. A snapshot contains all metadata, so it can be large. A node therefore waits until
+// the log written since the last snapshot is as large as that snapshot. This way snapshots at most double the
+// bytes written to disk. The upper limits keep startup fast, because a starting node reads its whole log.
 const (
 	snapshotThreshold = 8192            // new entries; fewer are worth a snapshot only if they are very large
 	snapshotDelayMax  = 8               // a log of this many times the threshold always gets a snapshot
-	snapshotLogMax    = 256 << 20       // bytes in new entries, after which a snapshot is taken, however large it is
+	snapshotLogMax    = 256 << 20       // bytes in new entries that get a snapshot at the threshold, however large the last one was
 	snapshotCheap     = 8 << 20         // bytes; a smaller snapshot is taken at the threshold
 	snapshotInterval  = 2 * time.Minute // between checks; a random time of the same length is added
 	snapshotsKept     = 2
@@ -33,7 +32,7 @@ type newLog struct {
 	snapshot int64 // size of the last snapshot in bytes
 }
 
-// due reports whether to take a snapshot now. threshold is the usual minimum of new entries.
+// due reports whether to take a snapshot now. Unless they are very large, it takes `threshold` new log entries.
 func (l newLog) due(threshold uint64) bool {
 	if l.bytes >= max(snapshotLogMax, l.snapshot) { // under heavy load, few entries hold many commands
 		return true
@@ -52,10 +51,11 @@ func (r *Raft) newLog() (l newLog) {
 	return l
 }
 
-// compact takes snapshots, after which Raft drops old log entries. It returns when r closes. Raft's
-// own snapshot timer is not used, because it considers only the number of entries, not their size. The
-// first check comes soon after the start. Otherwise the log of a node that restarts every minute would
-// grow for ever. That check is staggered across the nodes, because they may all have started together.
+// compact takes snapshots until r closes, so that Raft can drop old log entries. It replaces Raft's own snapshot
+// timer, which considers only the number of entries, not their size.
+//
+// compact first checks the log's size soon after startup, or else the log of a node that restarts every minute would
+// grow for ever. Each node makes this first check at a different time, because all may have started together.
 func (r *Raft) compact() {
 	threshold := cmp.Or(r.opts.Tuning.SnapshotThreshold, snapshotThreshold)
 	interval := cmp.Or(r.opts.Tuning.SnapshotInterval, snapshotInterval)

@@ -75,9 +75,9 @@ func (c *Conn) write(p []byte) (int, error) {
 	return n, err //nolint:wrapcheck // net/http knows these errors
 }
 
-// ReadFrom implements io.ReaderFrom. net/http calls it to send bodies of a known length. If a body
-// implements io.WriterTo, it writes its parts to c directly. io.Copy would copy the parts through a
-// buffer, and split them at other places.
+// ReadFrom implements io.ReaderFrom. net/http calls it to send bodies of a known length. If the body
+// implements io.WriterTo, ReadFrom lets the body write its chunks to c directly. io.Copy would copy the
+// chunks through a buffer, and change their boundaries.
 func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
 	body, ok := r.(*io.LimitedReader)
 	if !ok {
@@ -113,8 +113,8 @@ func (w *limitedWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// rawConn is the connection below TLS. TLS writes its records in order, and
-// reads from one goroutine at a time.
+// rawConn is the buffered network connection underneath a TLS connection. It relies on crypto/tls to
+// serialize calls of Write, and calls of Read.
 type rawConn struct {
 	net.Conn
 

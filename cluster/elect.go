@@ -12,7 +12,7 @@ import (
 	"ringbin/storage"
 )
 
-// Times for replacing a lost leader.
+// Timing of the elections that replace a failed leader.
 const (
 	// silenceMax is how long a leader may be silent before a follower starts an election. Raft
 	// alone is slower: it checks at random moments, and notices the silence up to two heartbeat

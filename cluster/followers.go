@@ -17,16 +17,16 @@ import (
 
 // Limits for sending entries to followers.
 const (
-	// appendBytesMax is the maximum size of one AppendEntries request, unless a single entry is
-	// larger. An append that waits for its follower keeps up to appendEntriesMax entries in memory.
+	// appendBytesMax is the maximum size of one AppendEntries request, unless a single entry is larger. It does not
+	// bound memory: while a follower is unreachable, the leader holds up to appendEntriesMax entries for it.
 	appendBytesMax = 1 << 20
 
 	// heartbeatRPCTimeout is the timeout of a heartbeat request. Waiting longer is pointless,
 	// because by then the follower has started an election.
 	heartbeatRPCTimeout = 2 * heartbeatTimeout
 
-	// heartbeatsPool is how many connections to a follower are kept for heartbeats. Raft sends one
-	// heartbeat at a time. ConfirmTerm sends additional ones for strong reads.
+	// heartbeatsPool is how many connections to each follower are kept open for heartbeats. One is for Raft's
+	// own heartbeats, the other for those that ConfirmTerm sends before a linearizable read.
 	heartbeatsPool = 2
 
 	// Pauses between appends to a follower that answers heartbeats but does not accept entries. The
@@ -46,7 +46,7 @@ const (
 type followers struct {
 	*raft.NetworkTransport // for everything but entries and heartbeats
 	entries                *raft.NetworkTransport
-	// heartbeats has a short timeout, so that this node soon notices when a follower is back.
+	// heartbeats is the transport for heartbeats. Its timeout is short, so a follower that is back is noticed soon.
 	heartbeats *raft.NetworkTransport
 	leading    *leaderStream // dials for entries and heartbeats
 
@@ -163,7 +163,7 @@ func (l *leaderStream) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (*leaderStream) Close() error { return nil }
 
-// abort cancels all waiting for other nodes.
+// abort cancels f's context, which ends all requests and retries that are waiting for other nodes.
 func (f *followers) abort() { f.cancel() }
 
 // SetHeartbeatHandler implements raft.Transport. It wraps the handler so that endHeartbeats can wait for it.
@@ -302,8 +302,8 @@ func (f *followers) retry(id storage.NodeID, term uint64, try func() error) erro
 	}
 }
 
-// await waits until the node has been in contact since the given time, and the duration `pause` has
-// passed. It returns false as soon as this node stops sending entries to id.
+// await delays a retry to a follower. It returns true once the follower has been in contact at or after the time
+// `since`, and `pause` has elapsed. It returns false as soon as this node stops replicating to the follower.
 func (f *followers) await(id storage.NodeID, term uint64, since time.Time, pause time.Duration) bool {
 	ticks, stop := f.watch()
 	defer stop()

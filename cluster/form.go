@@ -19,8 +19,8 @@ import (
 // node is blank until it belongs to a cluster.
 const progressEvery = 5 * time.Second
 
-// candidatesMax is the maximum number of join addresses that a blank node asks for other founders
-// or members. It also bounds the number of founders.
+// candidatesMax is the maximum number of join addresses that a node contacts while it looks for a cluster.
+// It also limits the number of nodes that can found a new cluster.
 const candidatesMax = 64
 
 // Candidate is the id and address with which a node introduces itself. The node is either a
@@ -245,8 +245,9 @@ func (f *Formation) round(ctx context.Context) (FormResult, bool, error) {
 	return FormResult{}, false, nil
 }
 
-// handleMembers decides how to continue when members of an existing cluster have replied. If this node promised to
-// found that very cluster, it bootstraps as well: the cluster's existence proves that all founders made the promise.
+// handleMembers decides what this node does after it has found an existing cluster. Normally it joins. If it had
+// promised to be a founder of that cluster, it bootstraps instead. That is safe, because the cluster can exist
+// only if all founders made the same promise.
 func (f *Formation) handleMembers(found roundResult, promise []storage.NodeID) (FormResult, bool, error) {
 	m := found.members[0]
 	if len(promise) > 0 {
@@ -278,8 +279,8 @@ func (m roundResult) founders(ids []storage.NodeID) []Candidate {
 	return founders
 }
 
-// agreed reports whether every founder expects the same number of nodes, sees
-// exactly the same set, and has promised no other set.
+// agreed reports whether all nodes that replied agree that the nodes in ids found the new cluster. Each must expect the
+// same number of founders, have discovered exactly these nodes, and have promised no other set of founders.
 func (f *Formation) agreed(m roundResult, ids []storage.NodeID) bool {
 	for id, r := range m.replies {
 		if id == f.o.Self.ID {
@@ -296,8 +297,8 @@ func (f *Formation) agreed(m roundResult, ids []storage.NodeID) bool {
 	return true
 }
 
-// awaitPromises returns the result that lets this node bootstrap, once every founder has promised
-// to found a cluster with the same set of nodes.
+// awaitPromises checks whether every node in `promise` has agreed to found a cluster of exactly these nodes.
+// If so, it returns true and the founders with which this node bootstraps. It does not block.
 func (f *Formation) awaitPromises(m roundResult, promise []storage.NodeID) (FormResult, bool, error) {
 	founders := make([]Candidate, 0, len(promise))
 	var waiting []string

@@ -20,7 +20,7 @@ import (
 	"ringbin/storage"
 )
 
-// Times of gossip.
+// Intervals and timeouts of gossip.
 const (
 	rejoinEvery    = 30 * time.Second // memberlist itself does not rejoin after a long partition
 	firstJoinEvery = time.Second      // pause between attempts until another member is found
@@ -52,7 +52,7 @@ type GossipOptions struct {
 	Meta        GossipMeta
 	// Known returns all other members. Gossip rejoins those that do not seem alive.
 	Known func() []GossipPeer
-	// Hosts are the known addresses of members. Streams from them are served first. Gossip adds the
+	// Hosts are the known IP addresses of members; TCP connections from them get priority. Gossip adds the
 	// addresses of the members that it finds. Nil means that no address is known.
 	Hosts *admission.Hosts
 	// Lookup resolves host names; nil: the system's resolver.

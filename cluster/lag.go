@@ -11,27 +11,28 @@ import (
 	"ringbin/storage"
 )
 
-// An append costs a follower two fsyncs and a database batch, however few entries it has. So a follower
-// that no commit and no request waits for gets the log in batches: after each append the leader pauses for
-// lagPause, and Raft then sends all new entries together. To Raft this looks like a slow network, so it
-// can't affect what is committed or what a strong read returns.
+// Each append costs a follower two fsyncs and a database write, however few entries it carries. So the leader
+// lets a follower lag if no commit and no client request depends on it. After each append to such a follower, the
+// leader pauses for lagPause, and Raft then sends all new entries in one batch. To Raft this looks like a slow
+// network, so it can't affect what is committed or what a linearizable read returns.
 //
-// A voter lags only after an entry was committed without it. If a quick voter fails, the lagging ones are
-// needed for the next commit, and from then on they get every entry at once.
+// The leader delays appends to a voter only if the last entry sent was committed without that voter. If one of the
+// faster voters fails, the next commit needs the lagging ones, and from then on they get every entry at once.
 const (
 	lagPause       = 100 * time.Millisecond
 	quickVoters    = 3                     // a cluster with no more voters than this lets none of them lag
 	commitPatience = 25 * time.Millisecond // a commit that takes longer ends the pauses of all voters
 )
 
-// lags records, on the leader, which followers are in a pause and which ones are waiting for an entry.
+// lags is the leader's state for delaying appends to followers, so that they get entries in batches. It records
+// which followers are being delayed, and which commit index each follower needs without delay.
 type lags struct {
 	mu     sync.Mutex                // protects the fields below
 	needed map[storage.NodeID]uint64 // a request on this follower waits until it knows this index to be committed
 	paused map[storage.NodeID]*lagging
 }
 
-// lagging is a follower in a pause between two appends.
+// lagging describes a follower whose next append the leader is delaying, to send more entries in one batch.
 type lagging struct {
 	has, committed uint64        // the follower's last log index, and the commit index that it was sent
 	end            chan struct{} // closed to end the pause early
@@ -41,18 +42,18 @@ func newLags() *lags {
 	return &lags{needed: map[storage.NodeID]uint64{}, paused: map[storage.NodeID]*lagging{}}
 }
 
-// Hurry sends a follower each entry at once, until the follower knows that the entry at index is
-// committed. The leader calls it when a request on that follower waits for this entry.
+// Hurry makes the leader send entries to a follower without the usual batching delay, until the follower
+// knows that the entry at index is committed. Call it when a client request on that follower waits for this entry.
 func (r *Raft) Hurry(id storage.NodeID, index uint64) { r.lags.hurry(id, index) }
 
-// HurryNext is like Hurry for the next entry that the leader appends.
+// HurryNext makes the leader send its next log entry to a follower without a batching delay. See [Raft.Hurry].
 func (r *Raft) HurryNext(id storage.NodeID) { r.Hurry(id, r.raft.LastIndex()+1) }
 
-// hurryVoters ends the pauses of all voters.
+// hurryVoters ends the current batching delay of every voter, so that Raft sends them pending entries at once.
 func (r *Raft) hurryVoters() { r.lags.resume(r.Voters()...) }
 
-// lag is called after a follower has accepted an append. It returns after a pause if the follower may
-// lag, and otherwise at once.
+// lag is called after a follower has accepted an append. If commits do not depend on this follower, lag blocks
+// for a short time, so that the next append carries more entries.
 func (r *Raft) lag(id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	<-r.opened
 	if r.transfers.Load() == 0 && mayLag(id, sent, r.Voters(), r.CommitIndex()) {
@@ -69,7 +70,8 @@ func mayLag(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage
 	return !slices.Contains(voters, id) || len(voters) > quickVoters && sent.Entries[n-1].Index <= committed
 }
 
-// pause waits for lagPause, or until a request on the follower needs a newer commit index than it was sent.
+// pause delays the next append to a follower by lagPause. It returns early if a client request on the follower
+// waits for a higher commit index than the one in `sent`, the previous append.
 func (l *lags) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	p := &lagging{has: sent.Entries[len(sent.Entries)-1].Index, committed: sent.LeaderCommitIndex, end: make(chan struct{})}
 	l.mu.Lock()
@@ -121,7 +123,7 @@ func (l *lags) end(id storage.NodeID) {
 	}
 }
 
-// lacks reports whether a follower is in a pause and does not have the entry at index yet.
+// lacks reports whether the leader is delaying appends to a follower that does not have the entry at index yet.
 func (l *lags) lacks(id storage.NodeID, index uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

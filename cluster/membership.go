@@ -109,8 +109,8 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	if to == "" {
 		return notLeader(op, errors.New("no other voter answers"))
 	}
-	// Raft waits for the goroutine that sends entries to the new leader. So stop that goroutine from waiting
-	// for an unreachable follower: while r.transfers is above 0, a failed append returns at once.
+	// Raft's transfer waits for the goroutine that sends entries to the new leader, so that goroutine must not
+	// be stuck in retries. While r.transfers is above 0, a failed append returns at once and is not retried.
 	r.transfers.Add(1)
 	defer r.transfers.Add(-1)
 	r.watchers.Tick()

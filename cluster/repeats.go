@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Limits of repeated warnings.
+// Limits for suppressing repeated warnings in the log.
 const (
 	repeatEvery = time.Minute // pause between equal warnings about one peer
 	repeatsMax  = 1000        // distinct warnings that are tracked; one more clears the table

@@ -127,7 +127,7 @@ func (l *Log) Close() error {
 	return storage.Wrap("cluster.Log.Close", storage.KindInternal, l.disk.Close())
 }
 
-// openStores opens the log, the stable store and the snapshots. It checks nothing.
+// openStores opens the log, the stable store and the snapshots. It does not check them for damage.
 func openStores(o LogOptions) (*Log, error) {
 	opened, snaps, err := openDisk(o)
 	if err != nil {

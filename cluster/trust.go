@@ -138,7 +138,7 @@ func parseEpoch(line string) (epoch, error) {
 	return e, nil
 }
 
-// AdminToken returns the operator's token that is derived from the first cluster secret.
+// AdminToken returns the operator's API token. It is derived from the first secret in the cluster's secret file.
 func (t *Trust) AdminToken() string { return t.epochs[0].adminToken() }
 
 func (e epoch) adminToken() string { return AdminTokenPrefix + hex.EncodeToString(e.admin) }
@@ -147,7 +147,8 @@ func (e epoch) adminToken() string { return AdminTokenPrefix + hex.EncodeToStrin
 // time.
 func (t *Trust) CheckAdminToken(token string) bool { return t.check(token, epoch.adminToken) }
 
-// BackupToken returns the token that only reads backups. It is derived from the first cluster secret.
+// BackupToken returns the API token that only permits taking backups. It is derived from the first secret in the
+// cluster's secret file.
 func (t *Trust) BackupToken() string { return t.epochs[0].backupToken() }
 
 func (e epoch) backupToken() string { return BackupTokenPrefix + hex.EncodeToString(e.backup) }
@@ -248,7 +249,7 @@ type Identity struct {
 	hosts admission.Hosts
 }
 
-// Hosts returns the known addresses of members. Each connection with a member adds one.
+// Hosts returns the set of known IP addresses of members. Each TLS handshake with a member adds its address.
 func (i *Identity) Hosts() *admission.Hosts { return &i.hosts }
 
 // Issue creates a node's certificate. The only name in it is the node's id.
@@ -346,8 +347,8 @@ func NodeAt(ctx context.Context, addr string) (storage.NodeID, error) {
 	return id, nil
 }
 
-// WrongSecret returns the error that says that the nodes at addrs use another cluster secret than
-// this node.
+// WrongSecret returns an error reporting that this node's cluster secret differs from the secret of the
+// nodes at addrs.
 func WrongSecret(op string, addrs []string) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindInvalid, Field: "cluster-secret-file",

@@ -7,5 +7,6 @@ import (
 	"time"
 )
 
-// giveUpUnacknowledged does nothing on this system. A request that is stuck ends at its deadline.
+// giveUpUnacknowledged sets TCP_USER_TIMEOUT on Linux, and does nothing on other systems. There, a request on a
+// dead connection fails only at its deadline.
 func giveUpUnacknowledged(net.Conn, time.Duration) {}

@@ -17,7 +17,7 @@ import (
 // The metadata has an activity log of what happened in the cluster, see [meta.Activity]. The
 // functions in this file read that log, and add the events that only a node or the leader notices.
 
-// Timing of the entries in the activity log.
+// Timing of the activity log, which records events such as outages and logins for the operator.
 const (
 	observeEvery  = 10 * time.Second // minimum time between two entries with the leader's observations
 	awayAfter     = 5 * time.Second  // a shorter outage of a member is not recorded
@@ -25,8 +25,8 @@ const (
 	loginRecorded = 2 * time.Second  // timeout for recording an operator's login
 )
 
-// recordedProblems are the health codes that go into the activity log. The other codes are either
-// side effects of members being down, or are not events.
+// recordedProblems are the codes of the health problems that the leader records in the cluster's activity log.
+// The other codes are left out because they only follow from a member being down, or do not describe an event.
 var recordedProblems = []string{health.CodeCopies, health.CodeCorrupt, health.CodeLost, health.CodeDisk, health.CodeNoRoom}
 
 // Event is an entry in the record of what happened in the cluster.
@@ -108,7 +108,8 @@ func (d *leaderDuties) observe(ctx context.Context) error {
 	now := meta.ObserveCluster{Leader: n.self()}
 	for _, m := range n.fsm.Nodes() {
 		_, answers := statuses[m.ID]
-		// A new leader does not know how long a member has been down, so an outage that is already recorded stays.
+		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
+		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
 		if n.health.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// backend implements the requests that other nodes send.
+// backend handles the RPCs that this node receives from other nodes.
 type backend struct{ n *Node }
 
 var _ peer.Backend = backend{}
@@ -139,8 +139,8 @@ func (b backend) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, 
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
 	n.hints.report(q.ID, q.RPC)
-	// One node joins at a time: two must not get the same name, or replace the same dead
-	// member. No node joins while the cluster's feature level is raised.
+	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
+	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
 	select {
 	case n.joinLock <- struct{}{}:
 		defer func() { <-n.joinLock }()

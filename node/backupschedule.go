@@ -28,7 +28,7 @@ type BackupSchedule struct {
 	Access offline.Access
 }
 
-// Times and limits of backups on a schedule.
+// Intervals and limits of scheduled backups. A period is the configured time between two backups.
 const (
 	defaultBackupEvery = 24 * time.Hour
 	backupEveryLeast   = time.Second
@@ -55,10 +55,11 @@ func (b BackupSchedule) fault() (field, want string) {
 	return "", ""
 }
 
-// scheduledBackups makes the backups of a schedule on the leader, and watches them on all nodes.
+// scheduledBackups makes the scheduled backups while this node leads. On every node it checks that they are on time.
 //
-// The manifest at the destination decides whether a backup is due. So a new leader continues where the old one
-// stopped, and a backup to another place can't hide a missed one. Reading it also tests each node's credentials.
+// The time of the last backup comes from the manifest file at the backup destination. So a new leader continues the
+// schedule, and a backup to another destination can't hide a missed one. Reading the manifest also tests each node's
+// credentials for the destination.
 type scheduledBackups struct {
 	BackupSchedule
 
@@ -71,7 +72,7 @@ type scheduledBackups struct {
 	cause    string     // of the last failure
 }
 
-// run makes and watches backups until ctx ends.
+// run checks periodically whether a backup is due, and makes it if this node leads. It returns when ctx ends.
 func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	if s.To != "" {
 		duty.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
@@ -133,7 +134,8 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 	return s.note(m)
 }
 
-// note stores m's creation time as the time of the last backup. It returns an error instead if the backup lacks blobs.
+// note records the creation time in a backup's manifest as the time of the last backup. If the manifest lists
+// missing blobs, note records nothing and returns an error.
 func (s *scheduledBackups) note(m offline.Manifest) error {
 	if len(m.Missing) > 0 {
 		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))
@@ -212,7 +214,7 @@ func (s *scheduledBackups) reasons(now time.Time) []health.Reason {
 // backupCaller is the identity under which a node makes its own backups.
 var backupCaller = accounts.Caller{Backups: true}
 
-// ownSource provides the data of a backup from this node.
+// ownSource is the offline.BackupSource that reads metadata and blobs through this node's own Service.
 type ownSource struct{ s *Service }
 
 // closingReader is a reader with a function that closes it.
@@ -244,7 +246,7 @@ func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) 
 	}}, snapshot.Cluster, nil
 }
 
-// Blob implements offline.BackupSource. It waits a little for owners that are just restarting.
+// Blob implements offline.BackupSource. It retries for a few seconds, in case the nodes with the blob are restarting.
 func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
 	for try := 1; ; try++ {
 		content := o.s.Content.Open(ctx, cid, "")

@@ -12,7 +12,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// clocks are this node's view of the cluster's time.
+// clocks holds this node's state for estimating the cluster's time between log entries, and for checking it.
 type clocks struct {
 	counter   clock.Counter
 	disagreed atomic.Pointer[time.Time] // when the voters last refused to confirm this node's clock; nil: never
@@ -38,7 +38,8 @@ func (n *Node) readClock() clockReading { return clockReading{at: time.Now(), no
 // passed on the monotonic clock to the reading.
 func (r clockReading) current() int64 { return r.now + time.Since(r.at).Milliseconds() }
 
-// times returns the cluster's current times: the times of the newest log entry plus the time elapsed since.
+// times estimates the current readings of the cluster's clocks. It takes their values at the newest applied log
+// entry, and adds the time that has elapsed since.
 func (n *Node) times() clock.Times {
 	t := n.fsm.Times()
 	if t.Running == 0 { // a new cluster, or a node that has not joined yet
@@ -48,10 +49,10 @@ func (n *Node) times() clock.Times {
 	return t.After(n.clocks.counter.Now(t.Running, term, time.Now()) - t.Running)
 }
 
-// date returns the date that this node uses to decide what has expired. It is the node's own clock while that
-// agrees with the cluster's date, which reaches followers with a delay. Otherwise it is the cluster's date.
-// So all nodes hide the same items, even if somebody sets one node's clock. Until a restarted node has caught
-// up, its own clock also counts if it is ahead: items that expired during the downtime must not be served.
+// date returns the wall-clock time by which this node decides what has expired. Normally that is the node's own
+// clock, because the cluster's replicated time reaches followers late. If the two differ by more than SkewMax, date
+// returns the cluster's time, so that one wrong clock can't change what expires. The exception is a restarted node
+// that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while it was down.
 func (n *Node) date() int64 {
 	date, own := n.times().Date, n.clock()
 	agrees := (time.Duration(own-date) * time.Millisecond).Abs() <= clock.SkewMax
@@ -61,10 +62,10 @@ func (n *Node) date() int64 {
 	return date
 }
 
-// running returns the cluster's current running time, in milliseconds.
+// running returns the cluster's monotonic clock in milliseconds. That clock stands still while all nodes are off.
 func (n *Node) running() int64 { return n.times().Running }
 
-// stamp returns the times that this node, as the leader, writes into a log entry.
+// stamp returns the timestamps that this node, as the leader, writes into a new log entry.
 func (n *Node) stamp(ctx context.Context) clock.Stamp {
 	now := n.times()
 	date := n.readDate(ctx, now)
@@ -74,8 +75,9 @@ func (n *Node) stamp(ctx context.Context) clock.Stamp {
 	return clock.Stamp{Running: max(date, now.Running)}
 }
 
-// readDate returns the date according to this node's clock. If that is far from the cluster's date,
-// the voters' clocks decide. It returns 0 if they do not confirm that the cluster's date is wrong.
+// readDate returns the wall-clock time to write into a log entry. Normally that is this node's clock. If this
+// clock is far from the cluster's replicated time, readDate asks the voters and returns the time that a majority
+// of their clocks supports. It returns 0 if no majority agrees that the replicated time is wrong.
 func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 	r := n.readClock()
 	if n.fsm.Level() < meta.LevelDates && r.now < now.Clocks {
@@ -100,7 +102,8 @@ func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 	return date
 }
 
-// clocksMoved reports whether the voters' clocks have jumped, so that the cluster's date must be corrected.
+// clocksMoved reports whether the voters' wall clocks have jumped away from the cluster's replicated time, which must
+// then be corrected.
 func (n *Node) clocksMoved(ctx context.Context, now clock.Times) bool {
 	date := n.readDate(ctx, now)
 	return date != 0 && (time.Duration(date-now.Clocks)*time.Millisecond).Abs() > clock.SkewMax

@@ -22,12 +22,12 @@ func (d *leaderDuties) sweepPause() time.Duration {
 	return min(sweepEvery, grace/10)
 }
 
-// idleTick is how far the cluster's times may lag behind while nothing is written.
+// idleTick is the longest time without a log entry. The cluster's replicated clock advances only with log
+// entries, so an idle leader commits an empty command at least this often.
 const idleTick = time.Minute
 
-// advanceTime commits a Tick, a command without data, when nothing else was committed
-// for a while, or when the clocks have moved. The cluster's times advance only with log
-// entries.
+// advanceTime updates the cluster's replicated clock, which advances only with log entries. It commits an empty
+// command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
 func (d *leaderDuties) advanceTime(ctx context.Context) error {
 	s, now := d.n.fsm.Settings(), d.n.times()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
@@ -38,9 +38,9 @@ func (d *leaderDuties) advanceTime(ctx context.Context) error {
 	return d.n.state.Run(ctx, meta.Tick{})
 }
 
-// condemn marks dead content for erasure on all nodes after the deletion grace period. Dead content has
-// no live reference, or was taken down. Each command names at most condemnBatch CIDs. The content is
-// selected by this node's running time. The FSM checks it again, using the running time in the log entry.
+// condemn marks content for erasure on all nodes, in batches of condemnBatch CIDs. It selects content that has been
+// unreferenced or taken down for the whole deletion grace period. The selection uses this node's estimate of the
+// cluster's clock, so the FSM checks each CID again against the timestamp of the log entry.
 func (d *leaderDuties) condemn(ctx context.Context) error {
 	for {
 		cids, err := d.n.fsm.CondemnDue(d.n.running(), condemnBatch)
@@ -75,9 +75,9 @@ func (d *leaderDuties) forget(ctx context.Context) error {
 	}
 }
 
-// runCollect erases copies that this node need not keep, until ctx ends. It first waits until the
-// node has applied all committed log entries. The wait is needed after a crash, when the metadata
-// may be older than what this node has already reported to others about its copies.
+// runCollect garbage-collects the blobs on this node until ctx ends. It first waits until the node has applied
+// all committed log entries. After a crash, the local metadata may be older than it was when the node last
+// confirmed storing a blob, and must not be used to erase that blob.
 func (n *Node) runCollect(ctx context.Context) {
 	for n.catchUp(ctx) != nil {
 		select {
@@ -89,8 +89,8 @@ func (n *Node) runCollect(ctx context.Context) {
 	n.replicas.RunCollect(ctx)
 }
 
-// standings returns the facts that decide whether this node's copies may be erased.
-// If nodes disagree about the state it returns an error, so nothing is erased.
+// standings returns, for each CID, the metadata that decides whether this node may erase its copy.
+// If the nodes' replicated states have diverged, it returns an error, so that nothing is erased.
 func (n *Node) standings(cids []storage.CID) ([]storage.Standing, error) {
 	if n.proposer.Frozen() {
 		return nil, storage.E("node.standings", storage.KindUnavailable, propose.ErrDiverged)

@@ -39,7 +39,7 @@ type Config struct {
 	DataDir string
 	Name    string // kept through restarts; "": the host's name and the RPC port
 	Zone    string // failure domain; copies go to different ones if there are enough
-	// Capacity is the node's share of the content, relative to other nodes; 0: 100.
+	// Capacity is a weight that sets how much content this node stores relative to other nodes. 0 means 100.
 	Capacity uint64
 
 	HTTP          string // public API
@@ -92,9 +92,9 @@ type Config struct {
 	Network Network
 	Raft    cluster.Tuning
 	Clock   func() time.Time // wall clock for entries, expiry and other nodes; timers do not use it
-	// NoLibraryMetrics leaves out the metrics of the Raft and memberlist libraries. The
-	// libraries count for the whole process, so several simulated nodes would share
-	// these metrics, and simulated time would mix with real time.
+	// NoLibraryMetrics leaves out the metrics of the Raft and memberlist libraries. Those metrics are
+	// global to the process, so the nodes of a simulated cluster would share them, and samples from
+	// simulated and real clocks would mix.
 	NoLibraryMetrics bool
 	Level            *meta.Level   // the highest feature level that the node supports; nil: the highest of this version
 	RebuildKeep      time.Duration // how long a replaced database is kept; 0: 16 minutes, longer than an owner's confirmation of a copy is valid
@@ -192,8 +192,8 @@ func (c Config) validate() error {
 	return nil
 }
 
-// domainFault returns the requirement that S3Domain violates, or "" if it is valid. Uploaded pages run
-// scripts on that domain. So it must not include the host of ringbin's own site, with its logins and forms.
+// domainFault returns the requirement that S3Domain violates, or "" if it is valid. ringbin's own site, with its
+// logins and forms, must not be on S3Domain or a subdomain of it, because uploaded pages run scripts there.
 func (c Config) domainFault() string {
 	switch {
 	case c.S3Domain == "":
@@ -270,7 +270,7 @@ func isMail(text string) bool {
 	return err == nil && a.Address == text
 }
 
-// domainMax is the length of the longest domain.
+// domainMax is the maximum length of a domain name in bytes.
 const domainMax = 253
 
 // isDomain reports whether text is a lower-case domain name, and not an IP address.

@@ -21,7 +21,7 @@ import (
 // never forwarded a second time. A command keeps its request id, so it takes effect only
 // once even if the leader receives it twice.
 
-// Times and limits of a detour.
+// Timeouts and limits for reaching the leader through another member when a direct connection fails.
 const (
 	leaderPatience = 500 * time.Millisecond // after this long without a reply, a Term request probes the leader
 	termWithin     = 300 * time.Millisecond // timeout of that request
@@ -52,8 +52,8 @@ type detour struct {
 	cutOff atomic.Bool // others follow a leader with which this node has no contact
 }
 
-// dialFailed records that a dial to the leader failed. It reports whether the leader's last message, at the
-// time `heard`, came more than `margin` after the first failure. The leader is then alive but unreachable.
+// dialFailed records a failed dial to the leader, and reports whether the leader is alive although it can't be dialed.
+// That is so if its last message (received at `heard`) came more than `margin` after the dials began to fail.
 func (d *detour) dialFailed(heard time.Time, margin time.Duration) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,8 +104,8 @@ func toLeader[A any](
 	return a, err
 }
 
-// callLeader sends a request to the leader. The error wraps errOneWay if the leader
-// is alive but does not answer.
+// callLeader sends a request directly to the leader. The error wraps errOneWay if this node still
+// receives the leader's messages, but its own requests do not get through.
 func callLeader[A any](
 	ctx context.Context, d *detour, raft *cluster.Raft, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (A, error) {
@@ -146,8 +146,8 @@ func (d *detour) answersTerm(ctx context.Context, id storage.NodeID) bool {
 	return err == nil
 }
 
-// throughOthers asks other members to forward a request. Members that run an older
-// version, or do not follow the leader, refuse.
+// throughOthers asks other members to forward a request to the leader. A member refuses if it runs an
+// older version or is not following the leader.
 func throughOthers[A any](
 	ctx context.Context, d *detour, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (a A, err error) {

@@ -40,8 +40,8 @@ type discovery struct {
 	since atomic.Int64 // when this process began to take part in consensus, in Unix milliseconds; 0: not yet
 
 	mu sync.Mutex // protects the fields below
-	// original is the address of another process with this node's id that started
-	// first.
+	// original is the address of another process that uses this node's id and started before this one.
+	// It is "" if none was found.
 	original   string
 	joinLogged time.Time // when this node last logged a warning about --join
 	// clusters maps --join addresses to the id of the cluster that answered last;
@@ -84,8 +84,8 @@ func (n *Node) hello(ctx context.Context, addr string, q cluster.HelloRequest) (
 	return reply, nil
 }
 
-// learn records which node answered at an address. It stops this node if another
-// process with its id was there first.
+// learn records which node answered at an address. If that is another process with this node's id, and
+// it started before this one, learn stops this node.
 func (n *Node) learn(addr string, r cluster.HelloReply) {
 	d := n.discovery
 	if r.Self.ID == n.self() {
@@ -121,8 +121,8 @@ func (n *Node) learn(addr string, r cluster.HelloReply) {
 	}
 }
 
-// completeHello records the address of a HelloRequest's sender. It adds the identity of this
-// process and the known live members to the reply.
+// completeHello finishes the reply to a node that has introduced itself. It adds the identity of this
+// process and the members that seem alive. It also records the sender's address.
 func (n *Node) completeHello(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
 	reply.Run = n.discovery.run()
 	reply.Alive = n.aliveMembers()
@@ -155,8 +155,7 @@ func (n *Node) askAddresses(ctx context.Context, addrs []string) {
 	wg.Wait()
 }
 
-// askDuplicates asks the addresses at which a second process may run with this
-// node's id.
+// askDuplicates probes the addresses at which another process is suspected of using this node's id.
 func (n *Node) askDuplicates(ctx context.Context) {
 	if addrs := n.discovery.takeDuplicates(); len(addrs) > 0 {
 		n.askAddresses(ctx, addrs)
@@ -244,18 +243,16 @@ func (n *Node) joinLine() string {
 	return strings.Join(slices.Compact(addrs), ",")
 }
 
-// checkJoinLine records in node.json whether this node may serve with its --join
-// line.
+// checkJoinLine decides whether this node may serve with its current list of --join addresses (its
+// join line), and records the decision in node.json.
 //
-// Suppose that a node ran alone for a trial, or has the directory of another
-// cluster, and is then given the addresses of a cluster. It must not become ready,
-// or clients would write to two clusters. But a node that already serves must not
-// stop because another machine was wiped, or because of an upgrade.
+// A node may already belong to one cluster, for example after a trial run alone, and then be given
+// the addresses of another. It must not become ready, or clients would write to two clusters. But a
+// node that already serves must not stop because another machine was wiped, or because of an upgrade.
 //
-// So node.json keeps the accepted line. This is the line with which the node became
-// a member, or with which it last found another member of its cluster. Older
-// versions ignored --join and recorded nothing; the first line after an upgrade
-// counts as accepted.
+// To distinguish these cases, node.json stores the last accepted list, and only a changed list can make
+// the node unready. A list is accepted when the node becomes a member with it, or finds a member of its
+// own cluster through it. Older versions stored no list, so the first one after an upgrade is accepted.
 func (n *Node) checkJoinLine(ctx context.Context) {
 	id, line := n.dir.Identity(), n.joinLine()
 	if id.Cluster == "" {
@@ -293,16 +290,17 @@ func (n *Node) saveJoinLine(change func(*datadir.Identity)) {
 	}
 }
 
-// wrongCluster returns a health reason when --join addresses belong to another
-// cluster, and whether it makes this node unready. An address that does not answer
-// changes nothing.
+// wrongCluster returns a health problem if --join addresses belong to another cluster. It also reports
+// whether the problem makes this node unready. For an address that has stopped answering, the last
+// answer counts.
 func (n *Node) wrongCluster() (reason health.Reason, unready bool) {
 	id, line := n.dir.Identity(), n.joinLine()
 	if id.Cluster == "" || id.Join == nil || line == "" {
 		return health.Reason{}, false
 	}
 	same, foreign := n.discovery.clustersInJoin(n.clusterID())
-	// A node without a cluster at a --join address was probably wiped to join this cluster.
+	// The node is unready if its --join list has changed and leads, or last led, only to other clusters. The old result
+	// stops counting once a node without a cluster answers, because that node was probably wiped to join this cluster.
 	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !n.discovery.hasBlank())
 	switch {
 	case unready && len(foreign) == 0:
@@ -326,23 +324,23 @@ func (d *discovery) recordCluster(addr, clusterID string) {
 	d.clusters[addr] = clusterID
 }
 
-// forget removes an address, because it is this node's own.
+// forget deletes the cluster id recorded for an address. It is called when the address turns out to be this node's own.
 func (d *discovery) forget(addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.clusters, addr)
 }
 
-// keep removes the addresses for which inJoin returns false. A name in --join may resolve to other
-// addresses than before.
+// keep deletes the recorded cluster ids of all addresses for which inJoin returns false. Addresses become
+// obsolete when a host name in --join no longer resolves to them.
 func (d *discovery) keep(inJoin func(addr string) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.clusters, func(addr, _ string) bool { return !inJoin(addr) })
 }
 
-// next returns the --join address to try after m.Via. It cycles through the addresses at which
-// members of m's cluster have answered.
+// next returns the address to try after a join attempt through the address m.Via. It cycles through the
+// --join addresses at which members of the same cluster have answered.
 func (d *discovery) next(m cluster.JoinTarget) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -396,7 +394,7 @@ func (d *discovery) addDuplicate(addr string) {
 	}
 }
 
-// hasDuplicates reports whether takeDuplicates would return an address.
+// hasDuplicates reports whether there is an address at which another process may be using this node's id.
 func (d *discovery) hasDuplicates() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Times and limits of the events that the leader posts to targets.
+// Intervals and limits for posting S3 bucket events to webhooks (targets).
 const (
 	eventsEvery     = time.Second        // polling interval for events while the metadata does not change
 	eventsBatch     = 100                // events posted before they are removed; a new leader may post this many again
@@ -22,8 +22,8 @@ const (
 	eventPauseMax   = 5 * time.Minute
 )
 
-// eventPoster posts the events of buckets to their targets, on the leader. Each target has a goroutine of its own while
-// events wait for it, so that a slow one delays no other.
+// eventPoster runs on the leader and posts S3 bucket events to webhooks (targets). Each target with pending
+// events has its own goroutine, so that a slow target does not delay the others.
 type eventPoster struct {
 	n      *Node
 	raft   *cluster.Raft
@@ -127,7 +127,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 	}
 }
 
-// postAll posts events one by one, and then removes those that the target has accepted.
+// postAll posts events to a webhook one by one, and then removes the accepted ones from the webhook's queue.
 func (p *eventPoster) postAll(ctx context.Context, t meta.EventTarget, waiting []meta.Event) error {
 	token, err := p.n.eventToken(t)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // EventTarget is an address to which the cluster posts events of buckets.
 type EventTarget = meta.EventTarget
 
-// eventTokenMax is the longest token of a target in bytes.
+// eventTokenMax is the maximum length in bytes of a webhook's authorization token.
 const eventTokenMax = 512
 
 // SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their
@@ -79,7 +79,7 @@ func (n *Node) eventToken(t EventTarget) (string, error) {
 	return string(token), err
 }
 
-// staleEventTokens finds targets whose tokens are encrypted with an old key.
+// staleEventTokens finds the webhooks whose authorization tokens are encrypted with an old key.
 func (n *Node) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
 	all, err := n.fsm.EventTargets()
 	for _, t := range all {

@@ -22,7 +22,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Times of the health check.
+// Interval and timeout of the periodic health check.
 const (
 	lookEvery   = 5 * time.Second
 	lookTimeout = 2 * time.Second
@@ -68,8 +68,8 @@ func (h *healthWatch) look(ctx context.Context) {
 		if a.Err == nil {
 			statuses[a.ID] = a.Value
 			if a.Value.Removed {
-				// One answer is enough: ids are not reused, and no removal is undone (invariant
-				// I15). This node was down when it was removed.
+				// This node was removed from the cluster while it was down. One member's report is enough to stop
+				// it, because node ids are not reused and a removal is never undone (invariant I15).
 				n.endRemoved()
 			}
 		}
@@ -100,7 +100,8 @@ func (h *healthWatch) look(ctx context.Context) {
 	}
 }
 
-// updateReadiness derives this node's clock skew from the members' statuses, and whether too few have free space.
+// updateReadiness updates two inputs of this node's readiness from the members' statuses: its clock skew,
+// and whether too few members have free space for a write quorum.
 func (h *healthWatch) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	skew := health.MedianSkew(statuses)
 	if skew <= clock.SkewMax && skew >= -clock.SkewMax {
@@ -220,8 +221,8 @@ func (h *healthWatch) reportedReasons(statuses map[storage.NodeID]peer.Status, s
 	return reasons
 }
 
-// noTolerance returns 1 if losing one more voter would stop all writes, in a
-// cluster that is large enough to tolerate a loss.
+// noTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
+// lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
 func (h *healthWatch) noTolerance(statuses map[storage.NodeID]peer.Status) int64 {
 	voters, alive := h.n.votersThatAnswer(statuses)
 	return int64(count(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
@@ -254,7 +255,7 @@ func (h *healthWatch) now() health.Health {
 	return out
 }
 
-// last returns what the last check has found: the members that answered, and the reasons.
+// last returns the statuses of the members that answered the last health check, and the current health problems.
 func (h *healthWatch) last() (map[storage.NodeID]peer.Status, []health.Reason) {
 	reasons := h.now().Reasons
 	h.mu.Lock()

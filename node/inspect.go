@@ -70,8 +70,8 @@ func (n *Node) Settled() bool { return n.replicas.Status().Settled() }
 // Replication returns how many copies this node still has to fetch or repair.
 func (n *Node) Replication() replica.Status { return n.replicas.Status() }
 
-// Placed reports whether the current ring consists of exactly the cluster's members, this node
-// included, and no ring change is under way.
+// Placed reports whether the hash ring contains exactly the cluster's members, this node included,
+// and no rebalancing is in progress or was left unfinished.
 func (n *Node) Placed() bool {
 	cur, next := n.fsm.Ring()
 	book := n.fsm.Nodes()
@@ -96,7 +96,7 @@ func (n *Node) Catalogued(after *storage.CID, limit int) ([]storage.CID, error) 
 // milliseconds.
 func (n *Node) Now() int64 { return n.fsm.Now() }
 
-// Times returns the cluster's times in the newest log entry that this node has applied.
+// Times returns the readings of the cluster's clocks as of the newest log entry that this node has applied.
 func (n *Node) Times() clock.Times { return n.fsm.Times() }
 
 // GossipAlive reports whether gossip considers a node alive, which can be wrong.
@@ -111,11 +111,11 @@ func (n *Node) Held(after *storage.CID, limit int) ([]storage.BlobInfo, error) {
 // StoreStats returns the number and the size of the blobs in this node's store.
 func (n *Node) StoreStats() storage.StoreStats { return n.store.Stats() }
 
-// Standings returns the facts that decide whether copies on this node may be
-// erased. The CIDs must be sorted.
+// Standings returns, for each CID, the metadata that decides whether this node may erase its copy.
+// The CIDs must be sorted.
 func (n *Node) Standings(cids []storage.CID) ([]storage.Standing, error) { return n.standings(cids) }
 
-// Erased returns how many copies and bytes this node has erased since it started, for the reason in the argument `f`.
+// Erased returns how many blobs and bytes this node has erased for the given reason since it started.
 func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {
 	e := n.replicas.Erased(f)
 	return e.Blobs, e.Bytes
@@ -132,8 +132,8 @@ func (n *Node) Collect(ctx context.Context) error {
 // Holdings counts the blob copies on a node, grouped by the reason why the node stores them.
 type Holdings = garbage.Holdings
 
-// Holdings checks all copies on this node for garbage. After a long enough time without
-// changes, all copies are live or within the deletion grace period.
+// Holdings counts the blobs on this node, grouped by the reason why they are still stored. Once the cluster
+// has been idle for long enough, every blob should be in use or within the deletion grace period.
 func (n *Node) Holdings(ctx context.Context) (Holdings, error) {
 	return garbage.Count(ctx, n.self(), n.store, n.fsm)
 }

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Limits and times of the leader's duties.
+// Intervals and limits of the background tasks that only the leader runs.
 const (
 	leaderDutiesEvery = time.Second     // the duties run this often even if nothing has changed in the metadata, for example to remove expired records
 	sweepEvery        = 5 * time.Second // between two removals of expired records; a tenth of the deletion grace period if that is less
@@ -129,8 +129,8 @@ func (d *leaderDuties) warn(msg string, err error) {
 	}
 }
 
-// tick commits the Tick, the first command of this term, unless that was done before. It
-// reports whether the Tick is committed.
+// tick commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
+// It reports whether the command is committed.
 func (d *leaderDuties) tick(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
 	d.mu.Lock()
@@ -150,8 +150,8 @@ func (d *leaderDuties) tick(ctx context.Context, raft *cluster.Raft) bool {
 	return true
 }
 
-// proposeRing proposes a new ring when the cluster's members differ from the members in
-// the current ring. It waits until a ring change under way is done.
+// proposeRing proposes a new hash ring when the cluster's members differ from those in the current
+// ring. It proposes none while an earlier ring change is still in progress.
 func (d *leaderDuties) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	cur, next := d.n.fsm.Ring()
 	book := d.n.fsm.Nodes()
@@ -163,8 +163,8 @@ func (d *leaderDuties) proposeRing(ctx context.Context, raft *cluster.Raft) erro
 			d.logger.Warn("ring change given up: one of its nodes leaves or stays, is no member any more, or came up blank", "version", next.Version)
 			return d.n.state.Run(ctx, meta.AbortRing{Version: next.Version})
 		case change.Left == 0:
-			// No partition moves, so no new owner will report that it has its copies. The leader
-			// completes the change instead.
+			// A ring change normally completes when nodes report that they have fetched their new partitions.
+			// Here no partition has to move, so the leader sends that report itself.
 			self, _ := d.n.fsm.Node(d.n.self())
 			return d.n.state.Run(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
 		}
@@ -184,8 +184,8 @@ func (d *leaderDuties) proposeRing(ctx context.Context, raft *cluster.Raft) erro
 		return nil
 	}
 	copies := min(d.n.fsm.Settings().Copies, able)
-	// A mixed ring is left over from a ring change that was dropped half-way. It
-	// has all copies, but some of them on the wrong nodes.
+	// Keep the current ring if it still fits, unless an aborted rebalancing has left it half-changed
+	// (Mixed). Such a ring has all copies, but some of them on the wrong nodes.
 	if cur != nil && cur.R == copies && sameRing(cur.Nodes, nodes) && !change.Mixed {
 		return nil
 	}
@@ -222,9 +222,9 @@ func (d *leaderDuties) ringMembers(book []meta.Node) []storage.RingNode {
 	return nodes
 }
 
-// addVoters promotes members that have caught up to voters, until there are enough voters. It does
-// not count members that are leaving, nor the member in the argument `going`, which is about to be
-// removed. So new voters take their place before they are gone. It never demotes a voter.
+// addVoters promotes up-to-date non-voters until the cluster has enough voters. The count excludes members
+// that are leaving, and the member `going`, which is about to be removed. So their replacements are
+// promoted before they are gone. addVoters never demotes a voter.
 func (d *leaderDuties) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
 	d.votes.Lock()
 	defer d.votes.Unlock()
@@ -293,15 +293,15 @@ func (d *leaderDuties) dropReports(ctx context.Context) error {
 	return d.n.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
 }
 
-// fitsRing reports whether the pending ring `next` is still valid for the current members `now`. A
-// ring that names a removed node could never be completed. A ring that gives partitions to a
-// leaving node would copy content there in vain.
+// fitsRing reports whether the pending hash ring `next` is still valid for the current members `now`. It is
+// not if it includes a removed node, because the rebalancing could never finish. Nor is it valid if it
+// assigns data to a node that is leaving, because copying content there would be wasted.
 func fitsRing(next *storage.Ring, now []storage.RingNode) bool {
 	for _, rn := range next.Nodes {
 		i := slices.IndexFunc(now, func(m storage.RingNode) bool { return m.ID == rn.ID })
 		switch {
 		case i < 0 && rn.Capacity == 0:
-			// The node was draining and has left since.
+			// This node has left, but the ring assigns it no data, so the ring is still valid.
 		case i < 0, now[i].Incarnation != rn.Incarnation, (now[i].Capacity == 0) != (rn.Capacity == 0):
 			return false
 		}
@@ -309,14 +309,14 @@ func fitsRing(next *storage.Ring, now []storage.RingNode) bool {
 	return true
 }
 
-// haveAll reports whether the address book has all servers of Raft's configuration.
+// haveAll reports whether every server in Raft's configuration is in book, the replicated list of members.
 func haveAll(book []meta.Node, servers []cluster.Server) bool {
 	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
 		return !slices.ContainsFunc(book, func(m meta.Node) bool { return m.ID == sv.ID })
 	})
 }
 
-// sameRing reports whether `ring` and `now` have exactly the same members, with the same capacities.
+// sameRing reports whether two lists of hash ring members have the same nodes, with the same capacities.
 func sameRing(ring, now []storage.RingNode) bool {
 	return len(ring) == len(now) && !slices.ContainsFunc(now, func(m storage.RingNode) bool { return !slices.Contains(ring, m) })
 }

@@ -17,7 +17,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Times of leaving and removal.
+// Timeouts for leaving the cluster. askWithin is the timeout of a request to another member.
 const (
 	askWithin = time.Second
 	// outsideAfter is how long a node has no contact with a leader before it asks
@@ -36,9 +36,9 @@ type Leaving struct {
 	Warnings []string `json:"warnings"` // what the cluster loses with the member
 }
 
-// Leave drains a member. The member gets no partitions in the next ring, hands over
-// its copies, its vote and its leadership, and then stops. Leave returns once the
-// request is replicated. The rest continues under any leader and after restarts.
+// Leave starts the graceful removal of a member. The member's content moves to other nodes, it gives up
+// its vote and its leadership, and then it stops. Leave returns once the request is replicated. The
+// removal then continues in the background, even across leader changes and restarts.
 //
 // Without `force`, Leave returns KindConflict if content would have fewer copies than now, or if
 // the cluster could no longer tolerate the loss of a voter.
@@ -62,8 +62,8 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
 }
 
-// leaveConsequences returns what the cluster loses with a member: warnings, and
-// grave consequences that need force.
+// leaveConsequences describes the redundancy that the cluster would lose if a member left. If `grave` is
+// not empty, the member may leave only with --force.
 func (n *Node) leaveConsequences(id storage.NodeID) (warnings, grave []string) {
 	raft, _ := n.raft()
 	draining := n.fsm.Draining()
@@ -102,9 +102,9 @@ func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.
 	return s.n.state.Run(ctx, meta.DrainNode{ID: id})
 }
 
-// HoldMoves pauses or resumes the moving of content between nodes. If `hold` is true, it aborts the
-// current ring change. No new ring change begins until the operator calls HoldMoves with false, or
-// the members change. Partitions that were handed over stay with their new owners.
+// HoldMoves pauses or resumes the rebalancing of content between nodes. If `hold` is true, it aborts the
+// rebalancing in progress; data that has already moved stays on its new nodes. No new rebalancing begins
+// until the operator calls HoldMoves with false, or the membership changes.
 func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) error {
 	if err := accounts.RequireOperator("node.HoldMoves", c); err != nil {
 		return err
@@ -120,8 +120,8 @@ func (n *Node) voterTarget(members int) int {
 	return layout.VoterTarget(members)
 }
 
-// leaves reports whether a member is on its way out: it drains, or it is dead and
-// being replaced. It gets no vote and no partitions any more.
+// leaves reports whether a member is about to be removed: it was asked to leave, or it is dead and being
+// replaced. Such a member is not promoted to voter and is assigned no data.
 func (n *Node) leaves(id storage.NodeID) bool {
 	if _, draining := n.fsm.Draining()[id]; draining {
 		return true
@@ -146,10 +146,10 @@ func (n *Node) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, er
 	return n.peers.Status(ctx, id)
 }
 
-// removeLeaving removes draining members that are no longer needed. A member is no
-// longer needed when it owns no partitions, is not the leader, and no node waits for its
-// vote or its copies. Every call checks all conditions again, so a new leader continues
-// where the old one stopped.
+// removeLeaving removes the members that were asked to leave, once they are no longer needed. A member is
+// still needed while it owns partitions or is the leader, while other nodes lack copies that it may have, or
+// while its replacement as voter is pending. Every call checks all conditions again, so a new leader
+// continues where the old one stopped.
 func (d *leaderDuties) removeLeaving(ctx context.Context, raft *cluster.Raft) error {
 	draining := d.n.fsm.Draining()
 	cur, next := d.n.fsm.Ring()
@@ -175,9 +175,9 @@ func (d *leaderDuties) removeLeaving(ctx context.Context, raft *cluster.Raft) er
 	return nil
 }
 
-// copiesNotNeeded reports whether every owner holds all copies that the current ring
-// assigns to it, so that no node needs the copies of the leaving member. If force is
-// set, owners that do not answer are skipped.
+// copiesNotNeeded reports whether the cluster can do without the blobs on the leaving member `id`. That
+// is so once every other node has all blobs that the hash ring assigns to it. If force is set, nodes that
+// do not answer are skipped.
 func (d *leaderDuties) copiesNotNeeded(ctx context.Context, cur *storage.Ring, id storage.NodeID, force bool) bool {
 	for _, m := range d.n.fsm.Nodes() {
 		if m.ID == id || cur.CountPartitions(m.ID) == 0 {
@@ -265,9 +265,8 @@ func (n *Node) detectRemoval(ctx context.Context) {
 	}
 }
 
-// knownMembers returns the other members, from the address book and from Raft's
-// configuration. A node that was killed early may not have applied its address book
-// yet.
+// knownMembers returns the other members, from both the replicated member list and Raft's configuration.
+// The member list alone is not enough: it may be empty on a node that was killed soon after joining.
 func (n *Node) knownMembers(raft *cluster.Raft) []storage.NodeID {
 	var ids []storage.NodeID
 	for _, m := range n.fsm.Nodes() {

@@ -15,25 +15,24 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The cluster's feature level ([meta.Level]) determines which features all members
-// support. The functions in this file raise the level, and refuse nodes that do not
-// support it.
+// The cluster's feature level ([meta.Level]) is a version number for the features that all members
+// support. The functions in this file raise the level, and refuse nodes that do not support it.
 //
-// No node may receive a log entry that its program does not know. A member of the first
-// released version halts even at the entry that raises the level. So the leader must not
-// commit that entry while the cluster has such a member:
+// No node may receive a log entry that its program does not understand. The first release does not
+// even understand the entry that raises the level, and halts on it. These rules keep the leader from
+// committing that entry while the cluster has such a member:
 //
-//   - The leader asks every node of the address book and of Raft's configuration. It
+//   - The leader asks every node in the replicated member list and in Raft's configuration. It
 //     continues only when all have answered that they support the level.
 //   - No node can join through this leader between its last check of the member list and
 //     the commit (Node.joinLock).
 //   - The entry belongs to the term in which the members were asked. A deposed leader can't
 //     commit it, and nobody proposes it again.
-//   - Another leader puts a joining node into the address book first. The FSM refuses a raise
-//     that does not name this node. After a raise it refuses the node's record, and without
-//     a record the node gets no place in Raft's configuration.
+//   - A node that joins through another leader must enter the member list before Raft's configuration.
+//     If it enters the list first, the FSM refuses the new level, because the node was not asked.
+//     If the level is raised first, the FSM refuses to add a node that does not support it.
 
-// Times of raising the cluster's feature level.
+// Intervals and timeouts for raising the cluster's feature level.
 const (
 	levelEvery = 5 * time.Second // between two requests to the members
 	upgradeMax = time.Hour       // an upgrade that takes longer shows in the node's health
@@ -50,8 +49,8 @@ func (d *leaderDuties) raiseLevel(ctx context.Context, raft *cluster.Raft) error
 	if n.fsm.Level() >= n.fsm.KnownLevel() {
 		return nil
 	}
-	// The health check already asks the members for their levels. So there is no need to
-	// wait here for a member that is known to be down.
+	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
+	// does not support the next level. Asking such a member again would only block the leader.
 	if !founding && (time.Since(d.levels) < levelEvery || len(n.behind(n.fsm.Level()+1)) > 0) {
 		return nil
 	}
@@ -91,8 +90,8 @@ func (n *Node) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64,
 	return nil
 }
 
-// everyMember returns the ids of all members in the replicated address book, sorted. It
-// returns nil while Raft's configuration has a server that is not in the book.
+// everyMember returns the ids of all nodes in the replicated member list, sorted. It returns nil
+// while Raft's configuration has a server that is not in that list.
 func (n *Node) everyMember(raft *cluster.Raft) []storage.NodeID {
 	book := n.fsm.Nodes()
 	if !haveAll(book, raft.Servers()) {
@@ -106,9 +105,8 @@ func (n *Node) everyMember(raft *cluster.Raft) []storage.NodeID {
 	return ids
 }
 
-// commonLevel asks the members for the highest level that they support, and returns the
-// lowest answer. It returns [meta.LevelReleased], the lowest level, if one does not
-// answer.
+// commonLevel asks the given members for their feature levels, and returns the highest level that all of
+// them support. If a member does not answer, it returns the lowest level, [meta.LevelReleased].
 func (n *Node) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
 	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == n.self() })
 	if len(others) == len(asked) {
@@ -143,8 +141,8 @@ func (n *Node) checkVersion(ctx context.Context, q peer.JoinRequest) error {
 	}
 }
 
-// levelInBook returns the feature level to store in a member's address book entry. Normally that is the argument
-// `knows`, the highest level that the member supports. It is 0 until all members run a version that has this field.
+// levelInBook returns the feature level to store in a member's replicated record. Normally that is `knows`, the highest
+// level that the member supports. It returns 0 while some member may run a version whose records lack this field.
 func (n *Node) levelInBook(knows meta.Level) meta.Level {
 	if n.fsm.Level() >= meta.LevelMembers {
 		return knows
@@ -178,8 +176,8 @@ func (h *healthWatch) upgradeLate() bool {
 	return !h.upgrade.IsZero() && time.Since(h.upgrade) >= upgradeMax
 }
 
-// keepFormat raises the format number in node.json after the cluster's feature level
-// was raised. The first released version then refuses to start on this directory.
+// keepFormat raises the data directory's format number in node.json to match the cluster's feature level.
+// This makes ringbin's first release refuse to open the directory, whose data it could not understand.
 func (n *Node) keepFormat() {
 	format := datadir.FormatOf(n.fsm.Level())
 	if n.dir.Identity().Format >= format {
@@ -190,11 +188,11 @@ func (n *Node) keepFormat() {
 	}
 }
 
-// storeSettings stores the cluster's settings when the metadata has none.
+// storeSettings stores the cluster's settings in the metadata if none are stored yet.
 //
-// A new cluster gets the defaults of this version. An existing cluster, one that has a ring, keeps the settings that it
-// was running with. For that the leader commits an empty patch, which makes every node store its current settings, even
-// a node of an older version. An empty patch can't undo an operator's concurrent change.
+// A new cluster (one without a hash ring) gets this version's defaults. An existing cluster must keep the settings that
+// it was running with. So the leader commits an empty settings update, which makes every node, even an older version,
+// store its current settings. Being empty, the update can't undo an operator's concurrent change.
 func (d *leaderDuties) storeSettings(ctx context.Context, raft *cluster.Raft) error {
 	fsm := d.n.fsm
 	if fsm.SettingsStored() {

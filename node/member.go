@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Times of becoming and staying a member.
+// Intervals and timeouts for joining a cluster, and for a member's periodic tasks.
 const (
 	formEvery     = 500 * time.Millisecond // between two attempts to find founders or a cluster
 	joinEvery     = 2 * time.Second        // between two requests to join
@@ -25,8 +25,8 @@ const (
 // becomeMember makes this node a member, of a new cluster or of the one that it finds.
 // It returns once this node's Raft log contains the membership.
 func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
-	// A node may have stopped after its first log entry and before it was a full
-	// member. It then continues to join.
+	// A node that stopped halfway through joining has Raft state, but no cluster id yet. Such a node
+	// resumes the join.
 	id := n.dir.Identity()
 	joining := raft.HasState() && id.Cluster == "" && len(id.Promise) == 0
 	if raft.HasState() && !joining {
@@ -56,8 +56,8 @@ func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
 	if err := n.keepHints(); err != nil {
 		return err
 	}
-	// Another founder may have asked for this node's vote by now, or have sent it the
-	// first log entries. Those entries contain the same configuration.
+	// Ignore KindConflict: it means that another founding node has already requested this node's vote or
+	// sent it log entries. This node then gets the same configuration by replication.
 	if err := raft.Bootstrap(ids); err != nil && storage.KindOf(err) != storage.KindConflict {
 		return err
 	}
@@ -125,7 +125,7 @@ func (n *Node) askToJoin(ctx context.Context, via string) error {
 	return n.keepHints()
 }
 
-// record returns this node's entry for the replicated address book.
+// record returns this node's entry for the cluster's replicated list of members.
 func (n *Node) record() meta.Node {
 	at := n.advertised()
 	return meta.Node{
@@ -135,9 +135,9 @@ func (n *Node) record() meta.Node {
 	}
 }
 
-// runMember does the duties of every member until ctx ends. It keeps the node's
-// entry in the address book current, saves addresses for the next start, notifies
-// replication of new rings, and detects that the node was removed.
+// runMember runs the background tasks of a member until ctx ends. It keeps this node's entry in the replicated
+// member list current, and saves the peers' addresses for the next start. It also notifies the replicator when
+// the hash ring changes, and detects whether this node was removed.
 func (n *Node) runMember(ctx context.Context) {
 	changes, stop := n.fsm.Watch()
 	defer stop()

@@ -8,8 +8,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// moves connects the replicator to ring changes. It lists the partitions that this node must fetch,
-// and reports through the Raft log which of them this node has fetched completely.
+// moves gives the replicator what it needs for rebalancing after the hash ring has changed. It lists the partitions
+// that this node must fetch, and records in the Raft log which of them this node has fetched completely.
 type moves struct{ n *Node }
 
 func (m moves) PartitionsToFetch() (version uint64, partitions []int, err error) {
@@ -26,8 +26,8 @@ func (m moves) ReportComplete(ctx context.Context, version uint64, partitions []
 	})
 }
 
-// ringDuties notifies the replicator when the current ring or the next ring has a new version. It sends no
-// notification when a single partition is handed over, to avoid repeated scans of all copies.
+// ringDuties notifies the replicator when the current or the next hash ring has a new version. It ignores the
+// progress of single partitions during rebalancing, so that the replicator does not rescan all blobs each time.
 func (n *Node) ringDuties() {
 	cur, next := n.fsm.Ring()
 	if cur != nil && n.reconciledRing.Swap(cur.Version) != cur.Version {
@@ -55,8 +55,8 @@ func (n *Node) moveStatus(statuses map[storage.NodeID]peer.Status) MoveStatus {
 	return m
 }
 
-// confirmOwned confirms with a receipt that this node stores a blob that it owns. If the node has no copy
-// yet, it first fetches one from other nodes. This happens when an upload began before a ring change.
+// confirmOwned returns this node's confirmation (a receipt) that it stores a blob that the hash ring assigns to it.
+// If the blob is missing, because the ring changed during its upload, confirmOwned first fetches it from other nodes.
 func (n *Node) confirmOwned(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
 	r, held, err := n.owner.Confirm(ctx, cid)
 	if err != nil || held || !n.replicas.Fetch(ctx, cid) {

@@ -19,8 +19,8 @@ import (
 
 // A member's name comes from the operator (--name). Otherwise the node generates it
 // from the host's name and the RPC port. Machines made from one image have the same
-// host name, so a generated name can be taken. It then gets a number, as in
-// HOST-8081-2. The address book keeps the name through restarts.
+// host name, so a generated name may already be in use. The node then appends a number, as in
+// HOST-8081-2. The name is stored in the replicated member list, so it survives restarts.
 
 // wantedName returns the node name that the operator configured, or else the default name
 // without the numeric suffix that makes it unique.
@@ -40,8 +40,8 @@ func (n *Node) nodeName() string {
 
 func (n *Node) setName(name string) { n.name.Store(&name) }
 
-// settleName renames this node if its generated name collides with another member's. If two
-// members have the same name in the address book, the one with the smaller id keeps it.
+// settleName renames this node if its generated name collides with another member's. If both members
+// are already registered under that name, the one with the smaller id keeps it.
 func (n *Node) settleName() {
 	replaced := n.fsm.Replaced()
 	others := slices.DeleteFunc(without(n.fsm.Nodes(), n.self()), func(m meta.Node) bool {
@@ -109,9 +109,9 @@ func isNumbered(name, base string) bool {
 	return err == nil && i >= 2 && number == "-"+strconv.Itoa(i)
 }
 
-// isUnnamed reports whether a member's name looks generated: HOST-PORT with the port of its RPC address, with
-// or without a numeric suffix. The address book does not record who chose a name, so an operator's name of
-// that form also counts as generated. Such a member is replaced only when an operator asks for it.
+// isUnnamed reports whether a member's name has the form of a default name: HOST-PORT with the member's RPC port, and
+// perhaps a numeric suffix. An operator's name of that form counts too, because the metadata does not record who chose
+// a name. A new node with the same name does not replace such a member unless an operator asks for it.
 func isUnnamed(m meta.Node) bool {
 	_, port, err := net.SplitHostPort(m.RPC)
 	if err != nil {
@@ -121,7 +121,7 @@ func isUnnamed(m meta.Node) bool {
 	return i > 0 && isNumbered(m.Name, m.Name[:i]+"-"+port)
 }
 
-// without returns the address book without one member.
+// without returns a copy of the member list `book` that omits the member with the given id.
 func without(book []meta.Node, id storage.NodeID) []meta.Node {
 	return slices.DeleteFunc(slices.Clone(book), func(m meta.Node) bool { return m.ID == id })
 }
@@ -131,7 +131,7 @@ func membersNamed(book []meta.Node, name string) []meta.Node {
 	return slices.DeleteFunc(slices.Clone(book), func(m meta.Node) bool { return m.Name != name })
 }
 
-// Codes of refusals that concern members' names.
+// Error codes for looking up a member by its name.
 const (
 	codeNoMember      = "no_such_member"
 	codeNameAmbiguous = "name_ambiguous"

@@ -181,8 +181,8 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		return err
 	}
 	n.openClient()
-	// Probe the other nodes while the disks are opened. Each can take up to a second, if nodes are
-	// down or this node is large.
+	// Probe the other nodes concurrently with opening the databases. Either step can take up to a second: the
+	// probe if nodes are down, and the opening if this node has much data.
 	looking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	looked := make(chan struct{})
@@ -278,7 +278,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	return nil
 }
 
-// openClient prepares the calls to other nodes, at the addresses of the last run.
+// openClient creates the RPC client, and loads the peers' addresses that the previous run saved.
 func (n *Node) openClient() {
 	n.peers = peer.NewClient(peer.ClientOptions{Dial: n.dialPeer, DialAddr: n.dialAddr, Logger: n.logger})
 	for id, addr := range n.dir.Identity().Peers {
@@ -320,7 +320,7 @@ func (n *Node) openPeers() {
 	})
 }
 
-// openService creates the service, and then starts to answer other nodes.
+// openService creates the Service that the HTTP APIs call, and then starts serving RPCs from other nodes.
 func (n *Node) openService(places *counts.Countries) error {
 	bodies, err := spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
 	if err != nil {
@@ -506,7 +506,7 @@ func (n *Node) close(ctx context.Context) error {
 	if n.health != nil {
 		n.health.shutdown.Store(true)
 	}
-	// 2. HTTP first: clients notice early, and no new commands are proposed.
+	// 2. Stop the public HTTP server first, so that clients notice early and no new commands are proposed.
 	errs = append(errs, shutdownHTTP(ctx, n.public))
 	// 3. Flush the in-memory usage counters while the Raft log still accepts writes.
 	if n.member.Load() && ctx.Err() == nil {
@@ -528,14 +528,14 @@ func (n *Node) close(ctx context.Context) error {
 	if g := n.gossipNow.Load(); g != nil {
 		errs = append(errs, g.Close())
 	}
-	// 6. Requests of peers: confirmations of stored copies and batches of commands that
-	// are under way may still finish.
+	// 6. Stop serving other nodes. Their RPCs in progress, such as confirming a stored blob or proposing
+	// commands, get a short time to finish.
 	if n.server != nil {
 		draining, cancel := context.WithTimeout(ctx, peerDrain)
 		_ = n.server.Shutdown(draining) // the close below cuts what did not finish in time
 		cancel()
 	}
-	// 7. Raft, then the listener that it reads from.
+	// 7. Close Raft, and only then the listener from which it accepts connections.
 	if haveRaft {
 		errs = append(errs, raft.Close())
 	}
@@ -568,14 +568,14 @@ func (n *Node) close(ctx context.Context) error {
 		n.service.Requests.Close()
 	}
 	errs = append(errs, n.listeners.Close())
-	// 10. The lock: from here on another process may use the directory.
+	// 10. Release the lock on the data directory. From here on another process may use the directory.
 	if n.dir != nil {
 		errs = append(errs, n.dir.Close())
 	}
 	return errors.Join(errs...)
 }
 
-// Times of closing.
+// Timeouts for the steps of shutting down a node.
 const (
 	flushTimeout    = time.Second
 	handOverTimeout = 3 * time.Second
@@ -603,7 +603,7 @@ func (n *Node) handOver(ctx context.Context, raft *cluster.Raft, to ...storage.N
 	return raft.TransferLeadership(ctx, to...)
 }
 
-// placement provides replication with the rings, and with the members that seem alive.
+// placement lets the replicator look up the hash rings, and which members seem alive.
 type placement struct{ n *Node }
 
 func (p placement) Rings() (cur, next *storage.Ring) { return p.n.fsm.Ring() }
@@ -641,8 +641,8 @@ func (n *Node) otherMembers() []storage.NodeID {
 	return placement{n}.Order(others)
 }
 
-// holderState returns the facts about this node that it puts into a receipt, in addition to the
-// CID. A receipt is this node's confirmation that it stores a copy.
+// holderState returns the part of this node's state that goes into a receipt, the confirmation
+// that this node stores a blob.
 func (n *Node) holderState() replica.HolderState {
 	v := replica.HolderState{
 		Incarnation: n.dir.Identity().Incarnation, Generation: n.fsm.AppliedIndex(), Time: n.fsm.Times().Running,
@@ -660,8 +660,8 @@ func (n *Node) holderState() replica.HolderState {
 // catalogue lists the CIDs of live stored content, sorted, so that replication can find
 // missing copies.
 func (n *Node) catalogue(after *storage.CID, limit int) ([]storage.CID, error) {
-	// Use the settled date, which ignores recent clock jumps. Content that only a wrong clock has
-	// expired must keep its copies.
+	// Decide expiry by Settled, the cluster's time without recent clock jumps. Content must stay
+	// replicated if it only appears expired because a clock is wrong.
 	blobs, err := n.fsm.Blobs(after, limit, n.fsm.Times().Settled)
 	if err != nil {
 		return nil, err

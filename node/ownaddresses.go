@@ -43,8 +43,8 @@ type ownAddresses struct {
 	local netip.Addr
 }
 
-// answered records which nodes have answered at an address since this process
-// started.
+// answered records who has answered probes of one address since this process started: this process
+// itself, other nodes, or both.
 type answered struct {
 	own, others bool // whether this process has answered; whether another node has
 	wasLocal    bool // the address belonged to this machine then
@@ -141,9 +141,9 @@ func (o *ownAddresses) gossipIP(ctx context.Context, host string, b ports.Addres
 	return o.localIP(b)
 }
 
-// localIP returns an address of this machine. It prefers an address that this machine
-// has on connections with other nodes. The next choices are the address of the last run
-// and the first one of an interface.
+// localIP returns an IP address of this machine. It prefers the local address of a connection with
+// another node, then the address that the previous run used, and then the first address of any
+// network interface.
 func (o *ownAddresses) localIP(b ports.Addresses) string {
 	own := localAddrs()
 	if strings.HasPrefix(b.RPC, "0.0.0.0:") {
@@ -197,7 +197,7 @@ func (o *ownAddresses) recordLocal(end net.Addr) {
 	}
 }
 
-// recordAnswer records whether this process or another node answered at an address.
+// recordAnswer records who answered a probe of addr: this process itself if `own` is true, or else another node.
 func (o *ownAddresses) recordAnswer(addr string, own bool) {
 	local := own && isLocal(addr)
 	o.mu.Lock()
@@ -208,8 +208,7 @@ func (o *ownAddresses) recordAnswer(addr string, own bool) {
 	}
 }
 
-// inJoin reports whether an address is in --join, or one to which an entry
-// resolved.
+// inJoin reports whether addr is listed in --join, or a host name listed there has resolved to it.
 func (o *ownAddresses) inJoin(addr string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

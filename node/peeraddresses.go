@@ -64,15 +64,15 @@ func (n *Node) lookupHost(ctx context.Context, host string) ([]string, error) {
 	return net.DefaultResolver.LookupHost(ctx, host) //nolint:wrapcheck // the name is in the error
 }
 
-// lookupMember resolves a member's host name. It records the addresses as a member's, so that
-// connections from them are served first.
+// lookupMember resolves a member's host name. It adds the results to the known IP addresses of members,
+// whose incoming connections get priority.
 func (n *Node) lookupMember(ctx context.Context, host string) ([]string, error) {
 	ips, err := n.lookupHost(ctx, host)
 	n.identity.Hosts().Add(ips...)
 	return ips, err
 }
 
-// recordCallerLocal records this machine's address on a connection that a peer opened.
+// recordCallerLocal records the local IP address at which the calling peer has reached this machine.
 func (n *Node) recordCallerLocal(ctx context.Context) {
 	end, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
 	if id, known := peer.Caller(ctx); ok && known && id != n.self() {
@@ -122,7 +122,7 @@ func (n *Node) dialAddr(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // gossipPeers returns the other members with their gossip addresses. If a member has answered at a
-// host that differs from its address book entry, the result uses that host.
+// different host than its replicated record names, the result uses the host that answered.
 func (n *Node) gossipPeers() []cluster.GossipPeer {
 	book := n.fsm.Nodes()
 	peers := make([]cluster.GossipPeer, 0, len(book))
@@ -140,8 +140,8 @@ func (n *Node) gossipPeers() []cluster.GossipPeer {
 }
 
 // aliveMembers returns the other members for which this node has learned an address since it
-// started, each with the address that this node would dial. It ignores addresses that are only in
-// the replicated address book, which may be outdated.
+// started, each with the address that this node would dial. It does not use the addresses in the
+// replicated member list, which may be outdated.
 func (n *Node) aliveMembers() []cluster.Candidate {
 	var alive []cluster.Candidate
 	for _, id := range n.otherMembers() {
@@ -153,8 +153,8 @@ func (n *Node) aliveMembers() []cluster.Candidate {
 	return alive[:min(len(alive), discoveryAddrsMax)]
 }
 
-// keepHints saves the addresses of all nodes for the next start. It leaves out removed nodes,
-// because Node.hasPeers would count them as members.
+// keepHints saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
+// because after a restart Node.hasPeers treats every saved node as a member.
 func (n *Node) keepHints() error {
 	peers := n.hints.allSaved()
 	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return n.wasRemoved(id) })
@@ -170,16 +170,16 @@ func (n *Node) keepHints() error {
 // nodesMax is the maximum number of nodes, and of failed addresses, that addressHints stores.
 const nodesMax = 1024
 
-// addressHints are RPC addresses of other nodes from other sources than the replicated address
-// book. They only help to find a node; TLS proves its identity.
+// addressHints holds the RPC addresses of other nodes that this node has learned outside the replicated
+// member list. A wrong address does no harm, because TLS verifies each node's identity.
 type addressHints struct {
 	mu sync.Mutex // protects the fields below
-	// confirmed are addresses at which a node has answered since this one started.
+	// confirmed has the address at which each peer last answered since this process started.
 	confirmed map[storage.NodeID]string
 	// reported are addresses that other nodes have sent since this node started: their
 	// own addresses, or the addresses at which they reach further nodes.
 	reported map[storage.NodeID]string
-	// saved are addresses from the last run, and from the reply to a join request.
+	// saved has the peers' addresses that the previous run stored on disk, or that came in the reply to a join request.
 	saved map[storage.NodeID]string
 	// failed is when a dial to a node at an address last failed.
 	failed map[route]time.Time
@@ -272,8 +272,8 @@ func (h *addressHints) best(id storage.NodeID, addrs []string) (string, bool) {
 	return best, best != ""
 }
 
-// of returns a node's address from each of the three sources, or "" for a source that
-// has none.
+// of returns three addresses of a node: the one at which it last answered, the one that a peer reported,
+// and the one saved from the previous run or from joining. An unknown address is "".
 func (h *addressHints) of(id storage.NodeID) (confirmed, reported, saved string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -77,7 +77,7 @@ func bundleBody(blobs []storage.VerifiedBlob) []byte {
 	return bytes.Join(parts, nil)
 }
 
-// crcsOf returns the value of crcsHeader for a bundle.
+// crcsOf returns the blobs' CRCs, concatenated and base64-encoded, as the value for the HTTP header crcsHeader.
 func crcsOf(blobs []storage.VerifiedBlob) string {
 	crcs := make([]byte, 0, crcBytes*len(blobs))
 	for _, p := range blobs {
@@ -124,9 +124,9 @@ func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 	return reply(w, wire)
 }
 
-// unbundle parses the body of a bundle. It returns the blobs that match their CIDs, and a verdict for each
-// blob of the bundle. For a blob that does not match, the verdict already has the error. Each blob is checked
-// against its CRC in crcs. If crcs runs out, the remaining blobs are hashed instead.
+// unbundle parses a request body that contains several blobs (a bundle). It checks each blob against its CRC in
+// crcs, or against the hash in its CID if crcs has run out. It returns the blobs that pass, and one verdict for
+// every blob in the body. The verdict holds the error if the check failed, and is still empty otherwise.
 func unbundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, error) {
 	const op = "peer.unbundle"
 	var blobs []storage.VerifiedBlob

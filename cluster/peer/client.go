@@ -81,9 +81,9 @@ func (c *Client) CloseIdle() {
 // resolve host names again.
 func (c *Client) CloseIdleByAddr() { c.byAddr.CloseIdleConnections() }
 
-// CloseIdleByID closes the idle connections that were opened by node id. Call it after the given
-// node was removed from the cluster. It closes the connections to all nodes, because net/http can't
-// select one.
+// CloseIdleByID closes the idle connections that were dialed by node id, as opposed to by address. Call it
+// after a node was removed from the cluster. It ignores its argument and closes the connections to all nodes,
+// because net/http can't close only those to one host.
 func (c *Client) CloseIdleByID(storage.NodeID) { c.byID.CloseIdleConnections() }
 
 func address(host, path string) string { return "https://" + host + path }
@@ -210,7 +210,7 @@ func (c *Client) JoinAddr(ctx context.Context, addr string, q JoinRequest) (Join
 	return exchange[JoinReply](ctx, c.byAddr, addr, pathJoin, joinTimeout, q)
 }
 
-// Join forwards another node's request to join to the leader.
+// Join forwards a new node's join request to the leader, whose id is `to`.
 func (c *Client) Join(ctx context.Context, to storage.NodeID, q JoinRequest) (JoinReply, error) {
 	return exchange[JoinReply](ctx, c.byID, string(to), pathJoin, joinTimeout, q)
 }

@@ -62,8 +62,8 @@ type Backend interface {
 	// PutBlob stores a blob that arrives as a framed stream, which contains checksums. The calling
 	// node has hashed the content.
 	PutBlob(ctx context.Context, cid storage.CID, body io.Reader) (storage.Receipt, error)
-	// PutBlobs stores small blobs. The replies are in the order of blobs. It must not use the
-	// blobs' bytes after it has returned.
+	// PutBlobs stores small blobs, and returns one reply for each, in the same order. An implementation
+	// must not keep the blobs' bytes after it has returned.
 	PutBlobs(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply
 	ConfirmBlob(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error)
 	// OpenBlob returns a range of a blob as a framed stream.
@@ -82,7 +82,7 @@ type Backend interface {
 	// RequestLogs queries the node's log of API requests. Package peer does not know the formats of
 	// query and result.
 	RequestLogs(ctx context.Context, query []byte) ([]byte, error)
-	// CountRequests grants requests under a key's per-minute rate limit, until this minute's limit is used up.
+	// CountRequests lets the calling node serve more API requests for a key, up to the key's per-minute rate limit.
 	CountRequests(ctx context.Context, q WindowRequest) (WindowReply, error)
 }
 
@@ -147,9 +147,9 @@ type JoinRequest struct {
 	// Level is the highest cluster feature level that the node's program supports. Older programs
 	// send 0.
 	Level uint64 `cbor:"20,keyasint,omitempty"`
-	// WantedName is the node's real name; the field Name holds a unique placeholder. The reason is
-	// that a leader of an older version removes an unresponsive member with the same Name. Such a
-	// leader ignores WantedName and the fields below.
+	// WantedName is the joining node's real name; the field Name holds a unique placeholder. Older leaders remove
+	// an unresponsive member whose name equals Name, and the placeholder prevents that. They ignore WantedName
+	// and the fields below.
 	WantedName string `cbor:"10,keyasint,omitempty"`
 	NameGiven  bool   `cbor:"11,keyasint,omitempty"` // the operator chose WantedName
 	Replace    string `cbor:"12,keyasint,omitempty"` // name or id of the member whose place the node takes
@@ -211,7 +211,7 @@ type Status struct {
 	// send 0.
 	Level uint64 `cbor:"70,keyasint,omitempty"`
 
-	// Times in Unix milliseconds. 0: none, or not known.
+	// The next two fields are times in Unix milliseconds. They are 0 if there is no such time or it is unknown.
 	CertificateEnds int64 `cbor:"71,keyasint,omitempty"` // when the public port's certificate expires
 	BackupRead      int64 `cbor:"72,keyasint,omitempty"` // when a backup last read all metadata through the node, since its start
 

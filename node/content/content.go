@@ -14,10 +14,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Durations for reads.
+// Durations for serving content: the longest max-age for HTTP caches, and the clock tolerance for expiry.
 const (
 	maxAgeMax    = 31_536_000 * time.Second
-	deadlineZone = 5 * time.Second // content that expired less than this ago by this node's clock may still be live by the replicated clock
+	deadlineZone = 5 * time.Second // for this long after content expires by this node's clock, the replicated clock decides
 )
 
 // Content reads stored content. It is an io.ReadSeeker for http.ServeContent, and must be closed
@@ -39,12 +39,12 @@ type Content struct {
 	end    int64               // offset at which that part ends
 }
 
-// Content finds content by its CID, if it has an unexpired upload. Inline content, whose bytes are
-// in the CID, is found even without a reference. Content that was taken down, or is hidden because
-// of abuse reports, is never found. Content that only pastes refer to is reported as not found. The
-// error in these cases is KindNotFound (content_not_found). It is KindUnavailable (no_leader) if
-// the content is missing from this node's metadata, and the node can't confirm that this metadata
-// is up to date.
+// Content looks up content by its CID. The content must have an unexpired upload, unless it is inline (its bytes
+// are in the CID). Otherwise the error is KindNotFound (content_not_found). Content also returns that error for
+// content that was taken down, is hidden because of abuse reports, or belongs only to pastes.
+//
+// The error is KindUnavailable (no_leader) if the content is missing from this node's metadata, and the
+// node can't confirm that this metadata is up to date.
 func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error) {
 	const op = "node.Content"
 	c := s.Open(ctx, cid, "")
@@ -117,10 +117,10 @@ func (r *inlineReader) Next() ([]byte, error) {
 
 func (r *inlineReader) Close() error { return nil }
 
-// lookUp returns the metadata record of a CID and whether the content is live. If the record is
-// missing, expired or about to expire, lookUp first lets this node catch up with the Raft log and
-// looks again. It never waits for inline content, whose bytes are in the CID. Such content is
-// served without a record, which matters only for its type and for takedowns.
+// lookUp returns the metadata record of a CID and whether the content may be served. If the record is
+// missing, expired or about to expire, lookUp waits for this node to catch up with the Raft log and
+// looks again. It skips that wait for inline content, whose bytes are in the CID. Inline content can be
+// served without a record, which would only add its content type or a takedown.
 func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, live bool, err error) {
 	b, live, err = s.blob(cid, s.state.Now())
 	if err != nil || cid.Inline() {
@@ -135,8 +135,8 @@ func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, liv
 	now := s.state.Now()
 	b, live, err = s.blob(cid, now)
 	if err == nil && !live {
-		// This node's clock may run ahead of the cluster's. Content that has just expired by
-		// this node's clock is still live if the replicated clock says so.
+		// This node's clock may be ahead of the cluster's replicated clock. So content that has only just
+		// expired by this node's clock is still served if it has not expired by the replicated clock.
 		if late, still, lateErr := s.blob(cid, s.state.Applied.Now()); lateErr == nil && still && now-late.Expires < deadlineZone.Milliseconds() {
 			return late, true, nil
 		}
@@ -287,7 +287,7 @@ func (c *Content) Seek(offset int64, whence int) (int64, error) {
 	return offset, nil
 }
 
-// Close closes the copy that is being read.
+// Close closes the underlying blob reader, if one is open.
 func (c *Content) Close() error {
 	if c.reader == nil {
 		return nil
@@ -365,8 +365,7 @@ func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid stora
 	return state.Submit[meta.BlockResult](ctx, s.state, c, meta.BlockContent{CID: cid, Block: block, Reason: reason, Name: name})
 }
 
-// Takedowns lists all takedowns, and the content that was allowed again, oldest
-// first.
+// Takedowns returns a page of the history of takedowns and their reversals, oldest first.
 func (s *Service) Takedowns(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Takedown], error) {
 	if err := accounts.RequireOperator("node.Takedowns", c); err != nil {
 		return state.Page[meta.Takedown]{}, err

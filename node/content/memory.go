@@ -12,8 +12,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Records of bins, schemas and notes are kept in memory while a request handles them.
-// These limits are the memory budget of all requests together.
+// A request keeps the whole body of a JSON document, schema or note (a record) in memory while it runs.
+// These limits bound the memory that all such requests use together.
 const (
 	recordBytesMax  = 512 << 20       // bytes of records in the memory of one node
 	recordBytesEach = 256 << 20       // bytes for one customer: an account or a client address
@@ -21,10 +21,10 @@ const (
 	confirmTimeout  = 2 * time.Second // timeout for owners to confirm that they already have a record
 )
 
-// ReserveRecordMemory reserves room for a record of size bytes in the memory budget. If
-// size is negative, it reserves room for the largest allowed record. The caller must
-// call release when it no longer needs the record. ReserveRecordMemory returns
-// KindUnavailable (overloaded) if no memory becomes free in time.
+// ReserveRecordMemory reserves size bytes of the node's memory budget for a JSON document (a JSONBin
+// record). If size is negative, it reserves the largest allowed record size. The caller must call
+// release when it no longer needs the record. The error is KindUnavailable (overloaded) if no memory
+// becomes free in time.
 func (s *Service) ReserveRecordMemory(ctx context.Context, size int64) (release func(), err error) {
 	return s.ReserveMemory(ctx, "node.ReserveRecordMemory", size, s.state.Settings().JSONBin.RecordMaxBytes)
 }
@@ -40,8 +40,8 @@ func (s *Service) ReserveMemory(ctx context.Context, op string, size, sizeMax in
 	return s.records.Take(ctx, op, size, recordsWait)
 }
 
-// CommitRecord is like [CommitContent], for callers with a JSONBin key. If the key became invalid before
-// the command was applied, it returns the error for an unknown key (see [accounts.Caller.KeyError]).
+// CommitRecord is like [CommitContent], for callers that authenticate with a key of the JSONBin API. If the key became
+// invalid before the command was applied, it returns the error for an unknown key (see [accounts.Caller.KeyError]).
 func CommitRecord[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, content []byte, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {
@@ -76,9 +76,9 @@ func CommitContent[T any](
 	return v, err
 }
 
-// storeRecord stores content on its owners, the nodes that the ring assigns to it. If
-// the owners already have the content, for example when a bin gets the same record
-// again, they only confirm that. This saves sending the bytes.
+// storeRecord stores content on the nodes that the hash ring assigns to it. These nodes may already
+// have the content, for example when a client saves an unchanged document. In that case it only asks
+// them to confirm their copies, and does not send the bytes.
 func (s *Service) storeRecord(ctx context.Context, content []byte) (*Stored, error) {
 	digest := storage.DigestOf(content)
 	kept := &Stored{

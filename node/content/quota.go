@@ -17,13 +17,13 @@ type Claim struct {
 	Account  string       // empty: the content is anonymous
 	Replaces *storage.CID // old content that the same command releases; nil: none
 	Freed    int64        // bytes of other content that the new content replaces
-	// Anonymous content comes from a client without a key. It uses the daily allowance of
-	// the client's address.
+	// Anonymous is set if the client has no API key. The content then counts against the daily upload
+	// limit of the client's IP address.
 	Anonymous bool
 }
 
-// customer returns the client whose daily allowance the content uses, or the zero
-// Customer if it uses none.
+// customer returns the client whose daily upload limit the content counts against. Only anonymous
+// uploads have such a limit; for others it returns the zero Customer.
 func (c Claim) customer(ctx context.Context) share.Customer {
 	if !c.Anonymous {
 		return share.Customer{}
@@ -31,8 +31,8 @@ func (c Claim) customer(ctx context.Context) share.Customer {
 	return share.CustomerOf(ctx)
 }
 
-// of returns c as a meta.Claim for content of `size` bytes. The argument `pending` is the total
-// size of the account's other uploads in progress.
+// of converts c into the metadata's form of a quota check, for new content of `size` bytes. `pending` is the
+// total size of the account's other uploads in progress.
 func (c Claim) of(size, pending int64) meta.Claim {
 	return meta.Claim{
 		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, Stranger: c.Anonymous && c.Account != "",
@@ -68,8 +68,8 @@ func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(
 	return release, nil
 }
 
-// notSent refunds the daily allowance of the client's address after content could not be sent.
-// There is no refund if the client has disconnected, because owner nodes may have the bytes.
+// notSent is called when content could not be sent to the nodes that store it. It credits the bytes back to the
+// client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after all.
 func (s *Service) notSent(ctx context.Context, c Claim, size int64) {
 	if ctx.Err() == nil {
 		s.limits.GiveBackBytes(c.customer(ctx), size)
@@ -115,16 +115,16 @@ func ExplainQuota(err error) error {
 	return &explained
 }
 
-// pendingBytes counts the content that is being sent to its owners through this node,
-// by account. Quota checks include it, so that simultaneous uploads can't exceed a
-// quota together. It has at most one entry for each upload in progress.
+// pendingBytes counts, for each account, the bytes of the uploads in progress on this node. Quota
+// checks include these bytes, so that simultaneous uploads can't exceed a quota together. The map
+// has at most one entry for each upload in progress.
 type pendingBytes struct {
 	mu    sync.Mutex // protects bytes
 	bytes map[string]int64
 }
 
-// add counts an upload until release is called, and returns how many bytes of the
-// account were pending before it. Further calls of release do nothing.
+// add adds size to the account's pending bytes, and returns the previous total. The first call of
+// release subtracts size again; further calls do nothing.
 func (p *pendingBytes) add(account string, size int64) (before int64, release func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

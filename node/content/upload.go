@@ -100,9 +100,9 @@ func (in *Incoming) takePlace(ctx context.Context) error {
 	return nil
 }
 
-// admit checks the length and the size limit. It then looks for the result of an
-// earlier request with the same Idempotency-Key. If there is none, it checks balance
-// and quota. days is 0 if the client sends the retention after the body.
+// admit checks that the declared length matches the size in the CID and is within the size limit. It then
+// looks for the result of an earlier request with the same Idempotency-Key. If there is none, it checks balance
+// and quota. `days` is the retention period, or 0 if the client sends it after the body.
 func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, days int) error {
 	s, size := in.s, cid.Size()
 	if length >= 0 && length != size {
@@ -138,7 +138,7 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	})
 }
 
-// answered reports whether a request with this Idempotency-Key was carried out.
+// answered reports whether a result is already stored for this Idempotency-Key.
 func (s *Service) answered(idem *meta.Idempotency) (bool, error) {
 	if idem == nil {
 		return false, nil
@@ -147,10 +147,10 @@ func (s *Service) answered(idem *meta.Idempotency) (bool, error) {
 	return found, err
 }
 
-// checkDeclared checks balance and quota for a body of unknown CID, if the client declared its
-// size. Content that the account already has may cost less. So an upload is refused only if it is
-// larger than everything the account stores. A request with an Idempotency-Key skips this check,
-// because it may be a retry, which costs nothing.
+// checkDeclared checks balance and quota against the declared size, before the body and its CID are known. The
+// body might be content that the account already has, which may cost less. So the check can fail only if the
+// size exceeds the account's total stored bytes, which rules that out. A request with an Idempotency-Key
+// skips the check, because it may be a retry, which costs nothing.
 func (in *Incoming) checkDeclared(ctx context.Context) error {
 	size := in.u.ContentLength
 	if err := CheckSize("node.Upload", in.s.state.Settings().MaxUploadBytes, size); err != nil {
@@ -293,7 +293,7 @@ func (s *Service) AcquireUpload(ctx context.Context) (release func(), err error)
 	return s.uploads.Take(ctx, "node.Upload", 1, uploadsWait)
 }
 
-// Received is a spooled body with its CID and its first bytes.
+// Received is a request body that was saved to a temporary file, with its CID and its first bytes.
 type Received struct {
 	*spool.File
 
@@ -446,9 +446,9 @@ func (s *Service) readBack(cid storage.CID) bodySource {
 	return func(ctx context.Context) (io.ReadCloser, error) { return s.replicas.Open(ctx, cid, 0, -1) }
 }
 
-// renew asks the owners to confirm again that they have the content, and returns their
-// receipts. If too few still have it, because copies were erased or the ring has
-// changed, it sends the bytes again.
+// renew returns fresh receipts for the content: confirmations from the responsible nodes that they store it.
+// If too few of these nodes have it, because copies were erased or the hash ring has changed, renew
+// sends the bytes again.
 func (s *Service) renew(ctx context.Context, cid storage.CID, again bodySource) ([]storage.Receipt, error) {
 	receipts := s.confirm(ctx, cid)
 	if s.isQuorum(cid, receipts) {
@@ -462,8 +462,8 @@ func (s *Service) renew(ctx context.Context, cid storage.CID, again bodySource) 
 	return receipts, errors.Join(err, body.Close())
 }
 
-// confirm asks all owners in the current and the next ring to confirm again that they
-// store the content.
+// confirm asks each node that should store the content whether it has a copy, and returns the confirmations.
+// While content is being rebalanced, it asks the nodes of both the current and the next hash ring.
 func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receipt {
 	asked := map[storage.NodeID]bool{}
 	var receipts []storage.Receipt
@@ -485,9 +485,9 @@ func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receip
 	return receipts
 }
 
-// keepCopies asks the owner nodes periodically to confirm uploaded content, until stop is called.
-// Otherwise they would erase it after a while, because no record refers to it yet. This is needed
-// for a client that is slow to send the form fields after its content.
+// keepCopies keeps uploaded content from being garbage-collected before a metadata record refers to it. Until
+// stop is called, it periodically asks the nodes that store the content to confirm their copies. This is needed
+// when a client is slow to send the form fields that follow the content.
 func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func()) {
 	if cid.Inline() {
 		return func() {}
@@ -513,8 +513,8 @@ func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func())
 	}
 }
 
-// isQuorum reports whether enough owners have confirmed their copies: a write quorum in
-// the current ring, and also in the next one if there is one.
+// isQuorum reports whether the receipts show that a write quorum of nodes stores the content. While content
+// is being rebalanced, a quorum is needed in both the current and the next hash ring.
 func (s *Service) isQuorum(cid storage.CID, receipts []storage.Receipt) bool {
 	cur, next := s.state.Applied.Ring()
 	for _, ring := range []*storage.Ring{cur, next} {
@@ -580,14 +580,14 @@ func checkDays(op string, days int) error {
 	return nil
 }
 
-// Keep returns a reader for a body that also writes the bytes to this node's disk, so
-// that they can be read twice. The caller closes it.
+// Keep wraps body in a reader that also saves the bytes to this node's disk, so that they can be
+// read a second time. The caller closes the result.
 func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
 	return s.spool.Keep(ctx, body)
 }
 
-// fingerprintOf returns a text that is the same for uploads with the same content and
-// days. It shows whether a client has used an Idempotency-Key for another upload.
+// fingerprintOf returns a string that identifies an upload by its content and its retention in days.
+// Comparing fingerprints detects a client that reuses an Idempotency-Key for a different upload.
 func fingerprintOf(cid storage.CID, days int) string {
 	h := sha256.Sum256([]byte(cid.String()))
 	return fmt.Sprintf("%s %d", hex.EncodeToString(h[:]), days)

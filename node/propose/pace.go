@@ -19,11 +19,10 @@ const (
 	joinMax         = 2 * time.Millisecond  // longest wait of the leader for packs of other nodes
 )
 
-// gatherPause returns how long a node collects commands after it has sent a pack, a batch of
-// commands, to the leader. After a large pack, the pause equals the time that the pack took to
-// commit, up to gatherMax. The next pack is then larger, and its commands wait no longer than if
-// they had just missed a pack. The duration of a failed pack is ignored, since it says nothing
-// about the next one.
+// gatherPause returns how long a node collects new commands after its previous batch (a pack) to the leader has
+// finished. If that batch had several commands, the pause is as long as the batch took to commit, up to gatherMax.
+// This makes the next batch larger, and delays a command no more than waiting behind a batch in flight would.
+// The duration of a failed batch does not lengthen the pause, since it says nothing about the next batch.
 func gatherPause(commands int, took time.Duration, err error) time.Duration {
 	if commands < gatherThreshold || err != nil {
 		return packPause - took
@@ -31,16 +30,16 @@ func gatherPause(commands int, took time.Duration, err error) time.Duration {
 	return max(packPause-took, min(took, gatherMax))
 }
 
-// expectedPacks predicts how many packs (batches of commands, each from one node) the
-// leader can merge into the next log entry. All packs of an entry are answered at the
-// same time, so their nodes send the next ones at nearly the same time too. If the
-// leader did not wait for all of them, the nodes would take turns and need twice as
-// many entries.
+// expectedPacks predicts how many packs (batches of commands, each from one node) the leader should
+// wait for and merge into the next log entry. The nodes whose packs shared an entry get their replies
+// together, so they send their next packs at nearly the same time. If the leader did not wait, the first pack
+// would get an entry of its own and the rest would go into the next, which doubles the number of entries.
 type expectedPacks struct {
 	before, last map[storage.NodeID]bool // nodes whose commands were in the last two entries
 }
 
-// expected returns the number of nodes whose commands were in the last two entries.
+// expected returns how many nodes are likely to send commands for the next log entry: all those that had
+// commands in one of the last two entries.
 func (j *expectedPacks) expected() int {
 	n := len(j.last)
 	for id := range j.before {
@@ -51,7 +50,7 @@ func (j *expectedPacks) expected() int {
 	return n
 }
 
-// merged records which nodes' packs an entry contains.
+// merged records which nodes sent the batches of commands that the leader has merged into the newest log entry.
 func (j *expectedPacks) merged(packs []*queuedPack) {
 	j.before, j.last = j.last, make(map[storage.NodeID]bool, len(packs))
 	for _, r := range packs {
