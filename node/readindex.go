@@ -49,8 +49,8 @@ func (n *Node) catchUp(ctx context.Context) error {
 	}
 }
 
-// catchUpTimeout is long enough for an election, so that a read waits for the new
-// leader instead of failing.
+// catchUpTimeout is how long a read waits for this node to apply all committed log entries. It is long
+// enough for an election, so that the read waits for the new leader instead of failing.
 const catchUpTimeout = 5 * time.Second
 
 // freshWithin returns once this node's metadata is out of date by at most the duration `age`.
@@ -82,8 +82,8 @@ func (n *Node) askReadIndex(ctx context.Context) (uint64, error) {
 }
 
 // readIndexFor answers another node's request for the read index, the index of the newest committed
-// command. The request contains the sender's term, which confirms this node's leadership as a reply
-// to a heartbeat would. If the two nodes are a majority of the voters, the leader asks no others.
+// command. The leader must first have a majority confirm that it still leads. A request with the leader's own
+// term counts as the sender's confirmation. If these two nodes are a majority of the voters, no others are asked.
 func (n *Node) readIndexFor(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
 	voters := raft.Voters()
 	two := slices.Contains(voters, asker) && slices.Contains(voters, n.self()) && len(voters) <= 3
@@ -98,8 +98,9 @@ func (n *Node) readIndexFor(ctx context.Context, raft *cluster.Raft, asker stora
 	})
 }
 
-// confirmReadIndex returns the read index after a majority of the voters has confirmed this node's leadership.
-// It serves the leader's own reads, and requests whose sender does not form a majority with the leader.
+// confirmReadIndex returns the index of the newest committed command, after a majority of the voters has
+// confirmed that this node still leads. It serves the leader's own reads. It also serves another node's
+// request if that node and the leader are not a majority by themselves.
 func (n *Node) confirmReadIndex(ctx context.Context) (uint64, error) {
 	raft, ok := n.raft()
 	if !ok {
@@ -108,9 +109,9 @@ func (n *Node) confirmReadIndex(ctx context.Context) (uint64, error) {
 	return n.readIndex(ctx, raft.ConfirmTerm)
 }
 
-// readIndex returns the index of the newest committed command. It first waits until this node has
-// applied the Tick, the first command of its term as the leader. The function `confirm` checks
-// that no other leader had been elected when the request came.
+// readIndex returns the index of the newest committed command. It must run on the leader, and first waits
+// until the leader has applied the first command of its term (a meta.Tick). The callback `confirm` must
+// check that no other leader had been elected when the request arrived.
 func (n *Node) readIndex(ctx context.Context, confirm func(ctx context.Context, term uint64) error) (uint64, error) {
 	const op = "node.readIndex"
 	raft, ok := n.raft()
@@ -157,12 +158,12 @@ func (n *Node) logFails() bool {
 	return ok && raft.LogFails()
 }
 
-// Times of readiness.
+// Timing of the readiness check that tests whether this node keeps up with the Raft log.
 const (
 	followEvery  = time.Second     // between two checks that this node receives new log entries
 	followWithin = 2 * time.Second // timeout of one check
-	// behindMax is how long a ready node may fail to catch up before it stops being ready.
-	// Load alone does not delay a node that long.
+	// behindMax is how long a node may lag behind the Raft log before it reports that it is not ready.
+	// High load alone does not cause such a long lag.
 	behindMax = 5 * time.Second
 )
 
@@ -215,8 +216,8 @@ func (n *Node) behindFor() time.Duration {
 	return time.Since(*at)
 }
 
-// awaitsVote reports whether this node should become a voter and is not one yet. The node is not ready until it is a
-// voter. Otherwise a rolling restart could stop the next voter while this node's vote is still missing.
+// awaitsVote reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
+// not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
 func (n *Node) awaitsVote(raft *cluster.Raft) bool {
 	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return n.leaves(s.ID) })
 	voters, waits := 0, false

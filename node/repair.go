@@ -17,15 +17,15 @@ const (
 	scrubLatePercent = 25 // how much longer than configured the scrub (a check of all copies) may take
 )
 
-// ErrReopen means that the node can continue after it is closed and opened again. The error on [Node.Failed] wraps it.
+// ErrReopen means that the node has failed, but can continue if the caller closes it and opens it again.
+// The error that [Node.Failed] delivers then wraps ErrReopen.
 var ErrReopen = errors.New("it must start again, with a new database: it then copies what is good, and fetches the rest from other nodes")
 
-// openStore opens the blob store. It moves a damaged database aside and starts
-// without its content, which the node then fetches from its peers.
+// openStore opens the blob store. If the database is corrupt, openStore renames it and starts with an
+// empty one. The node then fetches the content from its peers.
 //
-// First it records a new incarnation, a number that changes when a node loses its
-// copies. This makes the node's earlier receipts, its confirmations of copies, invalid.
-// So no receipt counts for a copy that was lost.
+// Before the rename, openStore increments the node's incarnation number. That invalidates all of the
+// node's earlier confirmations that it stores a blob, so no upload can rely on a lost copy.
 func (n *Node) openStore(fs vfs.FS) (*storage.Store, error) {
 	dir := n.dir.Path(datadir.Blobs)
 	for range setAsideMax {
@@ -86,7 +86,7 @@ func (n *Node) scrubLate() bool {
 	return every > 0 && n.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
 }
 
-// lost returns the CIDs that this node found to be lost.
+// lost returns the CIDs of blobs for which this node's last repair pass found no good copy on any node.
 func (n *Node) lost() []string {
 	var out []string
 	for _, cid := range n.replicas.Lost() {

@@ -118,9 +118,8 @@ func (n *Node) memberToReplace(ctx context.Context, others []meta.Node, q peer.J
 	return m, nil
 }
 
-// mayTakeName returns nil when a new node may replace the members that have its
-// name. Several members have the name when earlier replacements died before they
-// took over.
+// mayTakeName returns nil if a joining node may replace the members in `same`, which all have the name that it
+// asks for. There can be several such members if earlier replacement nodes died before they took over.
 func (n *Node) mayTakeName(ctx context.Context, same []meta.Node) error {
 	const op = "node.Join"
 	name := same[0].Name
@@ -159,8 +158,8 @@ func (n *Node) markReplaced(ctx context.Context, dead meta.Node, successor stora
 	if n.fsm.Replaced()[dead.ID] == successor {
 		return nil
 	}
-	// An earlier attempt may have added the new node to the address book. The metadata
-	// accepts the replacement only if both have the same name.
+	// The metadata accepts a replacement only if the new node has the dead member's name. An earlier
+	// join attempt may have registered the new node under another name, so rename it first.
 	if m, listed := n.fsm.Node(successor); listed && m.Name != dead.Name {
 		m.Name = dead.Name
 		if err := n.state.Run(ctx, meta.PutNode{Node: m}); err != nil {
@@ -234,9 +233,9 @@ func (d *leaderDuties) replace(ctx context.Context, raft *cluster.Raft) error {
 	return nil
 }
 
-// mayReplace reports whether a member that is marked as replaced may be removed. The mark alone is
-// not enough: leaders of older versions set it whenever a new node had the name of an unreachable
-// member. The mark does not record its reason, so each leader checks the conditions itself.
+// mayReplace reports whether the member `old`, which the metadata lists as being replaced, may be removed. That
+// entry alone is not enough: leaders running older versions wrote it whenever a new node had the name of an
+// unreachable member. The entry does not record its reason, so each leader checks the conditions itself.
 func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
 	dead, _ := d.n.fsm.Node(old)
 	d.mu.Lock()
@@ -302,8 +301,8 @@ func (n *Node) takeName(reply peer.JoinReply) {
 	}
 }
 
-// repeatOrder sends Config.Replace to each new leader, until this node has replaced
-// the dead member.
+// repeatOrder resends the operator's --replace request to each new leader, because leaders keep it only in
+// memory. It does nothing once this node has replaced the dead member.
 func (n *Node) repeatOrder(ctx context.Context, leader storage.NodeID, term uint64) {
 	if n.cfg.Replace == "" || n.orderTerm == term || leader == n.self() {
 		return

@@ -35,8 +35,8 @@ func (n *Node) runReseal(ctx context.Context, raft *cluster.Raft) {
 	})
 }
 
-// sealedKind is one kind of secrets: its name in log messages, and the function that finds
-// secrets sealed under old keys.
+// sealedKind describes one kind of encrypted secrets. It has a name for log messages, and a function that
+// finds the secrets that are still encrypted with an old key.
 type sealedKind struct {
 	what string
 	kind cluster.SealInfo
@@ -87,8 +87,8 @@ func (n *Node) resealStale(ctx context.Context, what string, old staleSecrets) e
 	for _, c := range old.again {
 		switch err := n.state.Run(ctx, c); {
 		case err == nil, storage.KindOf(err) == storage.KindNotFound, storage.KindOf(err) == storage.KindConflict:
-			// NotFound: the record was deleted. Conflict: the record was changed, which also
-			// sealed it under the current key.
+			// Neither error needs a retry. NotFound means that the record was deleted. Conflict means that
+			// it was rewritten, and so is already encrypted with the current key.
 		default:
 			return err
 		}
@@ -109,8 +109,8 @@ func (n *Node) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
 	return n.staleKeys(sealer, accounts.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
 }
 
-// staleKeys finds the API keys of one API whose secrets are encrypted with an old encryption key.
-// The function `again` returns the command that stores a re-encrypted secret.
+// staleKeys finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.
+// For each one it calls `again` to build the command that stores the re-encrypted secret.
 func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
 	err = n.state.Applied.SealedKeys(func(k meta.Key) bool {
 		if k.API != api {
@@ -131,7 +131,7 @@ func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.K
 
 var errEnough = errors.New("enough was gathered")
 
-// staleNotes finds burn-after-read notes that are sealed under an old key.
+// staleNotes finds the burn-after-read notes whose own key is encrypted with an old encryption key.
 func (n *Node) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err error) {
 	err = n.state.Applied.SealedNotes(func(note meta.Note) error {
 		key, current, err := notes.DecryptNoteKey(sealer, note)

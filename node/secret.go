@@ -13,9 +13,9 @@ import (
 	"ringbin/storage"
 )
 
-// secretShown is how long a node with the wrong cluster secret keeps running. That gives the
-// other members, which check every lookEvery, time to notice it. It is a little shorter than
-// lookEvery, so that the node stops at its own next check.
+// secretShown is how long a node with the wrong cluster secret keeps running before it stops itself. The
+// delay lets the other members notice the wrong secret in their health checks, which run every lookEvery.
+// It is a little shorter than that interval, so that the node stops at its own next check.
 const secretShown = lookEvery - time.Second
 
 // checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
@@ -51,18 +51,19 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 	}
 }
 
-// hasWrongSecret reports whether this node's secret is outvoted. `strange` counts the reachable members with a
-// different secret, and `same` those with this node's secret. This node votes too if it has reached a leader with its
-// secret before. `marks` are fingerprints of its current secrets; `proven` are those that worked in earlier runs.
+// hasWrongSecret reports whether more members use a different cluster secret (`strange`) than use this node's
+// (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
+// that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
 func hasWrongSecret(strange, same int, proven, marks []string) bool {
-	// An older version recorded no fingerprints. Its secret counts as proven.
+	// Older versions saved no fingerprints, so if there are none, assume that the secret has worked before.
 	if len(proven) == 0 || slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) }) {
 		same++
 	}
 	return strange > same
 }
 
-// keepSecretMarks saves fingerprints of this node's cluster secrets, to record that it has reached a leader with them.
+// keepSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
+// It is called once the node has reached a leader with these secrets.
 func (n *Node) keepSecretMarks() {
 	n.secretProven.Store(true)
 	marks := n.trust.Marks()
@@ -109,7 +110,8 @@ func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	return s, nil
 }
 
-// sealerName is the key of a cached sealer. It leaves out the cluster secrets, which never change while a node runs.
+// sealerName is the cache key of a secrets.Sealer, which encrypts stored secrets. A Sealer also depends on the
+// cluster secrets, but they never change while a node runs, so the cache key omits them.
 type sealerName struct {
 	kind     cluster.SealInfo
 	clusters string // the ids of this cluster and of those that it was restored from

@@ -74,8 +74,8 @@ func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service
 	return s
 }
 
-// ownURL returns the URL of this node's public port. It is the base of links for the operator if no
-// other URL is configured. A request's Host header is not used for that, because it may be forged.
+// ownURL returns the URL of this node's public port. Verification links for new API keys start with it if
+// no base URL is configured. They do not use the request's Host header, because a client can forge it.
 func (n *Node) ownURL() string {
 	if n.cfg.TLSCert != "" {
 		return "https://" + n.advertised().HTTP
@@ -121,20 +121,21 @@ func (s *Service) Recovered(value any, stack []byte) { s.n.recovered(value, stac
 // own.
 func (s *Service) Metrics() *prometheus.Registry { return s.n.registry }
 
-// Now returns wall time in Unix milliseconds, by which expiry is judged.
+// Now returns the wall-clock time in Unix milliseconds. Use it to decide whether something has expired.
 func (s *Service) Now() int64 { return s.state.Now() }
 
-// ReportForwarder must be called for each request with X-Forwarded-For whose sender is not a trusted proxy. The
-// health report then names the sender if it may be the operator's proxy: it is on a private network, or only a
-// proxy should reach this node. Other senders are clients that try to fake their address, and are ignored.
+// ReportForwarder must be called when a request has X-Forwarded-For but does not come from a trusted proxy.
+// If the sender could be the operator's reverse proxy, the health report lists it. That is the case if its
+// address is private or loopback, or if this node is configured to run behind a proxy. Any other sender is
+// ignored, as a client that tries to fake its address.
 func (s *Service) ReportForwarder(addr netip.Addr) {
 	if s.mayBeProxy(addr) {
 		s.n.untrustedProxy.Store(&health.Forwarder{Addr: addr, At: time.Now()})
 	}
 }
 
-// ReportWrongLinks records, for the health report, why the URLs that this node puts into responses would not
-// work for a request's sender. It ignores senders that can't be the operator's reverse proxy.
+// ReportWrongLinks adds a warning to the health report: the links in this node's responses would not work for
+// a client, for the reason `why`. It does so only if the request's sender could be the operator's reverse proxy.
 func (s *Service) ReportWrongLinks(sender netip.Addr, why string) {
 	if s.mayBeProxy(sender) {
 		s.n.wrongLinks.Store(&health.WrongLinks{Why: why, At: time.Now()})

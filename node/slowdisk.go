@@ -11,10 +11,10 @@ import (
 	"ringbin/storage"
 )
 
-// Times for a leader whose disk is slow.
+// Delays that limit when a leader with a slow disk hands leadership to another node.
 const (
-	// slowDiskLasts is how long another voter's disk must stay much quicker before leadership changes. The delay avoids
-	// a handover when all disks become slow together, since some nodes notice that one write earlier than others.
+	// slowDiskLasts is how long another voter's disk must stay much faster than the leader's before leadership moves.
+	// If all disks slow down together, some nodes notice it a little later. The delay avoids a handover in that case.
 	slowDiskLasts = 4 * time.Second
 	// slowDiskPause is the minimum time between two handovers by one node because of its disk. It
 	// keeps leadership from going round in circles if each disk is slow only while its node leads.

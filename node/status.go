@@ -39,7 +39,7 @@ type LastBackup struct {
 	Node string    `json:"node"` // name of the member through which it was made
 }
 
-// MemberStatus is one member.
+// MemberStatus is the status of one member of the cluster.
 type MemberStatus struct {
 	ID          string `json:"id"`
 	Name        string `json:"name"`
@@ -69,12 +69,12 @@ type MemberStatus struct {
 	Lost        int64  `json:"lost_blobs"` // lost blobs of which this member is the first owner
 	Rebuilding  bool   `json:"store_rebuild"`
 	Level       uint64 `json:"level"` // the highest feature level that its program supports; 0 if it does not answer
-	// For a member that does not answer: since when, and the command that starts a
-	// new node in its place.
+	// These are set only for a member that does not answer. SilentSince is when it stopped answering.
+	// Replace is the command line that starts a new node in its place.
 	SilentSince *time.Time `json:"silent_since,omitempty"`
 	Replace     string     `json:"replace,omitempty"`
-	// CertificateEnds is when the public port's certificate expires. BackupRead is when a backup last
-	// read all metadata from this member, since its process started. Each is nil if there is none.
+	// CertificateEnds is when the public port's TLS certificate expires; nil if there is no certificate.
+	// BackupRead is when a backup last read all metadata from this member; nil if none has since the member started.
 	CertificateEnds *time.Time `json:"certificate_ends,omitempty"`
 	BackupRead      *time.Time `json:"backup_read,omitempty"`
 }

@@ -18,7 +18,8 @@ const (
 	totalsRest   = 100             // the next scan waits this many times as long as the last one took
 )
 
-// totalsOf lists the metrics that are sums over all accounts or buckets. Each sets either `account` or `bucket`.
+// totalsOf lists the metrics that are sums over all accounts or all buckets. Each entry has one of the two
+// functions `account` and `bucket`, which returns the value to add up.
 var totalsOf = []struct {
 	desc    *prometheus.Desc
 	kind    prometheus.ValueType

@@ -43,9 +43,9 @@ type blobFS struct {
 	files *blobFiles
 }
 
-// Open implements vfs.FS. It registers an SSTable for direct reads only if Pebble opens it for
-// random reads, because Pebble keeps that file open. A file that Pebble opens for a long sequential
-// read is a second, temporary handle.
+// Open implements vfs.FS. It registers the SSTables of large blobs, so that readers can bypass Pebble and
+// read them directly. It registers only handles that Pebble opens for random reads, because Pebble keeps
+// those open. For a long sequential read, Pebble opens a second, short-lived handle.
 func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := fs.FS.Open(name, o...)
 	if err != nil || !strings.HasSuffix(name, ".sst") || !slices.Contains(o, vfs.RandomReadsOption) {

@@ -12,7 +12,7 @@ import (
 // A bundle is a group of small blobs that are stored or sent together. Each blob has its own
 // result. All blobs share one batch and one fsync.
 
-// Limits of a bundle.
+// Limits of a bundle, a group of small blobs that are sent or stored together.
 const (
 	BundledMax     = 64 << 10 // largest size in bytes of a blob that is bundled
 	BundleBlobsMax = 256
@@ -32,7 +32,8 @@ type VerifiedBlob struct {
 // hash_mismatch.
 func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) { return CheckHash(cid).Blob(content) }
 
-// Blob checks a whole blob at once, and returns the errors of [Check.Err]. Nothing may have been written to c.
+// Blob verifies content, which is a whole blob, against the expected CID. Its errors are those of [Check.Err].
+// The Check must be new: do not call Write before Blob.
 func (c *Check) Blob(content []byte) (VerifiedBlob, error) {
 	crc := crcOfPiece(crcOfCID(c.CID()), 0, content) // first, so that a later bit flip fails this CRC or the check
 	_, _ = c.Write(content)                          // never fails
@@ -66,8 +67,8 @@ type PutResult struct {
 	Err  error
 }
 
-// PutReply is the reply of an owner (a node that stores the blob) for one blob of a bundle. It is
-// an error, or a receipt: the confirmation that the owner has stored the blob.
+// PutReply is a node's reply to a request to store one blob of a batch. It holds either an error, or a
+// Receipt that confirms that the node has stored the blob.
 type PutReply struct {
 	Receipt Receipt
 	Err     error
@@ -195,7 +196,7 @@ func (b *bundle) add(batch *pebble.Batch, w bundleWrite) error {
 	return batch.Set(key, value, nil) //nolint:wrapcheck // wrapped by finish
 }
 
-// finish completes the results after the commit, which may have failed.
+// finish updates each blob's result and the store's counters after the batch commit. err is the commit's error.
 func (b *bundle) finish(err error) {
 	for _, w := range b.writes {
 		cid, r := b.blobs[w.i].cid, &b.results[w.i]

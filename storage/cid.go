@@ -18,7 +18,7 @@ import (
 const (
 	// InlineMax is the size in bytes up to which a CID contains the content itself.
 	InlineMax = 64
-	// ContentMax is the largest content size in bytes that fits into LENGTH.
+	// ContentMax is the largest content size in bytes. It is the most that a CID's six-byte length field can hold.
 	ContentMax = 1<<48 - 1
 
 	lengthBytes  = 6
@@ -157,8 +157,8 @@ func (c CID) Content() []byte {
 	return bytes.Clone(c.payload[:c.size:c.size])
 }
 
-// Digest returns the SHA-512 of the content. It is computed for an inline CID; any other CID
-// contains it.
+// Digest returns the SHA-512 of the content. Short content is embedded in its CID, and Digest hashes it.
+// Any other CID already contains the hash.
 func (c CID) Digest() [sha512.Size]byte {
 	if c.Inline() {
 		return sha512.Sum512(c.payload[:c.size])
@@ -179,8 +179,8 @@ func (c CID) String() string {
 	return string(c.appendText(b[:0]))
 }
 
-// logNameBytes is the length in bytes of a content's name in logs. It is long enough to distinguish
-// the blobs of a cluster.
+// logNameBytes is how many bytes of a CID's hash identify a blob in log messages. That is enough to tell
+// the blobs of a cluster apart.
 const logNameBytes = 8
 
 // LogValue returns a name for logs: the first bytes of a hash of the CID. The CID itself must not
@@ -199,8 +199,8 @@ func (c CID) appendText(b []byte) []byte {
 	return cidText.AppendEncode(b, c.payload[:c.payloadBytes()])
 }
 
-// AppendBinary appends LENGTH and PAYLOAD as bytes, 6 to 70 in total. These binary forms sort by
-// size, then by payload. None is a prefix of another one.
+// AppendBinary appends the CID's binary form, 6 to 70 bytes: the content's size, then the payload (the content
+// or its hash). Binary forms sort by size, then by payload. None is a prefix of another one.
 func (c CID) AppendBinary(b []byte) ([]byte, error) {
 	var length [8]byte
 	binary.BigEndian.PutUint64(length[:], c.size)

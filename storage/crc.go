@@ -57,9 +57,9 @@ func (c *CRC) multiply(a, b uint64) uint64 {
 
 var castagnoli = NewCRC(crc32.Castagnoli, 32)
 
-// joinCRC joins two CRCs of stored bytes. The bytes of a large value are covered by three checksums: one of the received
-// piece, one of the stored value, and one of the block in the table. With joinCRC, one pass over the bytes is enough for
-// all three.
+// joinCRC returns the CRC-32C of two adjacent byte ranges, given the CRC of each and the length n of the second.
+// Each chunk of a large blob is covered by three checksums: of the network frame, of the stored value, and of the
+// SSTable block. With joinCRC, one pass over the chunk is enough for all three.
 func joinCRC(first, second uint32, n int) uint32 {
 	return uint32(castagnoli.Join(uint64(first), uint64(second), int64(n)))
 }

@@ -69,7 +69,8 @@ func soleCID(info *pebble.DataCorruptionInfo) (CID, bool) {
 	return first, true
 }
 
-// count counts compactions that failed on a corrupt block.
+// count adds to the number of compactions that failed on a corrupt block. At damagedJobsMax, it requests
+// the replacement of the database.
 func (d *damage) count(failures int) {
 	d.mu.Lock()
 	d.failures += failures
@@ -77,8 +78,8 @@ func (d *damage) count(failures int) {
 	d.check()
 }
 
-// countTable counts a corrupt table that holds several blobs. It returns true if the table is new
-// and the limit was not reached before. The caller then reports the table.
+// countTable records a corrupt SSTable that holds several blobs. It returns true if the caller should report
+// the table: it was not recorded before, and fewer than damagedTablesMax tables were.
 func (d *damage) countTable(path string) (first bool) {
 	defer d.check()
 	d.mu.Lock()

@@ -69,9 +69,9 @@ func (s *Store) eraseSmall(cid CID) error {
 	return b.Commit(s.sync) //nolint:wrapcheck // wrapped by EraseIf
 }
 
-// eraseLarge excises a blob's table from the database, which frees its disk space at once. A range deletion
-// would make a compaction rewrite the large blobs on both sides of it. Power loss may leave the blob's mark
-// (the row with its generation and time) behind. The next Put of the CID overwrites it.
+// eraseLarge removes a large blob's SSTable with Pebble's Excise, which frees the disk space at once. A range
+// deletion would instead make a compaction rewrite the neighboring large blobs. The row with the blob's
+// generation and time is deleted separately, so power loss may leave it behind. The next Put overwrites it.
 func (s *Store) eraseLarge(ctx context.Context, cid CID) error {
 	start, end := s.lay.span(cid)
 	var err error
@@ -81,7 +81,8 @@ func (s *Store) eraseLarge(ctx context.Context, cid CID) error {
 	if counted {
 		err = s.db.Excise(ctx, pebble.KeyRange{Start: start, End: end})
 	}
-	// Excise fails if the range shares a corrupt table with other blobs.
+	// Fall back to a range deletion if Excise was skipped or hit corruption. Excise fails if the blob
+	// shares a corrupt table with other blobs.
 	if !counted || err != nil && pebble.IsCorruptionError(err) {
 		err = s.db.DeleteRange(start, end, s.sync)
 	}
@@ -91,8 +92,8 @@ func (s *Store) eraseLarge(ctx context.Context, cid CID) error {
 	return s.db.Delete(markKey(cid), s.sync) //nolint:wrapcheck // wrapped by EraseIf
 }
 
-// Small blobs are compacted once the erased bytes reach a fraction of the stored bytes. That
-// threshold bounds write amplification.
+// Thresholds for the compaction that frees the space of erased small blobs. It runs only once the erased
+// bytes reach both thresholds, which bounds write amplification.
 const (
 	garbageShare = 4 // 1/4 of the small blobs' bytes
 	garbageMin   = 64 << 20

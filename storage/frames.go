@@ -40,7 +40,7 @@ func crcOfCID(cid CID) uint32 {
 	return crc32.Checksum(bin, crcTable)
 }
 
-// addOffset continues a CID's CRC with the offset of a piece.
+// addOffset updates cidCRC, the CRC of a CID, with the eight bytes of a piece's offset.
 func addOffset(cidCRC uint32, offset int64) uint32 {
 	var at [8]byte
 	binary.BigEndian.PutUint64(at[:], uint64(offset))
@@ -81,7 +81,7 @@ func NewPiece(room int64) *Piece {
 	return p
 }
 
-// PieceMemory returns how many bytes of memory NewPiece takes for a piece with so much room.
+// PieceMemory returns how many bytes of memory NewPiece(room) uses.
 func PieceMemory(room int64) int64 {
 	if room < pooledMin {
 		return room
@@ -134,8 +134,8 @@ func NewFramer(cid CID, offset int64) *Framer {
 	return &Framer{cidCRC: crcOfCID(cid), offset: offset}
 }
 
-// Frame makes p the next piece of the stream, by adding length and checksum to the first n bytes of
-// p.Buffer.
+// Frame prepares p for sending as the next piece of the stream. The content is the first n bytes of
+// p.Buffer; Frame writes the length before it and the checksum after it.
 func (s *Framer) Frame(p *Piece, n int) {
 	p.n, p.cidCRC, p.at = n, s.cidCRC, s.offset
 	binary.BigEndian.PutUint32(p.buf, uint32(n))

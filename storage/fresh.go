@@ -9,11 +9,11 @@ import (
 // freshFor is how long an uploaded blob stays in memory at most.
 const freshFor = 30 * time.Second
 
-// freshBlobs keeps large blobs in memory for a short time after their upload, because people often read
-// what they have just uploaded. Large blobs are written past the page cache, so that read would need the disk.
+// freshBlobs caches large blobs in memory for a short time after their upload, because people often read what
+// they have just uploaded. Large blobs bypass the page cache when written, so such a read would hit the disk.
 //
-// A blob that nobody has read yet is never evicted for a new one. So a bulk upload fills the memory
-// once, and then copies nothing until freshFor has passed.
+// A blob that nobody has read yet is never evicted for a new one. So a bulk upload fills the cache once, and
+// its further blobs are not cached until entries expire after freshFor.
 type freshBlobs struct {
 	chunk    int64
 	bytesMax int64
@@ -138,8 +138,8 @@ func (f *freshBlobs) clear() {
 	}
 }
 
-// piece returns the content of b from offset on, up to `end` and at most readChunks chunks. It returns
-// nil if b is nil or the first chunk fails its CRC. The caller then reads from the disk.
+// piece returns the cached bytes of b in the range [offset, end), but at most readChunks chunks of them. It
+// returns nil if b is nil or the first chunk fails its CRC. The caller then reads from the disk.
 func (f *freshBlobs) piece(b *freshBlob, offset, end int64) []byte {
 	if b == nil {
 		return nil

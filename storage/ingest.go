@@ -14,7 +14,7 @@ type ingests struct {
 	waiting []*ingested
 }
 
-// ingested is a table in the staging directory that waits for its ingest.
+// ingested is an SSTable file in the staging directory that is waiting for Pebble to ingest it.
 type ingested struct {
 	path  string
 	ready chan struct{} // closed when the table is ingested, or when its goroutine must ingest the next group
@@ -22,8 +22,8 @@ type ingested struct {
 	err   error
 }
 
-// do returns when the table at path is ingested. Either this call ingests it through the callback
-// `take`, or a concurrent call ingests it as part of its group.
+// do ingests the SSTable at path, grouped with the tables of concurrent calls, and returns when that is done.
+// One call in each group runs its callback `take` on all of the group's paths; the others wait for it.
 func (q *ingests) do(path string, take func(paths []string) error) error {
 	t := &ingested{path: path, ready: make(chan struct{})}
 	q.mu.Lock()

@@ -48,7 +48,7 @@ func (l layout) class(size int64) byte {
 	return classLarge
 }
 
-// chunks returns the number of chunks that are stored under their own keys.
+// chunks returns how many chunk rows a blob of this size has. A tiny blob has none: its content is in its header.
 func (l layout) chunks(size int64) uint32 {
 	if size <= l.tinyMax {
 		return 0
@@ -63,10 +63,9 @@ func (l layout) key(cid CID, chunk uint32) []byte {
 	return binary.BigEndian.AppendUint32(b, chunk)
 }
 
-// leadKey returns the first key of a large blob's table. Its row, the lead, has an empty value.
-// Pebble reads the first and last block of each table that it ingests, and Store.List reads the
-// first block of each large blob. The lead keeps that first block small, because no chunk is in it.
-// Older tables have no lead.
+// leadKey returns the first key in a large blob's SSTable. Its row (the "lead") has an empty value, and exists
+// only to keep the table's first block small. That block is read often: by Pebble when it ingests the
+// table, and by Store.List for every large blob. Tables written by older versions have no such row.
 func (l layout) leadKey(cid CID) []byte {
 	key := l.key(cid, 0)
 	return key[:len(key)-chunkNumberBytes]
@@ -86,8 +85,9 @@ func markKey(cid CID) []byte {
 	return b
 }
 
-// blobRow and markRow return the hashes that represent a blob's header row and its mark row in the
-// filter Store.rows. A writer must add the hash to the filter before it writes the row.
+// blobRow and markRow return the hashes under which Store.rows, a filter of the rows that may exist, records
+// a blob's two metadata rows: its header, and its mark (later updates to the header). A writer must add the
+// hash to the filter before it writes the row.
 func blobRow(cid CID) [rowfilter.HashBytes]byte { return [rowfilter.HashBytes]byte(cid.payload[:]) }
 
 func markRow(cid CID) [rowfilter.HashBytes]byte {
@@ -102,8 +102,8 @@ func cidOfKey(key []byte) (CID, error) {
 	return CIDFromBinary(key[1 : 1+hashedCIDBytes])
 }
 
-// A framed value ends in a CRC-32C over its key and the value itself. So the check also fails for a
-// value that is stored under another value's key.
+// checksumBytes is the size of the CRC-32C at the end of each stored value. The CRC covers the key as well
+// as the value, so it also detects a value that is stored under the wrong key.
 const checksumBytes = 4
 
 // frame appends the checksum of key and value to the value.
@@ -154,8 +154,8 @@ func parseHeader(cid CID, b []byte) (m Mark, tiny []byte, err error) {
 	return m, b[headerBytes:], nil
 }
 
-// A mark records what has changed about a copy since its header was written. Its value consists of
-// generation, time and flags.
+// Encoding of a mark, the row that holds later updates to a blob's header. A mark consists of the generation
+// (a Raft index) and the time at which the node last confirmed its copy, followed by one byte of flags.
 const (
 	markBytes       = 8 + 8 + 1
 	flagCorrupt     = 1 // the copy failed a check; commits 0239ac2 and db00ed9 also wrote flag 2, for erased copies

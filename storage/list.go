@@ -167,8 +167,8 @@ func soundInfo(cid CID, header *pebble.Iterator, marks *marks) (BlobInfo, error)
 	}, err
 }
 
-// marks iterates over the mark rows. A mark holds a copy's generation, time and flags if they changed after
-// its header was written. The iterator advances in step with an iterator over the headers.
+// marks iterates over the mark rows. A blob has a mark row if its header's fields (generation, time) or its
+// flags changed after the blob was written. The iterator advances in step with an iterator over the headers.
 type marks struct {
 	it *pebble.Iterator
 	ok bool // the iterator is at a mark
@@ -231,9 +231,9 @@ func (c *counts) add(cid CID, blobs int64) {
 	}
 }
 
-// countHeld counts the blobs that exist at startup, and fills s.rows, the filter of header and mark
-// rows that may exist. A blob that is written while the count starts may be counted twice, or not
-// at all. The next start corrects that.
+// countHeld counts the blobs that exist at startup. It also adds their metadata rows to s.rows, the filter
+// that lets look-ups skip rows that do not exist. A blob that is written just as the count starts may be
+// counted twice, or not at all. The next start corrects that.
 func (s *Store) countHeld(ctx context.Context, snapshot *pebble.Snapshot) {
 	defer func() { _ = snapshot.Close() }()
 	const page = 1000

@@ -46,8 +46,8 @@ func (s *Store) PutVerified(ctx context.Context, cid CID, body io.Reader, m Mark
 	return s.Put(ctx, cid, verifiedBody{body}, m)
 }
 
-// putAgain verifies a body whose blob is stored already, and raises the generation and time of the
-// copy to those of m.
+// putAgain handles a Put of a blob that is stored already. It verifies and discards the body. Then it records
+// m as the Raft index and time at which the existing copy was last confirmed.
 func (s *Store) putAgain(ctx context.Context, cid CID, body io.Reader, m Mark) (BlobInfo, error) {
 	if err := s.discard(ctx, cid, body); err != nil {
 		return BlobInfo{}, err
@@ -98,9 +98,9 @@ func smallBatchBytes(content []byte) int { return len(content) + 4*blobKeyBytes 
 // addSmall adds all rows of a small blob to a batch. It builds each value and its checksum directly
 // in the batch's memory, which saves a copy.
 //
-// newMark is true if the store already has a copy of the blob or a mark (the row with its generation and
-// time), even an unreadable one. addSmall then overwrites the mark. Deleting it is not enough: for a deleted
-// key, Pebble reads on into older tables and finds the corrupt block again. For a written key it does not.
+// If newMark is true, addSmall also writes the blob's mark, the row that holds updates to its header. The caller
+// sets newMark if an earlier copy or mark exists, even a corrupt one. Deleting the old mark would not be enough:
+// Pebble reads past a deleted key into older tables, and would hit the corrupt block again.
 func (s *Store) addSmall(b *pebble.Batch, cid CID, content []byte, m Mark, newMark bool) error {
 	if newMark { // replaces a corrupt copy, or an older mark
 		start, end := s.lay.span(cid)
@@ -169,12 +169,12 @@ func (s *Store) putLarge(ctx context.Context, cid CID, body io.Reader, m Mark) (
 	return info, errors.Join(err, s.unstage(path))
 }
 
-// ingest links a blob's table into the database, and syncs directory and manifest. If newMark is true, it
-// also overwrites the row with the copy's generation and time. The caller holds the CID's lock.
+// ingest adds a large blob's SSTable to the database, and syncs the directory and the manifest. If newMark is
+// true, it also overwrites the row with the copy's generation and time. The caller holds the CID's lock.
 //
-// The same step excises the table of a corrupt copy. If the corrupt table stayed below the new one,
-// every list and compaction would read it. Nothing is excised while countHeld is still counting the
-// blobs at startup, because its snapshot would lose the table, too.
+// With newMark, the same step removes (excises) the table of an earlier, corrupt copy. Otherwise every
+// listing and compaction would still read that table. The removal is skipped while countHeld is counting the
+// blobs at startup, because the table would also vanish from countHeld's snapshot.
 func (s *Store) ingest(ctx context.Context, path string, info BlobInfo, newMark bool) error {
 	var err error
 	if start, end := s.lay.span(info.CID); newMark && s.counts.counted.Load() {
@@ -267,8 +267,8 @@ func (s *Store) Confirm(cid CID, m Mark) (BlobInfo, bool, error) {
 	return info, err == nil, err
 }
 
-// raiseMark stores the generation and time in m if they are newer than the copy's. The caller holds
-// the CID's lock.
+// raiseMark updates the Raft index and time at which a copy was last confirmed to the values in m. It never
+// lowers either. The caller holds the CID's lock.
 func (s *Store) raiseMark(held BlobInfo, m Mark) (BlobInfo, error) {
 	if m.Generation <= held.Generation && m.Time <= held.Time {
 		return held, nil
@@ -285,7 +285,7 @@ func (s *Store) writeMark(info BlobInfo) error {
 	return Wrap("storage.Put", KindInternal, s.db.Set(key, value, s.sync))
 }
 
-// markOf returns key and value of the row that records the generation, time and corruption in info.
+// markOf returns the key and value of a blob's mark, the row that stores info's Generation, Time and Corrupt.
 func (s *Store) markOf(info BlobInfo) (key, value []byte) {
 	s.rows.Add(markRow(info.CID))
 	key = markKey(info.CID)

@@ -31,7 +31,7 @@ func (s *Store) lookUp(cid CID) (copyState, bool, error) {
 	if cid.Inline() || s.rows.Excludes(blobRow(cid)) && s.rows.Excludes(markRow(cid)) {
 		return copyState{}, false, nil
 	}
-	// Read the mark first, so that a quarantined copy is not read again.
+	// Read the mark row first. If it flags the copy as corrupt, the header need not be read again.
 	c, err := s.readMark(cid)
 	if err != nil || c.Corrupt && c.fault == nil {
 		return c, err == nil, err
@@ -121,8 +121,8 @@ func (s *Store) openCopy(ctx context.Context, cid CID, offset, length int64) (*R
 		direct = err == nil && !c.Corrupt
 	}
 	if direct {
-		// A reader needs nothing from the header, because the chunks' checksums cover the CID. For
-		// a small blob, reading the header would also read the next blob, which is in the same block.
+		// Skip the header and read the first chunk at once. That is safe, because each chunk's checksum covers
+		// the CID. It also saves work: a small blob's header is in the same block as the next blob's content.
 		r.takeBuffer()
 		err = r.load()
 	} else {
@@ -148,7 +148,8 @@ func (s *Store) reader(ctx context.Context, cid CID, offset, length int64) (*Rea
 	return r, nil
 }
 
-// find looks the copy up, and reads the content if it is in the CID or in the header.
+// find checks that the store has a good copy of the blob, and prepares r for reading. If the content is
+// small enough to be embedded in the CID or in the header row, find loads it at once.
 func (r *Reader) find() error {
 	const op = "storage.Open"
 	if r.cid.Inline() {
@@ -239,9 +240,9 @@ func (r *Reader) dropBuffer() {
 	r.buf, r.rest = nil, nil
 }
 
-// piece reads the chunk at the current offset, and those after it that fit into the buffer. It
-// returns early when the context ends: after a wrong block checksum, Pebble searches for the
-// flipped bit, which takes seconds. The caller can then read another copy instead of waiting.
+// piece reads the chunk at the current offset, and as many following chunks as fit into the buffer. If the
+// context ends, piece returns without waiting for the read, so that the caller can try another copy. This
+// matters for a corrupt block, where Pebble spends seconds searching for the flipped bit.
 func (r *Reader) piece() ([]byte, error) {
 	if r.offset >= r.end {
 		return nil, io.EOF

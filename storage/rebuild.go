@@ -44,8 +44,8 @@ func (s *Store) awaitDamage(ctx context.Context) {
 	}
 }
 
-// openOld opens the old database that is being replaced, if the slice `numbers` names one. It sets
-// s.rebuilding if there is such a database, or one that was set aside because it could not be opened.
+// openOld opens the corrupt database that is being replaced, read-only. `numbers` holds its number, or is empty
+// if there is none. openOld sets s.rebuilding if that database exists, or one that SetAside has renamed.
 func (s *Store) openOld(numbers []int) error {
 	aside, err := ListAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
 	if err != nil {
@@ -161,8 +161,8 @@ func HasStore(fs vfs.FS, dir string) (bool, error) {
 // one. [Store.EndRebuild] removes the renamed database. A database that was set aside earlier is
 // removed at once.
 //
-// Before that, the caller must have raised the node's incarnation: the number that changes when a
-// node loses its blobs. Receipts for copies in the renamed database then no longer count.
+// The caller must first increment the node's incarnation number. That invalidates the node's earlier
+// confirmations (see [Receipt]) that it stores the blobs in this database.
 func SetAside(fs vfs.FS, corrupt *CorruptDatabaseError) error {
 	return Wrap("storage.SetAside", KindInternal, MoveAside(fs, corrupt.Path, fs.PathJoin(fs.PathDir(corrupt.Path), storeAsideDBDir)))
 }

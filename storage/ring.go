@@ -26,7 +26,7 @@ func (c CID) Partition() int { return PartitionOf(c.Digest()) }
 // PartitionOf returns the partition of the content that has this SHA-512.
 func PartitionOf(digest [sha512.Size]byte) int { return int(binary.BigEndian.Uint16(digest[:2]) >> 6) }
 
-// DefaultCapacity is the capacity of a node for which none is configured.
+// DefaultCapacity is the default weight of a node. A node's share of the stored bytes is proportional to its weight.
 const DefaultCapacity = 100
 
 // RingNode is a node's entry in a ring.
@@ -48,10 +48,10 @@ type Ring struct {
 	Owners  [][]uint16 `cbor:"5,keyasint"` // for each partition, R indexes into Nodes, first owner first
 }
 
-// While the ring changes, each partition gets the owners of the next ring as soon as they are
-// ready. So the number of owners may differ between partitions. A node that lost its blobs gets a
-// new incarnation number, and may be in Nodes twice, with the old and the new number. Code that
-// needs a quorum must call [Ring.WriteQuorum], and must not use R or W.
+// During a ring change, the partitions switch to their new owners one by one, as soon as those are ready. So
+// the number of owners may differ between partitions. Code that needs a quorum must therefore call
+// [Ring.WriteQuorum], and must not use the fields R or W. Also, a node that has lost its blobs may be in
+// Ring.Nodes twice: with its old and its new incarnation number.
 
 // WriteQuorum returns how many owners of a CID's partition must have stored a
 // blob before its put succeeds.
@@ -84,8 +84,8 @@ func (r *Ring) OwnsPartition(p int, id NodeID, incarnation uint64) bool {
 	return r.owned(p, RingNode{ID: id, Incarnation: incarnation})
 }
 
-// CountPartitions returns the number of partitions that a node owns, whether or not it has lost its
-// blobs since it became an owner. It returns 0 if r is nil.
+// CountPartitions returns the number of partitions that a node owns. It matches the node by id alone, and
+// ignores RingNode.Incarnation. It returns 0 if r is nil.
 func (r *Ring) CountPartitions(id NodeID) int {
 	if r == nil {
 		return 0
@@ -108,10 +108,10 @@ func QuorumFor(r int) int {
 	return r/2 + 1
 }
 
-// OwnersOf returns the owners of a CID's partition, first owner first.
+// OwnersOf returns the nodes that should store a CID's blob, in the order in which the ring lists them.
 func (r *Ring) OwnersOf(c CID) []RingNode { return r.PartitionOwners(c.Partition()) }
 
-// PartitionOwners returns the owners of a partition, first owner first.
+// PartitionOwners returns the nodes that should store a partition, in the order in which the ring lists them.
 func (r *Ring) PartitionOwners(p int) []RingNode {
 	owners := make([]RingNode, len(r.Owners[p]))
 	for i, n := range r.Owners[p] {
@@ -185,11 +185,10 @@ type Receipt struct {
 	Node        NodeID `cbor:"1,keyasint"`
 	Incarnation uint64 `cbor:"2,keyasint"`
 	CID         CID    `cbor:"3,keyasint"`
-	// Generation is the owner's applied Raft index when it received or confirmed the bytes. A
-	// Condemn command marks content for erasure on all nodes. A Condemn command with a higher Raft
-	// index makes the receipt void.
+	// Generation is the last Raft index that the node had applied when it received or confirmed the blob.
+	// The receipt is invalid if a command to erase the blob (meta.Condemn) has a higher index.
 	Generation uint64 `cbor:"4,keyasint"`
-	// Time is the time of the replicated state machine (FSM) at the owner, in Unix milliseconds.
+	// Time is when the node received or confirmed the blob, in Unix milliseconds on the cluster's monotonic clock.
 	Time int64 `cbor:"5,keyasint"`
 	// RingVersion is the version of the newest ring that the owner knew.
 	RingVersion uint64 `cbor:"6,keyasint"`

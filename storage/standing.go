@@ -1,19 +1,19 @@
 package storage
 
-// Standing has the facts from the metadata that decide whether a node may erase its copy of a CID.
-// Nothing else plays a part in the decision. The facts are read while the CID is locked in the
-// store. The time and the placement rings must be read before the content's record. Otherwise the
-// record could be older than they are, and a copy that is needed again could be erased.
+// Standing has all the facts from the metadata that decide whether a node may erase its copy of a CID.
+// They are read while the CID is locked in the store. The time and the placement rings must be read before
+// the content's metadata record. Otherwise a stale record could be combined with a newer time or ring, and
+// a copy that is needed again could be erased.
 type Standing struct {
 	Now   int64 // the cluster's running time (see package clock) in Unix milliseconds
 	Grace int64 // milliseconds of running time that a former owner keeps a copy after last confirming it
 
-	// Unclaimed is how long an unreferenced copy is kept after it was last received or confirmed,
-	// in milliseconds of running time. A node's receipt for a copy expires sooner than that. So the
-	// copy still exists when an upload commits with that receipt.
+	// Unclaimed is how long a node keeps a copy that nothing refers to, in milliseconds since it last received or
+	// confirmed the copy. A confirmation (a [Receipt]) expires sooner than that. So an upload that commits with
+	// a valid Receipt can rely on the copy still being there.
 	Unclaimed int64
-	// Epoch is the running time at which the cluster was restored from one survivor or from a backup; 0
-	// means never. References to older bytes may have been lost, so these bytes are kept for Grace.
+	// Epoch is when the cluster was restored from a backup or from one surviving node, on the same clock as Now;
+	// 0 means never. The restore may have lost references, so unreferenced copies from before it are kept for Grace.
 	Epoch int64
 
 	Referenced bool   // a reference names the CID, even if it is taken down
@@ -42,29 +42,25 @@ func (f Fate) String() string {
 }
 
 // Fate decides whether a copy may be erased. It is the complete rule for erasing copies (invariant
-// I13). The caller holds the CID's lock from before the standing is read until the copy is erased.
+// I13). The caller holds the CID's lock from before it reads s until the copy is erased.
 // The number of other copies plays no part: missing copies are never a reason to erase one.
 //
-// The following shows why no committed reference ever points at erased bytes. The commit of a
-// reference requires receipts, in which nodes confirm that they store a copy. The copy has
-// generation g and mark time m. Fate judges it by the state at Raft index a and running time A.
+// No committed reference ever points at erased bytes. To commit a reference, an upload needs receipts, in which
+// nodes confirm that they store a copy. Each receipt carries a Raft index and a time, which are at most
+// copied.Generation and copied.Time. For each reason to erase, later commits refuse this copy's receipts:
 //
-//   - Condemned (marked for erasure) at index c, with g < c <= a, and without a
-//     reference at a. Each receipt that was given for this copy has a generation
-//     of at most g. A commit after a refuses such receipts. It finds c in the
-//     record. If the record was dropped, it finds the cluster-wide floor, which
-//     rose to c at that moment. A commit before a would be visible at a. A new
-//     receipt needs the lock, and then finds no copy.
-//   - Orphaned: without a reference at a, and A - m is at least Unclaimed.
-//     Receipts for this copy carry a time of at most m. A commit after a happens
-//     at running time A or later, and requires receipts younger than three quarters of
-//     Unclaimed. If the grace was raised in between, at running time S >= A, the
-//     commit requires receipts from S or later. So it refuses the old ones.
-//   - Moved: receipts of a node that owns nothing do not count, and no ring at a
-//     makes this node an owner. A later ring does so only after the node has
-//     reported that it holds the copies assigned to it. That report is based on a
-//     check that began after all erasures decided earlier had ended. Receipts
-//     from the time when the node was an owner are too old, as above.
+//   - FateCondemned: the content has no reference, and a command to erase it has a higher Raft index than
+//     the copy. An earlier commit would be visible in s. A later commit refuses receipts below the index
+//     of that command. It finds the index in the content's record. If the record was dropped, it uses a
+//     cluster-wide minimum index, which was raised to at least that index at the time. The node can't issue
+//     a new receipt either: that needs the CID's lock, and by then the copy is gone.
+//   - FateOrphan: the content has no reference, and the copy is at least Unclaimed old. A later commit
+//     happens at s.Now or after, and accepts only receipts younger than three quarters of Unclaimed. If the
+//     grace period is raised in between, commits accept only receipts issued since that change.
+//   - FateMoved: neither the current nor the next ring makes this node an owner, and only the receipts of
+//     owners count. A later ring makes the node an owner only after it has reported that it holds the copies
+//     assigned to it. The node checks that only after all erasures decided earlier have ended. Receipts from
+//     when the node was an owner before have expired, as for FateOrphan.
 func (s Standing) Fate(copied BlobInfo) Fate {
 	age := s.Now - copied.Time
 	untouched := age >= s.Grace

@@ -71,8 +71,8 @@ type BlobInfo struct {
 	Generation uint64 `cbor:"2,keyasint"`
 	Time       int64  `cbor:"3,keyasint"`
 	Corrupt    bool   `cbor:"4,keyasint,omitempty"` // not served; the next Put replaces it
-	// Old is true for a copy that does not count, because it is in a database that is being
-	// replaced. Only nodes built from the commits 0239ac2 and db00ed9 set it.
+	// Old is true if the copy is in a corrupt database that is being replaced, and so must not be counted as a
+	// good copy. Only older nodes, built from the commits 0239ac2 and db00ed9, set it.
 	Old bool `cbor:"5,keyasint,omitempty"`
 }
 
@@ -175,7 +175,7 @@ func (o StoreOptions) withDefaults() StoreOptions {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
 	if o.MemTableBytes == 0 {
-		// Pebble takes the memory of its memtables, usually two, out of the cache.
+		// Pebble charges its memtables, usually two, against the block cache, so size them relative to the cache.
 		o.MemTableBytes = uint64(min(max(o.CacheBytes/4, memTableBytesMin), memTableBytesMax))
 	}
 	if o.layout == (layout{}) {

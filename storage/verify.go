@@ -68,8 +68,8 @@ func (v *verifier) fill(ctx context.Context, p []byte) (int, error) {
 	return n, nil
 }
 
-// sum returns the CRC of the bytes p that fill has just read. If the framed stream has a CRC over
-// the same bytes, sum reuses it.
+// sum returns the CRC of p, the bytes that v.fill has just read. If they came from another node with a CRC
+// over exactly these bytes, sum reuses that CRC instead of computing it.
 func (v *verifier) sum(p []byte) uint32 {
 	if b, ok := v.body.(verifiedBody); ok {
 		if sum, ok := b.lastSum(len(p)); ok {

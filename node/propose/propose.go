@@ -59,24 +59,23 @@ type Options struct {
 	// Send sends a pack, a batch of commands, to the leader and returns when it is
 	// committed.
 	Send func(ctx context.Context, leader storage.NodeID, p peer.Pack) (peer.PackReply, error)
-	// Running returns the running time in Unix milliseconds; nil: this machine's clock.
+	// Running returns the cluster's monotonic time in Unix milliseconds. If it is nil, this machine's clock is used.
 	Running func() int64
-	// Stamp returns the times that this node, as the leader, writes into an entry.
+	// Stamp returns the timestamps that this node writes into a Raft log entry when it is the leader.
 	Stamp  func(ctx context.Context) clock.Stamp
 	CutOff func() bool // reports that waiting for a leader is useless; nil: never
 	// LogFails reports whether this node's disk refuses Raft log entries. The node then can't apply
 	// a command, even if the leader commits it. Nil means never.
 	LogFails func() bool
-	// Behind returns the names of the members that prevent the cluster from reaching a feature level.
+	// Behind returns the names of the members whose ringbin version is too old for the given feature level.
 	Behind func(meta.Level) []string
 	Logger *slog.Logger
 }
 
-// Proposer commits commands in the Raft log. Each node collects the commands of
-// simultaneous requests in a pack, and sends one pack at a time to the leader. The
-// leader merges waiting packs into an entry, and appends one entry at a time. A command
-// is finished when this node's own FSM has applied its request id, whatever the RPC
-// returned. So a request can read what it wrote.
+// Proposer commits commands to the Raft log. Each node batches the commands of concurrent requests, and
+// sends one batch (a "pack") at a time to the leader. The leader merges the waiting batches into one log
+// entry, and appends one entry at a time. A command is finished only when this node's own state machine
+// has applied it, whatever the RPC returned. So a request can read its own writes.
 type Proposer struct {
 	Options
 
@@ -102,7 +101,7 @@ type proposal struct {
 	tried   chan error
 }
 
-// queuedPack is a batch of commands from one node that waits on the leader.
+// queuedPack is a batch of commands that one node has sent to the leader, and that waits there to be committed.
 type queuedPack struct {
 	origin   storage.NodeID
 	term     uint64
@@ -131,7 +130,7 @@ func New(o Options) *Proposer {
 	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedPack, packsMax)}
 }
 
-// Freeze makes this node refuse all commands, or accept them again.
+// Freeze(true) makes this node refuse all commands. Freeze(false) makes it accept them again.
 func (p *Proposer) Freeze(frozen bool) { p.frozen.Store(frozen) }
 
 // Frozen reports whether this node refuses all commands.
@@ -175,8 +174,8 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 	}
 	r, err := p.propose(ctx, p.Named(h), c)
 	if err == nil && r.Err != nil && r.Err.Code == "too_late" {
-		// This node was down while others ran, so it computed the command's deadline from a stale
-		// running time. Applying the refusal has updated that time, so try again.
+		// The command's deadline was computed from this node's view of the cluster's clock, which was stale
+		// after downtime. Applying the refused command has updated that view, so retry with a new deadline.
 		return p.propose(ctx, p.Named(h), c)
 	}
 	return r, err
@@ -481,8 +480,8 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 		answer(packs, packResult{err: state.NoLeader("node.commit", nil)})
 		return
 	}
-	// Refuse packs (batches of commands) that were sent for another Raft term. Their nodes resend
-	// them, perhaps to another leader. That may reorder commands, but no order is guaranteed.
+	// Refuse batches that were sent for another Raft term. Their senders will retry, perhaps with another
+	// leader. That may reorder commands, which is allowed: the Proposer guarantees no order.
 	term := raft.Term()
 	var commands [][]byte
 	var live []*queuedPack
@@ -526,7 +525,7 @@ func answer(packs []*queuedPack, res packResult) {
 	}
 }
 
-// ErrDiverged is the reason why a frozen node refuses commands.
+// ErrDiverged is the reason why a node refuses commands after [Proposer.Freeze]: the nodes disagree on their state.
 var ErrDiverged = errors.New("the replicated states of nodes differ")
 
 // ErrCutOff is the reason why a node gives up on a command when it can't reach the leader.
@@ -535,9 +534,8 @@ var ErrCutOff = errors.New("other members follow a leader that this node can't r
 // ErrLogFails is the reason why a node gives up on a command when its disk is too full for Raft log entries.
 var ErrLogFails = errors.New("this node's disk takes no log entries")
 
-// checkLevel returns an error for a command that needs a higher feature level than the
-// cluster has, since some member could not carry it out. The error is KindUnavailable
-// (meta.CodeUpgradeUnfinished).
+// checkLevel returns an error if a command needs a feature level that the cluster has not reached, because
+// some member still runs an older version. The error is KindUnavailable (meta.CodeUpgradeUnfinished).
 func (p *Proposer) checkLevel(op string, need meta.Level) error {
 	if need <= p.FSM.Level() {
 		return nil

@@ -109,7 +109,7 @@ func (b *TwiceRead) Again() (io.Reader, error) {
 	return io.MultiReader(append(kept, b.body)...), nil
 }
 
-// Close removes the file.
+// Close removes the temporary file, if part of the body was written to disk.
 func (b *TwiceRead) Close() {
 	if b.disk == nil {
 		return

@@ -35,7 +35,7 @@ type piece struct {
 	reserved int64 // bytes that it takes from Spool.memory; 0: it must not be kept
 }
 
-// newPiece returns memory for the next bytes of a body, of which `left` more are expected.
+// newPiece allocates a buffer for the next part of a body. `left` is the number of bytes still expected.
 func (s *Spool) newPiece(left int64) piece {
 	room := min(left+1, storage.PieceBytes) // one byte more, to see the body's end in the same piece
 	if cost := storage.PieceMemory(room); s.memory.TryAcquire(cost) {
@@ -86,8 +86,8 @@ func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64
 	return f, nil
 }
 
-// read reads the body to its end and sets f.Digest. A second goroutine hashes and keeps each piece while the
-// next one is read. So the SHA-512 runs at the same time as any hashes that the body's reader computes.
+// read reads the body to its end and sets f.Digest. A second goroutine hashes and stores each piece while the
+// next one is read. So this SHA-512 runs in parallel with any hashing that body.Read itself does.
 func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 	var (
 		digester = storage.NewDigester()
@@ -122,8 +122,8 @@ func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 	}
 }
 
-// keep appends a piece to the body, and takes over its memory. Once one piece has gone to disk, all
-// later ones follow it.
+// keep appends the bytes of p to the file, in memory if possible, and takes ownership of p. Once one piece
+// has been written to disk, all later ones are written there, too.
 func (f *File) keep(ctx context.Context, p piece, fits bool) (err error) {
 	if f.disk == nil && fits && p.reserved > 0 && p.filled > 0 {
 		f.pieces = append(f.pieces, p)

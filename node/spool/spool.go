@@ -30,7 +30,7 @@ type Volume interface {
 	FloorBytes() int64 // bytes that must stay free on the volume; 0: no minimum
 }
 
-// Spool is a directory for bodies.
+// Spool holds request bodies temporarily, in memory or in the files of one directory.
 type Spool struct {
 	fs     vfs.FS
 	dir    string
@@ -44,7 +44,7 @@ type Spool struct {
 	held map[string]int64 // bytes on disk, by customer and by the IPv6 networks that contain its address
 }
 
-// Open makes an empty directory. It removes files that a crash has left there.
+// Open returns a Spool that uses dir. It creates the directory, and removes any files that a crash left in it.
 func Open(fs vfs.FS, dir string, volume Volume, logger *slog.Logger) (*Spool, error) {
 	if err := fs.RemoveAll(dir); err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		return nil, storage.E(op, storage.KindInternal, err)
@@ -58,8 +58,8 @@ func Open(fs vfs.FS, dir string, volume Volume, logger *slog.Logger) (*Spool, er
 	}, nil
 }
 
-// unknownSizeDivisor estimates the size of a body whose length was not declared. The first check of
-// free space assumes the body's size limit divided by this number.
+// unknownSizeDivisor is used to guess the size of a body whose length was not declared. The first check
+// for free disk space assumes that the body has its maximum allowed size divided by this number.
 const unknownSizeDivisor = 100
 
 // checkSpace returns KindFull (insufficient_storage) if a body of size bytes would leave the volume
@@ -76,8 +76,9 @@ func (s *Spool) checkSpace(size int64) error {
 	return nil
 }
 
-// customerPart limits the bodies of one customer to 1/customerPart of the free space above
-// Volume.FloorBytes. The same limit applies to each IPv6 network that contains a client's address.
+// customerPart limits the disk space that one customer (an account or a client address) can fill with request
+// bodies. The limit is 1/customerPart of the free space above Volume.FloorBytes. It also applies to each IPv6
+// network that contains a client's address.
 const customerPart = 2
 
 // grow adds n bytes to the spool space that a customer (an account or a client address) uses. It

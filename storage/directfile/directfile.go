@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Write sizes in bytes. Direct I/O writes whole pages. Writing a file in units of 1 MiB costs a
-// third as much as in units of 256 KiB.
+// Sizes of writes, in bytes. Direct I/O can only write whole pages. Writes are 1 MiB each, because writing
+// a file that way costs a third as much as with writes of 256 KiB.
 const (
 	directAlign = 4 << 10
 	directWrite = 1 << 20
@@ -55,8 +55,8 @@ func pages(size int) []byte {
 	return b[skip : skip+size]
 }
 
-// Reserve returns the memory for the next n bytes of the file. Call Advance to
-// add them to the file.
+// Reserve returns a buffer for the next n bytes of the file. The caller fills it, and then calls Advance
+// to add the bytes to the file.
 func (d *File) Reserve(n int) ([]byte, error) {
 	if d.n >= directWrite {
 		if err := d.flush(d.n); err != nil {

@@ -73,8 +73,8 @@ type parcel struct {
 	send *send
 }
 
-// awaited reports whether a caller still waits for the result of a parcel. If not, it finishes the
-// parcel with an error.
+// awaited reports whether a caller still waits for this blob to be sent. If not, awaited fails the
+// transfer with the cause of the context's cancellation.
 func (p *parcel) awaited() bool {
 	if p.ctx.Err() == nil {
 		return true
@@ -83,8 +83,8 @@ func (p *parcel) awaited() bool {
 	return false
 }
 
-// add queues a parcel. If too many parcels wait for the owner, add finishes the parcel with an
-// error. It does not block.
+// add queues a blob for sending to one node. If that node's queue is full, the transfer fails with
+// KindUnavailable. add does not block.
 func (b *bundles) add(p parcel) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,7 +104,7 @@ func (b *bundles) add(p parcel) {
 	b.start(l)
 }
 
-// dropUnwanted removes the parcels for which no caller waits any more.
+// dropUnwanted removes the queued blobs whose callers have stopped waiting.
 func (l *ownerQueue) dropUnwanted() {
 	kept := l.waiting[:0]
 	for _, p := range l.waiting {
@@ -116,8 +116,8 @@ func (l *ownerQueue) dropUnwanted() {
 	l.waiting = kept
 }
 
-// start starts a goroutine that sends the waiting parcels, if another bundle may be sent. The
-// caller holds b.mu.
+// start starts a goroutine that sends the blobs queued in l. It does nothing if the queue is empty, or if
+// l.free allows no further request. The caller holds b.mu.
 func (b *bundles) start(l *ownerQueue) {
 	if len(l.waiting) == 0 || !l.free() {
 		return
@@ -126,7 +126,7 @@ func (b *bundles) start(l *ownerQueue) {
 	b.wg.Go(func() { b.sendAll(l) })
 }
 
-// sendAll sends one bundle after the other until no parcel waits.
+// sendAll sends the blobs queued in l, one batch after the other, until the queue is empty.
 func (b *bundles) sendAll(l *ownerQueue) {
 	for {
 		parcels := b.take(l)
@@ -176,8 +176,8 @@ func (b *bundles) take(l *ownerQueue) []parcel {
 	return parcels
 }
 
-// watch allows another bundle to be sent if the current one has no reply after bundlePatience. The
-// caller must call answered when the current bundle has its reply.
+// watch starts a timer for the batch that is about to be sent. If no reply arrives within bundlePatience, the
+// next batch may be sent in parallel. The caller must call the returned function when the reply arrives.
 func (b *bundles) watch(l *ownerQueue) (answered func()) {
 	done, late := false, false
 	patience := time.AfterFunc(bundlePatience, func() {
@@ -199,7 +199,7 @@ func (b *bundles) watch(l *ownerQueue) (answered func()) {
 	}
 }
 
-// sendBundle sends one bundle and passes each result to its parcel.
+// sendBundle sends several blobs to a node in one call, and passes each blob's result to its upload.
 func (b *bundles) sendBundle(to storage.NodeID, parcels []parcel) {
 	ctx, cancel := context.WithTimeout(b.ctx, bundleTimeout)
 	defer cancel()

@@ -7,29 +7,29 @@ import (
 	"ringbin/storage"
 )
 
-// Limits and times of checking new commits.
+// Delays of the check that this node has its copy of each newly committed blob.
 const (
 	// settleFor is how long this node waits after a commit before it fetches a copy that it lacks. An
 	// upload succeeds when W (the write quorum) of R copies are stored, so the other copies may still
 	// be in transfer.
 	settleFor = 2 * time.Second
-	// settleFirst is how long this node waits after a commit before it first checks for its copy. By
-	// then nearly all copies have arrived, and are still in Pebble's memtable. A later check would read
-	// an sstable block, which costs an eighth of the CPU time of a 64 KiB upload.
+	// settleFirst is how long this node waits after an upload commits before it checks that it has its copy.
+	// By then nearly all copies have arrived, and are still in Pebble's memtable, where the look-up is cheap.
+	// A later check would read an sstable block, adding an eighth to the CPU time of a 64 KiB upload.
 	settleFirst = 100 * time.Millisecond
 )
 
-// Committed queues CIDs for which this node has just applied a commit that adds a reference. After the
-// delay settleFor, the node fetches the copies that it should have but lacks. A copy is missing if the
-// upload did not wait for this node, or if the node was away at the time. If cids is nil or the queue
-// is full, Committed schedules a repair pass over all live content instead. It does not block.
+// Committed must be called when this node has applied a command that adds references to the given blobs.
+// After settleFor, the node fetches those that it should store but lacks. It lacks a blob if the upload did not
+// wait for this node, or if the node was down. If cids is nil or the queue is full, Committed schedules a full
+// repair pass instead. It does not block.
 func (r *Replicator) Committed(cids []storage.CID) {
 	if cids == nil || !r.commits.add(cids) {
 		r.ScheduleReconcile()
 	}
 }
 
-// look checks whether this node has its copies for a batch of commits. It queues the missing ones
+// look checks that this node has its copies of a batch of newly committed blobs. It queues the missing ones
 // in r.lacking, to be fetched later.
 func (r *Replicator) look(_ context.Context, batch []queued) {
 	var missing []storage.CID
@@ -59,7 +59,7 @@ func (r *Replicator) has(cid storage.CID) bool {
 	return true
 }
 
-// fetch requests the copies of a batch that this node owns but does not have.
+// fetch queues for repair each blob in the batch that this node should store but does not have.
 func (r *Replicator) fetch(_ context.Context, batch []queued) {
 	for _, c := range batch {
 		if !r.has(c.cid) && !r.wants.add(c.cid) {
@@ -76,8 +76,8 @@ func (r *Replicator) owns(cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// fetchFailed counts a copy that could not be fetched, and requests a repair pass over all live
-// content. That pass starts after the retry backoff, not at once.
+// fetchFailed counts a copy that could not be fetched as missing, and requests a full repair pass.
+// That pass starts after the retry backoff, not at once.
 func (r *Replicator) fetchFailed() {
 	r.mu.Lock()
 	r.status.Missing++

@@ -16,7 +16,7 @@ import (
 
 // Peers sends requests for blobs to the other nodes.
 type Peers interface {
-	// PutBlob sends an upload to an owner. body is a framed stream.
+	// PutBlob sends a blob to a node that should store it. body is the content in checksummed frames; see storage.Framer.
 	PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID, body io.Reader) (storage.Receipt, error)
 	// PutBlobs sends several small blobs in one call. The replies are in the order of blobs.
 	PutBlobs(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error)
@@ -28,7 +28,7 @@ type Peers interface {
 	StatBlobs(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error)
 }
 
-// Placement returns the rings, and the order in which to ask nodes.
+// Placement reports which nodes should store each blob, and in which order to ask them.
 type Placement interface {
 	// Rings returns the current ring and the next one. next is nil unless the ring is changing: the
 	// new owners are then fetching their copies. cur is nil if there is no ring yet.

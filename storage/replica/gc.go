@@ -33,9 +33,9 @@ type Erased struct {
 
 // collector erases the copies that this node does not need to keep any more.
 type collector struct {
-	// running is read-locked by each goroutine that erases a copy, from before it reads the copy's
-	// metadata. awaitErasing takes the write lock to wait for them, before this node reports its copies
-	// for a ring change.
+	// running lets awaitErasing wait for the erasures in progress. Each erasure holds the read lock from
+	// before it reads the copy's metadata until it ends; awaitErasing takes the write lock. So no copy is
+	// erased because of stale metadata after this node has reported having it for a ring change.
 	running sync.RWMutex
 
 	kick      chan struct{} // a full collection is requested
@@ -60,16 +60,16 @@ func notify(ch chan struct{}) {
 	}
 }
 
-// Condemned queues content after this node has applied a Condemn command, which marks the content
-// for erasure. RunCollect checks the copies soon. If cids is nil or the queue is full, Condemned
-// schedules a full collection instead. It does not block.
+// Condemned must be called when this node has applied a command that marks the given blobs for erasure. It
+// queues them for RunCollect, which checks and erases the copies soon. If cids is nil or the queue is full,
+// Condemned schedules a garbage collection of all copies instead. It does not block.
 func (r *Replicator) Condemned(cids []storage.CID) {
 	if cids == nil || !r.collector.condemned.add(cids) {
 		r.ScheduleCollect()
 	}
 }
 
-// ScheduleCollect schedules a full collection and returns at once.
+// ScheduleCollect schedules a garbage collection of all copies on this node. It does not block.
 func (r *Replicator) ScheduleCollect() { notify(r.collector.kick) }
 
 // Erased returns how many copies and bytes this node has erased for the reason f since it started.
@@ -84,9 +84,9 @@ func (r *Replicator) awaitErasing() {
 	defer r.collector.running.Unlock()
 }
 
-// RunCollect erases copies that this node does not need to keep any more, until ctx ends. A full
-// collection runs soon after the start, after ScheduleCollect, and every ten minutes. In between,
-// RunCollect handles the content that was passed to Condemned.
+// RunCollect garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
+// soon after the start, after ScheduleCollect, and every ten minutes. In between, it checks only the blobs
+// that were passed to [Replicator.Condemned].
 //
 // RunCollect must not run before this node has applied everything that was committed when it
 // started. Before a crash, the node may have reported that it has all copies for a new ring. Its
@@ -252,7 +252,7 @@ func (r *Replicator) ownersShow(ctx context.Context, cid storage.CID, owners []s
 	return len(owners) > 0
 }
 
-// referenced reports whether the content has a reference; copies of other content are not fetched.
+// referenced reports whether any metadata record refers to the blob. Repair fetches only such blobs.
 // It also returns true if the metadata can't be read.
 func (r *Replicator) referenced(cid storage.CID) bool {
 	if r.o.Standings == nil {

@@ -75,7 +75,8 @@ func (r *Replicator) others(cid storage.CID) []storage.NodeID {
 	return r.late.last(r.o.Placement.Order(ids))
 }
 
-// get is one read from one or more holders.
+// get is the reader that Replicator.Open returns. It reads a range of a blob from one node, and switches to
+// another node if that one fails.
 type get struct {
 	*storage.Pieces
 
@@ -218,7 +219,7 @@ func (p *peerReader) Close() error {
 	return p.framed.Close() //nolint:wrapcheck // a reader returns errors unchanged
 }
 
-// leave closes the current holder's reader. `why` is the error of that holder, or nil.
+// leave closes the reader of the node that is currently being read from. `why` is that node's error, or nil.
 func (g *get) leave(why error) {
 	if g.reader == nil {
 		return
@@ -231,8 +232,8 @@ func (g *get) leave(why error) {
 	g.reader = nil
 }
 
-// piece returns the next bytes of the current holder. If a holder fails, piece continues with the
-// next one.
+// piece returns the next bytes of the blob. If the node being read from fails, piece continues with the
+// next node that has a copy.
 func (g *get) piece() ([]byte, error) {
 	if g.offset == g.end {
 		return nil, io.EOF

@@ -8,11 +8,11 @@ import (
 	"ringbin/storage"
 )
 
-// lateAgain is how long a node stays at the end of the list of nodes to ask after it has timed out.
+// lateAgain is how long after a timeout a node is asked last for blobs, after all other nodes.
 const lateAgain = 10 * time.Second
 
-// lateOwners remembers the owners that did not reply in time, for example because they were frozen
-// or their disk hung. So only the first read and the first upload wait for such an owner.
+// lateOwners remembers the nodes that did not reply in time, for example because their process or their
+// disk hung. Later reads and uploads can then avoid waiting for such a node again.
 type lateOwners struct {
 	mu   sync.Mutex // protects seen
 	seen map[storage.NodeID]lateness

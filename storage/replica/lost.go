@@ -33,9 +33,9 @@ func (p *pass) countLost(cid storage.CID) {
 	p.r.o.Logger.Error("lost: no owner has a good copy", "blob", cid)
 }
 
-// setLost records the blobs for which a repair pass found no good copy on any node, and puts their
-// number into st. `whole` is true if the pass finished and its result is certain. Otherwise setLost
-// never lowers the number.
+// setLost records the blobs for which a repair pass found no good copy on any node, and stores their count
+// in st. `whole` is true if the pass checked every blob and its result is certain. After any other pass,
+// setLost keeps the previous count if that is higher.
 func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,8 +54,8 @@ func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 	}
 }
 
-// regained schedules a pass over the live content if a copy of a lost blob has reappeared on this
-// node. The pass then clears the alarm for lost blobs.
+// regained is called when this node has a good copy of a blob again. If the blob was listed as lost,
+// regained schedules a repair pass, which updates that list and its alarm.
 func (r *Replicator) regained(cid storage.CID) {
 	r.mu.Lock()
 	_, lost := slices.BinarySearchFunc(r.lost, cid, storage.CID.Compare)

@@ -14,24 +14,23 @@ import (
 
 // Limits and times of moving copies to the owners of a new ring.
 const (
-	// moveMissingMax bounds the missing CIDs that one pass over the live content remembers. The
-	// next pass finds the others.
+	// moveMissingMax is the most missing CIDs that one scan of the cluster's blobs keeps in memory. The
+	// next scan finds the others.
 	moveMissingMax = 1 << 18
-	// reportEvery is how often a node reports complete partitions. A restart loses at most the work of
-	// one such interval.
+	// reportEvery is how often a node reports the partitions that it has finished fetching. So a restart
+	// repeats at most the work of one such interval.
 	reportEvery = time.Second
 )
 
 // RingChanges is a Replicator's interface to the metadata during a ring change. It lists the
 // partitions that this node must fetch, and records which of them are complete.
 type RingChanges interface {
-	// PartitionsToFetch returns the version of the next ring, and the partitions that this node
-	// owns there but has not reported yet, in order. There are no partitions if the ring is not
-	// changing.
+	// PartitionsToFetch returns the version of the next ring, and the partitions that this node must still
+	// fetch for it, in order. These are the partitions that the next ring assigns to this node, except those
+	// already passed to ReportComplete. The list is empty if the ring is not changing.
 	PartitionsToFetch() (version uint64, partitions []int, err error)
-	// ReportComplete reports that this node has all content in these partitions that was committed
-	// up to some Raft index. That index is at least the one at which PartitionsToFetch returned the
-	// partitions.
+	// ReportComplete records in the metadata that this node has finished fetching these partitions. The node
+	// must have every blob in them that was committed before PartitionsToFetch returned them.
 	ReportComplete(ctx context.Context, version uint64, partitions []int) error
 }
 
@@ -62,9 +61,9 @@ func (r *Replicator) MoveLeft() RingChangeBacklog {
 // RingChanged schedules a check of which copies the rings assign to this node. It does not block.
 func (r *Replicator) RingChanged() { notify(r.ringChanged) }
 
-// moving fetches the copies that the next ring assigns to this node, partition by partition, until
-// ctx ends. It reports each complete partition. Reports are permanent, so after a restart the node
-// continues with the remaining partitions.
+// moving runs until ctx ends. During a ring change it fetches the blobs that the next ring assigns to this
+// node, partition by partition. It records each finished partition in the metadata, so after a restart the
+// node continues with the remaining ones.
 func (r *Replicator) moving(ctx context.Context) {
 	if r.o.Moves == nil {
 		return
@@ -92,9 +91,9 @@ func (r *Replicator) moving(ctx context.Context) {
 	}
 }
 
-// move fetches the copies that the next ring assigns to this node, and reports each partition when it
-// is complete. All nodes fetch partitions in the same order. move reads the ring first and lists the
-// live content afterwards. So the list includes everything that was committed before that ring.
+// move fetches the blobs that the next ring assigns to this node, and reports each partition that it has
+// finished. All nodes fetch partitions in the same order. move lists the cluster's blobs only after it has
+// read the ring, so the list includes every blob that was committed before that ring.
 func (r *Replicator) move(ctx context.Context) error {
 	defer r.left.clear()
 	for {
@@ -158,7 +157,7 @@ func (r *Replicator) findMissing(ctx context.Context, partitions []int) ([]missi
 	}
 }
 
-// search collects the missing CIDs during one pass over the live content.
+// search collects, by partition, the CIDs that this node lacks during one scan of the cluster's blobs.
 type search struct {
 	missing []missingOf
 	at      map[int]int // index in missing; past its end if the partition was omitted
@@ -244,7 +243,7 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 	return errors.Join(errs...)
 }
 
-// errRingChanged ends fetching for a ring that is not the next one any more.
+// errRingChanged stops the fetching of blobs for a ring change that is no longer in progress.
 var errRingChanged = errors.New("the next ring has changed")
 
 // moves reports whether the change to the ring with this version is still in progress.

@@ -30,15 +30,15 @@ type Owner struct {
 	newest    map[storage.CID]time.Time // when the newest copies were stored; see hasNew
 }
 
-// Limits of Owner.newest.
+// Size and lifetime limits of Owner.newest, the cache of recently stored CIDs.
 const (
 	newestMax = 4096
 	newestFor = 10 * time.Second
 )
 
-// renewAfter is how long receiving a blob may take before its receipt is renewed at the end, in
-// milliseconds of running time. A receipt carries the time when the transfer began. Without renewal it
-// could be too old to be accepted, and the copy would look unused since that time.
+// renewAfter is a transfer duration in milliseconds. After a transfer that took at least this long, the
+// node issues its receipt (the confirmation that it stores the blob) with the current time, not the start time.
+// Otherwise the receipt could already have expired, and the copy could look old enough to be garbage-collected.
 const renewAfter = 5000
 
 // NewOwner returns the Owner for a node and its store. The callback vouch returns the node's
@@ -69,9 +69,9 @@ func (o *Owner) receiveVerified(ctx context.Context, cid storage.CID, body io.Re
 	return o.receive(ctx, cid, body, o.store.PutVerified)
 }
 
-// receive stores a body with the function `put`, and returns a receipt for the copy. It reads the
-// applied Raft index before it writes, so the receipt never claims that the bytes were stored at a
-// later index than they were. While receive runs, the copy is not erased as unreferenced.
+// receive stores a body by calling `put`, and returns a receipt that confirms the stored copy. The receipt
+// carries the applied Raft index. receive reads that index before the write, so it is never newer than the
+// stored bytes. While receive runs, garbage collection does not erase the copy as unreferenced.
 func (o *Owner) receive(
 	ctx context.Context, cid storage.CID, body io.Reader,
 	put func(context.Context, storage.CID, io.Reader, storage.Mark) (storage.BlobInfo, error),
@@ -134,8 +134,8 @@ func (o *Owner) hasNew(cid storage.CID) bool {
 	return ok && time.Since(at) < newestFor
 }
 
-// ReceiveAll stores several small blobs together. The replies are in the order of blobs. It reads the applied
-// Raft index before it writes, so no receipt claims that the bytes were stored at a later index than they were.
+// ReceiveAll stores several small blobs together, and returns one reply for each, in the same order. The replies
+// carry the applied Raft index. It is read before the write, so it is never newer than the stored bytes.
 func (o *Owner) ReceiveAll(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply {
 	v := o.vouch()
 	verdicts := make([]storage.PutReply, len(blobs))

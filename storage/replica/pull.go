@@ -25,7 +25,7 @@ type Pulled struct {
 	Blobs, Bytes int64
 }
 
-// pulls has the CIDs whose copies are being fetched, and limits the rate.
+// pulls tracks the blobs that this node is fetching from other nodes, and limits the transfer rate.
 type pulls struct {
 	rate         *rate.Limiter // nil: no limit
 	blobs, bytes atomic.Int64
@@ -43,14 +43,14 @@ func newPulls(bytesPerSecond int64) *pulls {
 	return p
 }
 
-// Pulled returns what was fetched since the start.
+// Pulled returns how many blobs and bytes this node has fetched from other nodes since it started.
 func (r *Replicator) Pulled() Pulled {
 	return Pulled{Blobs: r.pulls.blobs.Load(), Bytes: r.pulls.bytes.Load()}
 }
 
-// alone waits until no other goroutine fetches a CID, and then reserves the CID until `done` is
-// called. So repair, a ring change and the check after a commit never fetch the same copy twice.
-// When it returns, the copy may have arrived already.
+// alone acquires a per-CID lock for fetching a blob; calling `done` releases it. The lock keeps concurrent
+// jobs, such as repair and a ring change, from fetching the same blob twice. The previous holder of the lock
+// may have fetched the blob already.
 func (p *pulls) alone(ctx context.Context, cid storage.CID) (done func(), err error) {
 	for {
 		p.mu.Lock()

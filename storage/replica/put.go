@@ -24,7 +24,7 @@ const (
 	stragglersMax = 256                    // successful puts whose last copies are still being sent
 )
 
-// errDropped ends the body that is sent to an owner when the put stops waiting for that owner.
+// errDropped aborts the transfer of a blob to one node when the upload stops waiting for that node.
 var errDropped = errors.New("dropped: this owner is too slow")
 
 // Put reads a body once and streams it to all owners of its partition at the same time. While the
@@ -232,11 +232,10 @@ func (p *put) offer(ctx context.Context, piece *storage.Piece) {
 	p.collect()
 }
 
-// give queues a piece for an owner, and reports whether it did. If the queue is full, give waits
-// for up to lagMax. It waits less for an owner that was late before or has accepted nothing yet.
-// Then it drops the owner if enough others remain for a write quorum. After decideTimeout it drops
-// the owner in any case, so that the put can't hang for ever. Repair restores the copy of a dropped
-// owner.
+// give adds a piece of the body to one node's send queue, and reports whether it did. If the queue is full,
+// give waits up to lagMax, or less if the node was slow before or has accepted nothing yet. Then it aborts the
+// transfer to that node, provided that enough other nodes remain for a write quorum. After decideTimeout it
+// aborts the transfer in any case, so that the upload can't hang. Repair later restores that node's copy.
 func (p *put) give(ctx context.Context, s *send, piece *storage.Piece, began time.Time) bool {
 	select {
 	case s.pieces <- piece:
@@ -260,7 +259,7 @@ func (p *put) give(ctx context.Context, s *send, piece *storage.Piece, began tim
 		case other := <-p.done:
 			p.record(other)
 		case <-lag.C:
-			// An owner that began to accept during this wait has lagMax like any other.
+			// If the node started to accept data during this wait, give it the longer timeout, lagMax.
 			hasTime := patience == beginTimeout && s.begun.Load() && time.Since(waited) < lagMax
 			if !hasTime && p.possibleWithout(s.to) || time.Since(began) >= decideTimeout {
 				s.drop(errDropped)
@@ -309,8 +308,8 @@ func (p *put) possibleWithout(id storage.NodeID) bool {
 	})
 }
 
-// enough reports whether a write quorum of each ring has confirmed its copies with receipts
-// (invariant I12).
+// enough reports whether a write quorum of nodes has confirmed storing the blob. During a ring change, both
+// the current and the next ring need a quorum (invariant I12).
 func (p *put) enough() bool {
 	return p.quorum(func(owner storage.NodeID) bool {
 		_, ok := p.got[owner]
@@ -318,7 +317,7 @@ func (p *put) enough() bool {
 	})
 }
 
-// quorum reports whether the callback returns true for a write quorum of each ring.
+// quorum reports whether the blob's owners for which `counts` returns true form a write quorum in each ring.
 func (p *put) quorum(counts func(storage.NodeID) bool) bool {
 	for _, ring := range p.rings {
 		n := ring.CountOwners(p.cid, func(o storage.RingNode) bool { return counts(o.ID) })
@@ -329,8 +328,8 @@ func (p *put) quorum(counts func(storage.NodeID) bool) bool {
 	return true
 }
 
-// decide waits until a write quorum of each ring has confirmed its copies, and returns all receipts
-// that have arrived. It fails as soon as a quorum is impossible, or after decideTimeout.
+// decide waits until a write quorum of nodes has confirmed storing the blob (in both rings during a ring change),
+// and returns all confirmations so far. It fails as soon as a quorum is impossible, or after decideTimeout.
 func (p *put) decide(ctx context.Context, feedErr error) ([]storage.Receipt, error) {
 	if feedErr != nil && !errors.Is(feedErr, errTooFew) {
 		return nil, feedErr
@@ -381,8 +380,9 @@ func (p *put) abort(err error) {
 	}
 }
 
-// await waits until the remaining copies are complete. The semaphore `places` bounds the number of
-// puts that wait. lateTimeout bounds the time, because a frozen owner would never finish.
+// await waits for the transfers that are still running after the upload has returned. It cancels them after
+// lateTimeout, because a hung node would never finish. It cancels them at once if the semaphore `places` is
+// full, which bounds the number of waiting uploads.
 func (p *put) await(ctx context.Context, places chan struct{}, stop context.CancelCauseFunc) {
 	settled := func() bool { return len(p.got)+len(p.failed) == len(p.sends) }
 	if p.collect(); settled() {
@@ -454,9 +454,9 @@ func (s *send) framed() *storage.Pieces {
 	return storage.NewPieces(b.next)
 }
 
-// sendBody reads the pieces that are sent to one owner. Only one goroutine reads it. It releases a
-// piece only after that goroutine has finished with it. So memory that is still being written to a
-// connection is never reused, even if the owner is dropped.
+// sendBody supplies the pieces of an upload to the one goroutine that sends them to a node. It releases a
+// piece only after that goroutine has finished with it. So a buffer that is still being written to a
+// connection is never reused, even if the transfer is aborted.
 type sendBody struct {
 	s     *send
 	view  func(*storage.Piece) ([]byte, error)
@@ -491,7 +491,7 @@ func (s *send) isDropped() bool {
 	}
 }
 
-// drop ends the owner's body with an error. Only the goroutine of the put may call it.
+// drop aborts the transfer to this node with the error `why`. Only the goroutine that runs the upload may call it.
 func (s *send) drop(why error) {
 	if !s.isDropped() {
 		s.why = why

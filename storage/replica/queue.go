@@ -34,7 +34,7 @@ type queued struct {
 	at  time.Time
 }
 
-// add queues content. It returns false if the queue is full.
+// add queues the CIDs. If they do not all fit, it queues none and returns false.
 func (q *queue) add(cids []storage.CID) bool {
 	now := time.Now()
 	q.mu.Lock()

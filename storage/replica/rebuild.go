@@ -7,18 +7,18 @@ import (
 	"ringbin/storage"
 )
 
-// rebuildKeep is the minimum time for which a replaced blob database is kept, counted only while the
-// cluster runs. An upload commits with receipts, which confirm that its blob is stored and are valid
-// for 15 minutes. So after rebuildKeep, every upload with a receipt for the old database is in the
-// list of live content. A Reconcile pass over that list then moves those blobs to the new database.
+// rebuildKeep is the minimum time for which a corrupt blob database is kept after it was replaced, counted only
+// while the cluster runs. An upload may commit up to 15 minutes after this node confirmed storing its blob in
+// the old database. So after rebuildKeep, the metadata lists all such blobs, and a Reconcile pass can copy them
+// to the new database.
 const rebuildKeep = 16 * time.Minute
 
 // Rebuilding reports whether this node is replacing a corrupt blob database.
 func (r *Replicator) Rebuilding() bool { return r.o.Owner.store.Rebuilding() }
 
 // endsRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
-// pass that begins now may remove it, unless copies are still missing. The wait starts at this process's
-// first pass, because all receipts (confirmations of stored blobs) for the old database are older.
+// pass that begins now may remove it, unless copies are still missing. The time is counted from this process's
+// first pass. That is safe, because the node has confirmed no blob in the old database since then.
 func (r *Replicator) endsRebuild() bool {
 	keep := cmp.Or(r.o.RebuildKeep, rebuildKeep)
 	now := r.o.Owner.vouch().Time

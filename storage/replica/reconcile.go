@@ -27,8 +27,8 @@ type Status struct {
 	Missing int64 // blobs that this node owns and still lacked after the last pass; excludes Lost
 	Corrupt int64 // copies here that failed a check
 	Checked int64 // owned blobs that the last pass has checked
-	// Unsettled counts the blobs that wait for this node: newly committed ones whose copy it has
-	// not checked yet, and those that are queued for repair.
+	// Unsettled counts the blobs that this node still has to check or fetch: newly committed blobs, and
+	// blobs that are queued for repair.
 	Unsettled int64
 	Finished  time.Time // end of the last pass that did not fail; zero before the first
 	// Lost counts the blobs that this node owns and for which every owner reports that it has no
@@ -211,8 +211,9 @@ func (p *pass) run() error {
 // current ring; see SyncedFor. [Replicator.moving] fetches the blobs of the next ring.
 func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, cid) }
 
-// check queues a copy for restoring if this node should have it and has no good one. While a corrupt blob database is
-// being replaced, check also queues copies in it that this node does not own. Such a copy may be the only one left.
+// check queues a blob for restoring if this node should store it but has no good copy. While a corrupt database
+// is being replaced, check also queues blobs that this node does not own, if the old database has a good copy.
+// That copy may be the last one in the cluster.
 func (p *pass) check(cid storage.CID) error {
 	owned := p.owns(cid)
 	if !owned && !p.r.Rebuilding() {

@@ -15,8 +15,8 @@ type Options struct {
 	Owner     *Owner
 	Peers     Peers
 	Placement Placement
-	// Catalogue returns up to limit CIDs of live content that is stored as blobs, in the order of
-	// CID.Compare. It begins after the given CID, or with the first one for nil.
+	// Catalogue lists the CIDs of the cluster's stored blobs that are still in use, in the order of CID.Compare.
+	// It returns up to limit CIDs that come after the given one, or from the start if `after` is nil.
 	Catalogue func(after *storage.CID, limit int) ([]storage.CID, error)
 	// Standings returns, for each CID, the metadata that decides whether its copy may be erased.
 	// The caller passes sorted CIDs, and the result has the same order. Standings may be nil if
@@ -34,8 +34,8 @@ type Options struct {
 	// ScrubEvery is the time within which every copy is read and verified once; 0: two weeks;
 	// <0: never.
 	ScrubEvery time.Duration
-	// RebuildKeep is the minimum time for which a replaced blob database is kept, counted only while the cluster
-	// runs; 0: 16 minutes. That is slightly longer than a receipt, the confirmation of a stored copy, stays valid.
+	// RebuildKeep is the minimum time for which a corrupt blob database is kept after it was replaced, counted only
+	// while the cluster runs. The default (0) is 16 minutes, slightly more than the lifetime of a storage.Receipt.
 	RebuildKeep time.Duration
 }
 
@@ -67,8 +67,8 @@ type Replicator struct {
 	status Status
 	lost   []storage.CID // blobs that the last pass found lost, sorted; up to lostListMax
 	scrubs ScrubStatus
-	// rebuildFrom is when the first Reconcile pass began, in Unix milliseconds of the cluster's
-	// running time. That clock stands still while the cluster is off.
+	// rebuildFrom is when the first Reconcile pass began, in Unix milliseconds on the cluster's monotonic
+	// clock. That clock does not advance while the whole cluster is down.
 	rebuildFrom int64
 }
 

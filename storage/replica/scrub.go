@@ -80,7 +80,7 @@ type scrubCursor struct {
 	Found    int64     `json:"found"`
 }
 
-// scrub reads copies until ctx ends.
+// scrub reads and verifies all copies on this node, over and over, until ctx ends.
 func (r *Replicator) scrub(ctx context.Context) {
 	s := &scrubber{r: r, every: r.ScrubEvery()}
 	if s.every == 0 {
@@ -130,7 +130,7 @@ func (s *scrubber) save() {
 	}
 }
 
-// page reads the next page of copies, or ends the round if there are none.
+// page verifies the next scrubPage copies. If none are left, it ends the current round over all copies.
 func (s *scrubber) page(ctx context.Context) {
 	store := s.r.o.Owner.store
 	var after *storage.CID

@@ -131,8 +131,8 @@ func owns(cur, next *storage.Ring, id storage.NodeID, cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// restore fetches the batch of missing copies in p.window, first the blobs with the fewest good copies. It
-// does nothing until the batch is full or `end` is true, which means that the pass has checked all blobs.
+// restore fetches the missing copies that are collected in p.window, starting with the blobs that have the fewest
+// good copies elsewhere. It does nothing until p.window is full, unless `end` is true: the pass has finished.
 func (p *pass) restore(end bool) error {
 	window := p.window
 	if len(window) < windowMax && !end || len(window) == 0 {
@@ -154,7 +154,8 @@ func (p *pass) restore(end bool) error {
 	for _, l := range window {
 		switch {
 		case l.lost() && p.r.o.Owner.store.Adopt(p.ctx, l.cid) == nil:
-			// The bytes were recovered from the old database, although its metadata about them was incomplete.
+			// No other node has a good copy, but Adopt has recovered the bytes from this node's old, corrupt
+			// database, although that database's metadata about the blob was incomplete.
 		case l.lost() && current:
 			p.claimLost(l)
 		case len(l.good) == 0:
@@ -170,9 +171,9 @@ func (p *pass) restore(end bool) error {
 	return nil
 }
 
-// current reports whether this node's metadata is new enough to declare blobs lost. It must have caught
-// up with the peers that reported no copy. Otherwise they may have erased their copies after a deletion
-// that this node has not applied yet. A blob is lost only if up-to-date metadata still refers to it.
+// current reports whether this node's metadata is fresh enough to declare blobs lost. To that end it first
+// catches up with the peers that reported having no copy. They may have erased a blob because of a deletion
+// that this node has not applied yet, and a deleted blob must not count as lost.
 func (p *pass) current(window []*missingCopy) bool {
 	if p.r.o.CatchUp == nil || !slices.ContainsFunc(window, (*missingCopy).lost) {
 		return true
@@ -187,7 +188,7 @@ func (p *pass) current(window []*missingCopy) bool {
 	return !p.unsure
 }
 
-// claimLost counts a blob as lost if it is still referenced.
+// claimLost counts a blob that has no good copy on any node as lost, unless no metadata record refers to it.
 func (p *pass) claimLost(l *missingCopy) {
 	switch {
 	case p.r.referenced(l.cid):

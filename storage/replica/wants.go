@@ -79,8 +79,8 @@ func (w *wants) len() (n int) {
 	return n
 }
 
-// RequestRepair requests the repair of a copy that a peer or a reader asked for and that is missing
-// or corrupt here. If this node owns the blob, the copy is fetched without waiting for a pass.
+// RequestRepair is called when a peer or a reader finds this node's copy of a blob missing or corrupt. If this
+// node should store the blob, it fetches a new copy without waiting for the next Reconcile pass.
 // RequestRepair does not block.
 func (r *Replicator) RequestRepair(cid storage.CID) {
 	if !cid.Inline() && r.owns(cid) {

@@ -15,8 +15,8 @@ type Recent[K comparable, V any] struct {
 	drops      uint64 // number of removals
 }
 
-// Get returns a cached value. After a miss, the caller reads the value from the database and passes it to
-// Put, together with the result `drops`. That counter of removals lets Put detect an invalidation in between.
+// Get returns a cached value, and `drops`, the number of invalidations so far. After a miss, the caller reads
+// the value from the database and passes it to Put with `drops`. So Put can detect an invalidation in between.
 func (r *Recent[K, V]) Get(k K) (v V, found bool, drops uint64) {
 	r.mu.RLock()
 	v, found = r.young[k]
@@ -33,8 +33,8 @@ func (r *Recent[K, V]) Get(k K) (v V, found bool, drops uint64) {
 	return v, found, drops
 }
 
-// Put caches a value that the caller has read after Get. If any value was removed since
-// Get, Put does nothing, because v might be out of date.
+// Put caches a value that the caller has read from the database after a miss in Get. `drops` is the counter that
+// Get returned. If any entry was invalidated since then, Put does nothing, because v might be stale.
 func (r *Recent[K, V]) Put(k K, v V, drops uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -50,7 +50,7 @@ func (r *Recent[K, V]) Put(k K, v V, drops uint64) {
 	r.young[k] = v
 }
 
-// Drop removes values that a batch has changed.
+// Drop invalidates the cached values of the given keys. Call it when their rows have changed.
 func (r *Recent[K, V]) Drop(keys []K) {
 	if len(keys) == 0 {
 		return

@@ -38,8 +38,7 @@ type Options struct {
 	Load func(r Reader, at Position, hash [32]byte) error
 }
 
-// format is the Pebble format of new databases. Package storage chooses
-// the format for stored content.
+// format is the Pebble format version of new metadata databases. The blob database has its own, in package storage.
 const format = pebble.FormatTableFormatV6
 
 const (
@@ -239,8 +238,8 @@ func (d *DB) Verify(ctx context.Context) (same bool, err error) {
 	return same, err
 }
 
-// Rehash reads a whole state. It returns the number of rows in each table, and the tables that do not match their
-// stored hash. It aborts as soon as the function `stop` returns an error.
+// Rehash recomputes the hash of every table from its rows. It returns the number of rows in each table, and the
+// tables whose stored hash differs. It calls `stop` for each row, and aborts if that returns an error.
 func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 	rows = map[byte]int64{}
 	var kept, found hashes

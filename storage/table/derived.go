@@ -25,7 +25,7 @@ type Derived struct {
 // DerivedPrefix begins the keys of a [Derived] index.
 var DerivedPrefix = localKey("lists")
 
-// batchBytes is the size of the batches in which a database is filled.
+// batchBytes is the size of each write batch when a snapshot is restored or a derived index is rebuilt.
 const batchBytes = 4 << 20
 
 // follow updates the derived index, in the batch b, to match the changed row r.
@@ -48,7 +48,7 @@ func (d *Derived) follow(b *pebble.Batch, r *row) error {
 
 func (d *Derived) row(applied []byte) []byte { return append([]byte{d.Format}, applied...) }
 
-// complete records that the index is complete up to a position.
+// complete records, in the batch b, that the derived index is up to date as of the given Raft log position.
 func (d *Derived) complete(b *pebble.Batch, at Position) error {
 	if d == nil {
 		return nil

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// Format versions of a log entry. Entries without a date use version 1, so that older programs can read them.
+	// Format versions of a Raft log entry. Version 2 adds the wall-clock time. Entries without that time still
+	// use version 1, so that older releases can read them.
 	entryVersion = 1
 	entryDated   = 2
 

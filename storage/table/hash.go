@@ -42,7 +42,7 @@ func (l *lanes) sub(o lanes) {
 	}
 }
 
-// hashes are the hashes of all tables. The hash of Local stays zero.
+// hashes holds the hash of each table, indexed by the table's key prefix. The table Local is not hashed.
 type hashes [256]lanes
 
 const lanesRow = 1 + 4*8 // encoded bytes per table: its key prefix and its hash

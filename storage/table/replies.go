@@ -5,7 +5,8 @@ import (
 	"math"
 )
 
-// One row stores the answers to all requests of a log entry. Other rows point to an answer by its [Place].
+// A Raft log entry contains several requests, and one database row stores the answers to all of them.
+// Other rows refer to a single answer by its [Place].
 
 // Reply is the encoded answer to one request of a log entry.
 type Reply struct {
@@ -13,8 +14,8 @@ type Reply struct {
 	Answer []byte
 }
 
-// Place is the location of an answer: the log index of its entry, and its
-// position among the answers of that entry.
+// Place locates the stored answer to a request. Index is the Raft log entry that contained the request, and
+// N is the answer's position among the answers for that entry.
 type Place struct {
 	Index uint64
 	N     uint32
@@ -74,8 +75,8 @@ func ReplyAt(row []byte, p Place, id [16]byte) []byte {
 	return all[p.N].Answer
 }
 
-// Queue is the cached position of the oldest row in a table whose rows are dropped by age. Without it, each log entry
-// would search the table again.
+// Queue caches the key and expiry time of the oldest row in a table whose rows expire in key order. It saves
+// [Tx.Expire] a search of the table for every Raft log entry.
 type Queue struct {
 	from []byte // no row is before this key; nil: unknown
 	at   int64  // the first row must not be dropped before this time
@@ -83,10 +84,11 @@ type Queue struct {
 	inBatch int64 // expiry time of the first row that this batch wrote; 0: it wrote none
 }
 
-// Next returns a copy of the queue for the next batch of log entries, without the current batch's state.
+// Next returns a copy of q to use for the next batch of Raft log entries. The copy keeps the position of the
+// oldest row, and omits q.inBatch, which applies only to the current batch.
 func (q *Queue) Next() Queue { return Queue{from: q.from, at: q.at} }
 
-// Added records that a row was added. The argument `forget` is the time from which the row may be dropped.
+// Added records that a row was added to the queue's table. `forget` is the time at which the row expires.
 func (q *Queue) Added(forget int64) {
 	q.at = min(q.at, forget)
 	if q.inBatch == 0 {
@@ -94,17 +96,17 @@ func (q *Queue) Added(forget int64) {
 	}
 }
 
-// Expire drops the oldest rows of the table whose keys begin with the byte `letter`. It stops after
-// n items, or at a row that is not yet due at the time `now`. For every row it calls the function
-// `each`, which returns the time from which the row may be dropped. If that time has come, `each`
-// also drops the items that belong to the row, and returns their number.
+// Expire deletes expired rows, oldest first, from the table with the key prefix `letter`. For each row it calls
+// `each`, which returns the row's expiry time. If that time has come, `each` must also delete the rows that
+// depend on this one, and return their number. Expire stops at the first row that has not expired at `now`,
+// or once these numbers add up to n.
 func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []byte) (forget int64, dropped int)) {
 	if q.from == nil {
 		q.from = []byte{letter}
 	}
 	for n > 0 && q.at <= now {
-		// Rows that this batch wrote sort last. They can have expired already only if the clock
-		// jumped within the batch, so only then does the search include them.
+		// Rows written by the current batch sort last, and including them makes the search slower. Include
+		// them only if one has expired already, which happens only if the clock jumped within the batch.
 		k, v := t.first(q.from, q.inBatch != 0 && q.inBatch <= now)
 		if k == nil { // no row is left, except those that this batch wrote
 			if q.at = q.inBatch; q.at == 0 {
@@ -114,8 +116,8 @@ func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []by
 		}
 		forget, dropped := each(k, v)
 		if forget > now {
-			// Keep only the key's table and timestamp. Later log entries can add rows with the same
-			// timestamp that sort before this row.
+			// Start the next search at this key's prefix: the table byte and the 8-byte time or log index. The
+			// whole key would skip rows that are added later with the same time and sort before this row.
 			q.from, q.at = k[:1+8], forget
 			return
 		}

@@ -12,9 +12,9 @@ type Table[T any] struct {
 	Letter byte   // first byte of the keys of the records
 	Key    func(id string) []byte
 	ID     func(T) string
-	// Rows returns a record's secondary rows: its entries in indexes and in a time-ordered schedule.
+	// Rows returns the index rows that point to a record. That includes rows in time-ordered indexes.
 	Rows func(T) []Row
-	// Indexes lists the tables that hold only this table's secondary rows. It maps their first key byte to a name.
+	// Indexes lists the index tables that belong to this table alone. It maps each one's key prefix to its name.
 	Indexes map[byte]string
 }
 
@@ -33,7 +33,8 @@ func (d *Table[T]) Must(r Reader, id string) T {
 	return v
 }
 
-// Listed scans the index keys under a prefix and returns their records. The rest of each key is the record's id.
+// Listed returns the records that the index keys with the given prefix point to. In each such key, the bytes
+// after the prefix are the record's id.
 func (d *Table[T]) Listed(r Reader, prefix []byte) (all []T) {
 	Scan(r, prefix, func(k, _ []byte) bool {
 		all = append(all, d.Must(r, string(bytes.TrimSuffix(k[len(prefix):], []byte{0}))))

@@ -55,8 +55,8 @@ type former struct {
 	unread  bool // the row was not read yet, so `now` is unknown
 }
 
-// Plain marks record types that are safe to copy shallowly, because nobody modifies the memory that
-// copies share. A Tx caches such records in decoded form, which saves decoding them again.
+// Plain is a marker interface for record types whose shallow copies are safe to share, because nobody modifies
+// their slices, maps or pointer targets. A Tx caches such records in decoded form, so it decodes them only once.
 type Plain interface{ Plain() }
 
 // Rows and their keys are allocated in blocks of these sizes, which saves allocations.
@@ -102,7 +102,7 @@ func (t *Tx) row(key []byte) *row {
 	return r
 }
 
-// name returns a key as a string. Many keys share one allocation.
+// name converts a key to a string. To save allocations, it stores many keys in one shared buffer.
 func (t *Tx) name(key []byte) string {
 	if t.names.Cap()-t.names.Len() < len(key) {
 		t.names = strings.Builder{} // a new buffer, because earlier keys still point into the old one
@@ -135,7 +135,8 @@ func (r *row) encode() {
 	r.now, r.encoded = b, true
 }
 
-// present loads or encodes a row as needed, so that r.now holds its current value.
+// present makes sure that r.now holds the row's current encoded value. It reads the value from the database,
+// or encodes the cached record, if necessary.
 func (t *Tx) present(r *row) {
 	if !r.written {
 		t.load(r)
@@ -319,7 +320,7 @@ func (t *Tx) put(r *row) error {
 	return t.b.Set(append(t.pair[:0], r.key...), r.now, nil) //nolint:wrapcheck // wrapped by write
 }
 
-// rows returns the state with the changes of this batch, for scans.
+// rows returns a Pebble reader for range scans. It sees the database with this batch's changes applied.
 func (t *Tx) rows() pebble.Reader {
 	t.write()
 	if !t.b.Indexed() {

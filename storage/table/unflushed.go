@@ -85,9 +85,9 @@ func (m *memtableFilter) needsUpdate() bool {
 	return m.ready && (m.flushed < m.floor || m.young.keys >= m.youngMax)
 }
 
-// update finds the last batch that was flushed to sstables. The iterator must read sstables only.
-// Each batch stores its log index, and memtables are flushed whole and in order. So the index found
-// in the sstables belongs to the last flushed batch.
+// update sets m.flushed to the Raft index of the last batch that was flushed to sstables. Every batch writes
+// its index under appliedKey, and memtables are flushed whole and in order. So update only has to read that
+// key from the sstables. The iterator must not see the memtables.
 func (m *memtableFilter) update(it *pebble.Iterator) {
 	if it.SeekPrefixGE(appliedKey) {
 		v, err := it.ValueAndErr()

@@ -8,9 +8,9 @@ type Waiters struct {
 	all map[chan struct{}]uint64
 }
 
-// Add returns a channel that closes when the log index is applied. The function `applied` returns
-// the last applied index. Add calls it under w.mu, and Reached takes the same lock after that index
-// has risen. So no wake-up is lost.
+// Add returns a channel that is closed once the given Raft log index is applied. The callback `applied` returns
+// the last applied index. No wake-up can be lost: Add calls `applied` while it holds w.mu, and Reached, which
+// closes the channels, takes w.mu only after the applied index has risen.
 func (w *Waiters) Add(index uint64, applied func() uint64) chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -93,8 +93,9 @@ func (w *Answers[ID, A]) Resolve(id ID, a A) {
 	}
 }
 
-// Settle answers each waiting request for which the function `known` has an answer. It is needed after a snapshot
-// is restored: this node never applies the entries that the snapshot covers, so nothing else answers them.
+// Settle calls `known` for each waiting request, and delivers the answer if there is one. Call it after restoring
+// a Raft snapshot. This node never applies the log entries that the snapshot covers, so their requests would
+// otherwise get no answer.
 func (w *Answers[ID, A]) Settle(known func(ID) (A, bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
