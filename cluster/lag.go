@@ -34,7 +34,7 @@ type lags struct {
 
 // lagging describes a follower whose next append the leader is delaying, to send more entries in one batch.
 type lagging struct {
-	has, committed uint64        // the follower's last log index, and the commit index that it was sent
+	has, committed uint64        // the follower's last log index, and the last one that it knows to be committed
 	end            chan struct{} // closed to end the pause early
 }
 
@@ -49,14 +49,18 @@ func (r *Raft) Hurry(id storage.NodeID, index uint64) { r.lags.hurry(id, index) 
 // HurryNext makes the leader send its next log entry to a follower without a batching delay. See [Raft.Hurry].
 func (r *Raft) HurryNext(id storage.NodeID) { r.Hurry(id, r.raft.LastIndex()+1) }
 
-// hurryVoters ends the current batching delay of every voter, so that Raft sends them pending entries at once.
-func (r *Raft) hurryVoters() { r.lags.resume(r.Voters()...) }
+// hurryVoters makes the leader send all voters its entries without a batching delay, up to and including the next one.
+func (r *Raft) hurryVoters() {
+	for _, id := range r.Voters() {
+		r.HurryNext(id)
+	}
+}
 
 // lag is called after a follower has accepted an append. If commits do not depend on this follower, lag blocks
 // for a short time, so that the next append carries more entries.
 func (r *Raft) lag(id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	<-r.opened
-	if r.transfers.Load() == 0 && mayLag(id, sent, r.Voters(), r.CommitIndex()) {
+	if mayLag(id, sent, r.Voters(), r.CommitIndex()) {
 		r.lags.pause(r.ctx, id, sent)
 	}
 }
@@ -73,7 +77,8 @@ func mayLag(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage
 // pause delays the next append to a follower by lagPause. It returns early if a client request on the follower
 // waits for a higher commit index than the one in `sent`, the previous append.
 func (l *lags) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEntriesRequest) {
-	p := &lagging{has: sent.Entries[len(sent.Entries)-1].Index, committed: sent.LeaderCommitIndex, end: make(chan struct{})}
+	has := sent.Entries[len(sent.Entries)-1].Index
+	p := &lagging{has: has, committed: min(sent.LeaderCommitIndex, has), end: make(chan struct{})}
 	l.mu.Lock()
 	if l.needed[id] > p.committed {
 		l.mu.Unlock()
@@ -102,15 +107,6 @@ func (l *lags) hurry(id storage.NodeID, index uint64) {
 	defer l.mu.Unlock()
 	l.needed[id] = max(l.needed[id], index)
 	if p := l.paused[id]; p != nil && p.committed < index {
-		l.end(id)
-	}
-}
-
-// resume ends the pauses of the given followers.
-func (l *lags) resume(ids ...storage.NodeID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, id := range ids {
 		l.end(id)
 	}
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,12 +50,11 @@ func TestPauseEnds(t *testing.T) {
 		before, during func(*lags)
 		want           time.Duration
 	}{
-		"nobody waits":                 {nothing, nothing, lagPause},
-		"a request waits already":      {func(l *lags) { l.hurry("x", 5) }, nothing, 0},
-		"a request begins to wait":     {nothing, func(l *lags) { l.hurry("x", 5) }, later},
-		"a request needs nothing new":  {func(l *lags) { l.hurry("x", 4) }, func(l *lags) { l.hurry("x", 4) }, lagPause},
-		"a request on another node":    {nothing, func(l *lags) { l.hurry("y", 5) }, lagPause},
-		"a commit needs this follower": {nothing, func(l *lags) { l.resume("x") }, later},
+		"nobody waits":                {nothing, nothing, lagPause},
+		"a request waits already":     {func(l *lags) { l.hurry("x", 5) }, nothing, 0},
+		"a request begins to wait":    {nothing, func(l *lags) { l.hurry("x", 5) }, later},
+		"a request needs nothing new": {func(l *lags) { l.hurry("x", 4) }, func(l *lags) { l.hurry("x", 4) }, lagPause},
+		"a request on another node":   {nothing, func(l *lags) { l.hurry("y", 5) }, lagPause},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLags()
@@ -69,12 +67,24 @@ func TestPauseEnds(t *testing.T) {
 			})
 			defer during.Stop()
 			began := time.Now()
-			l.pause(context.Background(), "x", appendOf(5, 5, 4))
+			l.pause(t.Context(), "x", appendOf(5, 5, 4))
 			if took := time.Since(began); took != c.want || l.lacks("x", 6) {
 				t.Errorf("%s: the pause took %v, want %v; it still lasts: %t", name, took, c.want, l.lacks("x", 6))
 			}
 		})
 	}
+}
+
+// TestPauseOfFollowerBehind: a follower can't use a commit index beyond its own log, so a read still ends its pause.
+func TestPauseOfFollowerBehind(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, began := newLags(), time.Now()
+		l.hurry("x", 7)
+		if l.pause(t.Context(), "x", appendOf(5, 5, 9)); time.Since(began) > 0 {
+			t.Errorf("a read waited for %v", time.Since(began))
+		}
+	})
 }
 
 // TestNonvoterGetsBatches checks that a member without a vote gets all entries, and several at a time.

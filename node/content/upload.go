@@ -26,7 +26,10 @@ const (
 	retentionDaysMin = 30
 	retentionDaysMax = 36_500 // a retention is also a multiple of 30
 	sniffBytes       = 512
-	commitTries      = 2 // a commit is proposed a second time if the owners' confirmations of their copies became invalid
+	commitTries      = 3 // a commit is proposed again if the owners' confirmations of their copies became invalid
+	// ownersLag is the pause before the last try. An owner that gets the Raft log in batches may need
+	// that long to learn why its confirmation was refused.
+	ownersLag = 250 * time.Millisecond
 )
 
 // Upload holds the parameters of an upload that are known before its body is read.
@@ -335,6 +338,9 @@ type Stored struct {
 // the daily allowance has no room, Store returns the same errors as CheckRoom.
 func (s *Service) Store(ctx context.Context, c Claim, received *Received) (*Stored, error) {
 	size := received.CID.Size()
+	if received.release != nil {
+		received.release() // an earlier attempt has reserved quota for the same body
+	}
 	var err error
 	if received.release, err = s.claim(ctx, c, size); err != nil {
 		return nil, err
@@ -421,7 +427,7 @@ func verifyInline(cid storage.CID, body io.Reader) error {
 // receipts, the owners' confirmations that they store the content. Apply refuses the
 // command without effect if the receipts are no longer valid: the ring has changed, they
 // are too old, or the content was marked for erasure. CommitStored then proposes the
-// command a second time with new receipts, under a new request id and the same
+// command up to twice more with new receipts, under a new request id and the same
 // Idempotency-Key.
 func CommitStored[T any](
 	ctx context.Context, s *Service, c accounts.Caller, content *Stored, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
@@ -430,6 +436,13 @@ func CommitStored[T any](
 		r, replayed, err := state.SubmitUnder[T](ctx, s.state, c, with(content.receipts), idem)
 		if err == nil || try == commitTries || storage.CodeOf(err) != "not_enough_replicas" {
 			return r, replayed, ExplainQuota(err)
+		}
+		if try == commitTries-1 {
+			select {
+			case <-time.After(ownersLag):
+			case <-ctx.Done():
+				return r, false, err
+			}
 		}
 		if content.receipts, err = s.renew(ctx, content.CID, content.again); err != nil {
 			return r, false, err
