@@ -39,6 +39,7 @@ func (s *Store) EraseIf(ctx context.Context, cid CID, may func(held BlobInfo) (b
 	if small {
 		err = s.eraseSmall(cid)
 	} else {
+		s.fresh.drop(cid)
 		s.files.drop(cid) // readers now go through Pebble, and find no blob
 		err = s.eraseLarge(ctx, cid)
 	}

@@ -129,6 +129,15 @@ func (f *freshBlobs) evict(b *freshBlob) {
 	}
 }
 
+// drop evicts a blob whose copy on disk is erased or corrupt.
+func (f *freshBlobs) drop(cid CID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if b := f.blobs[cid]; b != nil {
+		f.evict(b)
+	}
+}
+
 // clear evicts all blobs, and stops their timers.
 func (f *freshBlobs) clear() {
 	f.mu.Lock()

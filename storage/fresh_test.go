@@ -74,13 +74,15 @@ func TestWhatStaysInMemory(t *testing.T) {
 		time.Sleep(freshFor)
 		synctest.Wait()
 		wantFresh(t, s, "a reader keeps its blob's memory", freshSize)
-		upload(t, s, 5)
+		last := upload(t, s, 5)
 		if got, err := io.ReadAll(slow); err != nil || !bytes.Equal(got, b) {
 			t.Errorf("the slow reader got other bytes: %v", err)
 		}
 		_ = slow.Close()
-		s.fresh.clear()
-		wantFresh(t, s, "at the end", 0)
+		if _, err := s.EraseIf(t.Context(), SumCID(last), func(BlobInfo) (bool, error) { return true, nil }); err != nil {
+			t.Fatal(err)
+		}
+		wantFresh(t, s, "after an erasure", 0)
 	})
 }
 

@@ -318,6 +318,7 @@ func (r *Reader) lost(err error) error {
 // closed.
 func (s *Store) corrupt(cid CID, err error) error {
 	unlock := s.locks.lock(cid)
+	s.fresh.drop(cid)
 	info, ok, statErr := s.Stat(cid)
 	switch {
 	case statErr != nil || !ok:
