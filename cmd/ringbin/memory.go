@@ -58,6 +58,7 @@ const (
 	busyBytes       = 4 << 20  // a node that allocates more within loadEvery is busy
 	busyHeadroom    = 40 << 20 // bytes of garbage that a busy node allows between two collections
 	busyPercentMin  = 50       // a large heap consists of buffers, which are cheap to scan
+	busyPercentMax  = 250      // the heap may grow suddenly, before the next round lowers the percentage
 	idlePercent     = 30
 	idleAfterRounds = 15 // rounds of loadEvery without load, after which a node returns its spare memory
 )
@@ -99,5 +100,5 @@ func (p *collectorPace) next(allocated, live uint64) int {
 	if p.allocated = allocated; p.busyFor == 0 {
 		return idlePercent
 	}
-	return max(busyPercentMin, int(100*busyHeadroom/max(live, busyBytes)))
+	return min(max(int(100*busyHeadroom/max(live, 1)), busyPercentMin), busyPercentMax)
 }

@@ -39,7 +39,7 @@ func TestCollectorFollowsLoad(t *testing.T) {
 	}{
 		{"the start is no load", 1, 50 * mib, 10 * mib, idlePercent},
 		{"idle", 3, mib, 10 * mib, idlePercent},
-		{"load with a small heap", 1, 50 * mib, 10 * mib, 400},
+		{"load with a small heap", 1, 50 * mib, 10 * mib, busyPercentMax},
 		{"load with a large heap", 1, 50 * mib, 500 * mib, busyPercentMin},
 		{"a pause in the load", idleAfterRounds - 1, 0, 20 * mib, 200},
 		{"idle again", 1, 0, 20 * mib, idlePercent},

@@ -248,6 +248,18 @@ func (s *Service) Put(
 	if err != nil {
 		return Object{}, err
 	}
+	o, err := s.replace(ctx, c, w, old, in)
+	if storage.KindOf(err) == storage.KindFull {
+		// This node may have learned only now of an object that the write replaces, which frees quota.
+		if now, readErr := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()); readErr == nil && now.Object.ETag != old.Object.ETag {
+			o, err = s.replace(ctx, c, w, now, in)
+		}
+	}
+	return o, takenDown(op, err)
+}
+
+// replace stores a received body as an object, in place of the object `old` if there is one.
+func (s *Service) replace(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
 	written, err := commit(ctx, s, c, claimOf(c, old), in, func(r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
@@ -255,7 +267,7 @@ func (s *Service) Put(
 		}
 	})
 	if err != nil {
-		return Object{}, takenDown(op, err)
+		return Object{}, err
 	}
 	o := writtenObject(w.Bucket, w.Key, w.Header, written)
 	if b, found, err := s.state.Applied.Bucket(w.Bucket); err == nil && found { // read again: `old` may lack the newest rules

@@ -103,7 +103,8 @@ func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 		var err error
 		p.filled, err = storage.Fill(body, p.Buffer())
 		size += int64(p.filled)
-		ended, fits := errors.Is(err, io.EOF), max(size, declared) <= fileMemoryMax
+		ended := err == io.EOF //nolint:errorlint // an error that only wraps io.EOF means that the body was cut off
+		fits := max(size, declared) <= fileMemoryMax
 		if keeping.Wait(); keepErr != nil || err != nil && !ended {
 			f.spool.release(p)
 			return cmp.Or(keepErr, err)
