@@ -27,7 +27,7 @@ const composePath = "/submit"
 func IsCompose(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == composePath }
 
 // Compose makes a paste from the form on the front page, with or without a login. A paste with a
-// password, or one that burns after reading, is stored as a note (PasteWizard's kind of paste).
+// password, or one that burns after reading, is stored as a note, the only kind of record that supports these.
 func (d *Dashboard) Compose(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Route, rec.Path, rec.Render = "dashboard", composePath, composePath, d.WriteError

@@ -124,10 +124,9 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// Crowded reports whether a request's connection must be closed after the response, unless the
-// client has a known key. It is true if the client, or an IPv6 network that contains its address,
-// has used over half of its connection limit. It is also true if the public port has few
-// connections left. ctx is the context of the request.
+// Crowded reports whether connections are scarce for a request's client. That is so if the client, or an IPv6
+// network that contains its address, has used over half of its connection limit. It is also so if the public port has
+// few connections left. The caller then closes the connection, unless the client has a known key. ctx is the request's.
 func Crowded(ctx context.Context) bool {
 	c, ok := ctx.Value(connKey{}).(*limitedConn)
 	if !ok || c.client == (share.Customer{}) {

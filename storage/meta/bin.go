@@ -68,7 +68,7 @@ func (c CreateBin) needs() Level {
 }
 
 // UpdateBin gives a bin new content, as a new version or in place of the latest one.
-// Apply chooses between the two by the settings of JSONBin and the fields below.
+// Apply chooses between the two by the fields below and the cluster's settings for versions of bins.
 // Applying it returns a [BinUpdate].
 type UpdateBin struct {
 	ID             string            `cbor:"1,keyasint"`

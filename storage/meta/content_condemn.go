@@ -40,9 +40,8 @@ func (s Settings) receiptMillis() int64 { return min(receiptMaxAge, s.graceMilli
 func (s Settings) UnclaimedMillis() int64 { return s.receiptMillis() * 4 / 3 }
 
 // condemnedMillis returns how long a blob's record is kept after a Condemn command has allowed nodes to erase the blob.
-// A node that comes back online within this time learns from the record that it may erase its copy. The period is also
-// long enough for all receipts (confirmations of a stored copy) from before the Condemn to expire. So refusing all
-// receipts that old, as Apply does once the record is dropped, refuses no valid one.
+// A node that comes back online within this time learns from the record that it may erase its copy. The record also makes
+// Apply refuse receipts (confirmations of a stored copy) from before the Condemn. When it is dropped, those have expired.
 func (s Settings) condemnedMillis() int64 { return 2 * s.graceMillis() }
 
 // receiptsSince returns the earliest issue time of a receipt (a node's confirmation of a stored copy) that is still

@@ -119,8 +119,8 @@ type missingOf struct {
 	cids      []storage.CID
 }
 
-// findMissing returns the missing CIDs of each partition, in the order of partitions. If there are
-// more than moveMissingMax, it omits the last partitions.
+// findMissing returns for each partition the CIDs that this node lacks, in the order of partitions. If it
+// lacks more than moveMissingMax CIDs in all, it omits the last partitions.
 func (r *Replicator) findMissing(ctx context.Context, partitions []int) ([]missingOf, error) {
 	r.left.clear()
 	s := &search{missing: make([]missingOf, len(partitions)), at: make(map[int]int, len(partitions))}
