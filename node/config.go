@@ -39,7 +39,7 @@ type Config struct {
 	DataDir string
 	Name    string // kept through restarts; "": the host's name and the RPC port
 	Zone    string // failure domain; copies go to different ones if there are enough
-	// Capacity is a weight that sets how much content this node stores relative to other nodes. 0 means 100.
+	// Capacity is a weight that sets how much content this node stores relative to other nodes; 0: 100.
 	Capacity uint64
 
 	HTTP          string // public API

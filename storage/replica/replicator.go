@@ -35,7 +35,7 @@ type Options struct {
 	// <0: never.
 	ScrubEvery time.Duration
 	// RebuildKeep is the minimum time for which a corrupt blob database is kept after it was replaced, counted only
-	// while the cluster runs. The default (0) is 16 minutes, slightly more than the lifetime of a storage.Receipt.
+	// while the cluster runs; 0: 16 minutes. That is slightly more than the lifetime of a storage.Receipt.
 	RebuildKeep time.Duration
 }
 
