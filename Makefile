@@ -85,8 +85,9 @@ check: ## the tests that `make test` leaves out
 	@sh testcluster/needs.sh
 	@$(ALL_TESTS) -run '$(LONG_TESTS)' ./testcluster $(LONG_PACKAGES)
 
+# Under the race detector one cluster keeps a core busy. With more at once, nodes miss Raft's timeouts and lose their leader.
 race: ## all tests with the race detector, which makes them several times slower
-	$(ALL_TESTS) -race -timeout 120m ./testcluster/... ./...
+	$(ALL_TESTS) -race -p 1 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
 
 # The linter opens files with cgo at the path where they were compiled. With -trimpath, that can be another clone.
 lint: export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS))
