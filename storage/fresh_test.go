@@ -30,7 +30,7 @@ func upload(t *testing.T, s *Store, seed uint64) []byte {
 	return b
 }
 
-func wantFresh(t *testing.T, s *Store, when string, bytes int64, blobs ...[]byte) {
+func wantFresh(t *testing.T, s *Store, when string, size int64, blobs ...[]byte) {
 	t.Helper()
 	s.fresh.mu.Lock()
 	defer s.fresh.mu.Unlock()
@@ -39,8 +39,8 @@ func wantFresh(t *testing.T, s *Store, when string, bytes int64, blobs ...[]byte
 			t.Errorf("%s: blob %d is not in memory", when, i)
 		}
 	}
-	if len(s.fresh.blobs) != len(blobs) || s.fresh.bytes != bytes {
-		t.Errorf("%s: %d blobs and %d bytes, want %d and %d", when, len(s.fresh.blobs), s.fresh.bytes, len(blobs), bytes)
+	if len(s.fresh.blobs) != len(blobs) || s.fresh.bytes != size {
+		t.Errorf("%s: %d blobs and %d bytes, want %d and %d", when, len(s.fresh.blobs), s.fresh.bytes, len(blobs), size)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // S3 requires it for DeleteObjects
+	"crypto/md5" // S3 requires it for DeleteObjects
 	"encoding/base64"
 	"encoding/json"
 	"encoding/xml"
@@ -135,7 +135,7 @@ func (g *bigBucket) command(b *testing.B, args ...string) string {
 func (g *bigBucket) nodeCPU(b *testing.B) time.Duration {
 	b.Helper()
 	var t unix.Timespec
-	clock := int32(^g.node.Pid(0)<<3 | 2) //nolint:gosec // the id that clock_getcpuclockid(3) returns
+	clock := int32(^g.node.Pid(0)<<3 | 2) // the id that clock_getcpuclockid(3) returns
 	if err := unix.ClockGettime(clock, &t); err != nil {
 		b.Fatal(err)
 	}
@@ -167,7 +167,7 @@ func (g *bigBucket) send(ctx context.Context, method, path string, body []byte, 
 	}
 	req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
 	if method == http.MethodPost {
-		sum := md5.Sum(body) //nolint:gosec // see the import
+		sum := md5.Sum(body)
 		req.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(sum[:]))
 	}
 	resp, err := g.client.Do(signer.SignV4(*req, g.id, g.secret, "", s3.Region))

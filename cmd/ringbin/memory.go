@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -62,6 +63,17 @@ const (
 	idlePercent     = 30
 	idleAfterRounds = 15 // rounds of loadEvery without load, after which a node returns its spare memory
 )
+
+// paceCollector runs followLoad in the background. The result `stop` ends it and waits for it.
+func (o *memoryOptions) paceCollector(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var pacing sync.WaitGroup
+	pacing.Go(func() { o.followLoad(ctx) })
+	return func() {
+		cancel()
+		pacing.Wait()
+	}
+}
 
 // followLoad paces the garbage collector until ctx ends, unless the operator has chosen a percentage. A node's
 // heap is small, so Go's default would collect many times a second under load, and keep unused memory after it.

@@ -17,7 +17,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -122,12 +121,8 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		if waits {
 			profileWaits()
 		}
-		var pacing sync.WaitGroup
-		defer pacing.Wait()
-		ctx, stop := context.WithCancel(cmd.Context())
-		defer stop()
-		pacing.Go(func() { memory.followLoad(ctx) })
-		return use(ctx, cmd.ErrOrStderr(), cfg)
+		defer memory.paceCollector(cmd.Context())()
+		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
 	}
 	return cmd
 }

@@ -130,7 +130,7 @@ func New(o Options) *Proposer {
 	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedPack, packsMax)}
 }
 
-// Freeze(true) makes this node refuse all commands. Freeze(false) makes it accept them again.
+// Freeze makes this node refuse all commands if frozen is true, and accept them again if it is false.
 func (p *Proposer) Freeze(frozen bool) { p.frozen.Store(frozen) }
 
 // Frozen reports whether this node refuses all commands.

@@ -2,7 +2,6 @@ package spool
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -107,7 +106,7 @@ func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 		fits := max(size, declared) <= fileMemoryMax
 		if keeping.Wait(); keepErr != nil || err != nil && !ended {
 			f.spool.release(p)
-			return cmp.Or(keepErr, err)
+			return errors.Join(keepErr, err)
 		}
 		keep := func() {
 			_, _ = digester.Write(p.content()) // first, because a [vfs.File] may modify the slice that it writes
@@ -119,7 +118,7 @@ func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 		}
 		keep()
 		f.Digest, err = digester.Digest()
-		return cmp.Or(keepErr, err)
+		return errors.Join(keepErr, err)
 	}
 }
 
