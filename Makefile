@@ -85,7 +85,7 @@ check: ## the tests that `make test` leaves out
 	@sh testcluster/needs.sh
 	@$(ALL_TESTS) -run '$(LONG_TESTS)' ./testcluster $(LONG_PACKAGES)
 
-# Under the race detector one cluster keeps a core busy. With more at once, nodes miss Raft's timeouts and lose their leader.
+# Under the race detector one cluster keeps a core busy. With several at once, nodes may miss Raft's timeouts.
 race: ## all tests with the race detector, which makes them several times slower
 	$(ALL_TESTS) -race -p 1 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
 

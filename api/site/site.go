@@ -131,6 +131,7 @@ type Pages struct {
 
 // Parse parses a package's page templates and combines each with the shared layout. Each file must define a template
 // named "main". `shared` optionally names a file of definitions for all pages, and `more` adds template functions.
+// Only the layout is parsed at once. A mistake in a page is reported when [Pages.Show] first renders it.
 func Parse(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
 	layout, err := template.New("layout").Funcs(words()).Funcs(more).ParseFS(files, "templates/*.html")
 	if err != nil {

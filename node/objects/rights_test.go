@@ -323,8 +323,8 @@ func TestCheckAsksTheLeader(t *testing.T) {
 		asks   int
 		code   string
 	}{
-		"small":          {"one", uncheckedMax, 0, ""},
-		"large":          {"one", uncheckedMax + 1, 1, ""},
+		"small":          {"one", localCheckMax, 0, ""},
+		"large":          {"one", localCheckMax + 1, 1, ""},
 		"unknown size":   {"one", -1, 1, ""},
 		"unknown bucket": {"two", 1, 1, "no_such_bucket"},
 	} {

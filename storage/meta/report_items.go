@@ -88,7 +88,7 @@ func (s Shown) Title() string {
 }
 
 // Show describes the content or link target behind the item i at the time `now`, in Unix milliseconds. The id in i may
-// be an alias, such as a note's short code or the bin version [Latest]; the result has the canonical id. found is false
+// be an alias, such as a note's short code or the bin version [Latest]; the result has the canonical id. The bool is false
 // if the item has expired, was deleted or burned after reading, or was erased after a takedown.
 func (f *FSM) Show(i Item, now int64) (s Shown, found bool, err error) {
 	err = f.viewAtOnce("Show", func(r table.Reader) {
