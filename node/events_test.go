@@ -58,12 +58,13 @@ func (h *hook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.faults = append(h.faults, fmt.Sprintf("%v: %+v with %v", err, in, r.Header))
 		return
 	}
-	if lost := r.Header.Get("X-Ringbin-Lost"); lost != "" {
-		h.lost = append(h.lost, lost)
-	}
+	// After a change of the leader an event may arrive again, with the same notice of lost events.
 	if o := in.Records[0].S3.Object; o.Sequencer > h.last {
 		h.last = o.Sequencer
 		h.got = append(h.got, in.EventName+" "+in.Key+" "+o.Key)
+		if lost := r.Header.Get("X-Ringbin-Lost"); lost != "" {
+			h.lost = append(h.lost, lost)
+		}
 	}
 }
 
