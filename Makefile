@@ -85,9 +85,9 @@ check: ## the tests that `make test` leaves out
 	@sh testcluster/needs.sh
 	@$(ALL_TESTS) -run '$(LONG_TESTS)' ./testcluster $(LONG_PACKAGES)
 
-# Under the race detector one cluster keeps a core busy. With several at once, nodes may miss Raft's timeouts.
+# Under the race detector one cluster keeps a core busy. With more tests at once than cores, nodes miss Raft's timeouts.
 race: ## all tests with the race detector, which makes them several times slower
-	$(ALL_TESTS) -race -p 1 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
+	$(ALL_TESTS) -race -p 2 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
 
 # The linter opens files with cgo at the path where they were compiled. With -trimpath, that can be another clone.
 lint: export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS))
