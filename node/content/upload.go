@@ -593,7 +593,7 @@ func checkDays(op string, days int) error {
 	return nil
 }
 
-// Keep wraps body in a reader that also saves the bytes to this node's disk, so that they can be
+// Keep wraps body in a reader that also keeps the bytes in this node's spool, so that they can be
 // read a second time. The caller closes the result.
 func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
 	return s.spool.Keep(ctx, body)

@@ -1,40 +1,30 @@
 package spool
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
-	"time"
 )
 
-// Limits of bodies that are read twice.
-const (
-	memoryMax      = 64 << 10        // bytes of one body that stay in memory
-	twiceFilesMax  = 32              // files that exist at a time
-	twiceFilesEach = 16              // files of one customer: an account or a client address
-	twiceWait      = 5 * time.Second // longest wait for a file
-)
+// twicePiece is the number of bytes that a TwiceRead collects before it adds them to its File. Most such bodies are
+// small forms, and their size is not known in advance.
+const twicePiece = 16 << 10
 
-// TwiceRead is a body that can be read twice: first through Read, then through
-// Again. Its first bytes stay in memory and the rest goes to a file.
+// TwiceRead is a body that can be read twice: first through Read, then through Again.
 type TwiceRead struct {
-	ctx    context.Context //nolint:containedctx // of the request whose body it is
-	spool  *Spool
-	body   io.Reader
-	head   []byte
-	disk   *diskWriter // for the bytes after head; nil if there are none
-	copied []byte      // scratch copy of the bytes that are passed to the disk writer
-	leave  func()      // ends the reservation of the file
-	again  io.Closer   // the file that Again reads
-	err    error       // of the body or the disk; io.EOF at the body's end
+	ctx   context.Context //nolint:containedctx // of the request whose body it is
+	body  io.Reader
+	kept  File      // the bytes that were read, except for those in last; it has no Digest
+	last  piece     // the piece that is being filled; its Piece is nil if there is none
+	size  int64     // bytes that were read
+	again io.Closer // the reader of kept that Again has opened
+	err   error     // of the body or the disk; io.EOF at the body's end
 }
 
 // Keep returns a TwiceRead for body. The caller closes it. Reading it returns KindFull
-// (insufficient_storage) when the volume is full, and KindUnavailable (overloaded) when
-// too many large bodies are kept.
+// (insufficient_storage) when the volume is full.
 func (s *Spool) Keep(ctx context.Context, body io.Reader) *TwiceRead {
-	return &TwiceRead{ctx: ctx, spool: s, body: body}
+	return &TwiceRead{ctx: ctx, body: body, kept: File{spool: s}}
 }
 
 // Read reads the body for the first time.
@@ -51,38 +41,29 @@ func (b *TwiceRead) Read(p []byte) (int, error) {
 }
 
 func (b *TwiceRead) write(p []byte) error {
-	n := min(len(p), memoryMax-len(b.head))
-	b.head = append(b.head, p[:n]...)
-	if p = p[n:]; len(p) == 0 {
-		return nil
-	}
-	if b.disk == nil {
-		if err := b.create(); err != nil {
-			return err
+	for len(p) > 0 {
+		if b.last.Piece == nil {
+			b.last = b.kept.spool.newPiece(twicePiece)
 		}
-	}
-	// Write a copy: the caller still needs p, and a [vfs.File] may modify the slice that is passed to Write.
-	b.copied = append(b.copied[:0], p...)
-	if _, err := b.disk.Write(b.copied); err != nil {
-		return b.disk.err
+		n := copy(b.last.Buffer()[b.last.filled:], p)
+		p, b.last.filled, b.size = p[n:], b.last.filled+n, b.size+int64(n)
+		if len(p) > 0 {
+			if err := b.flush(); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
-func (b *TwiceRead) create() error {
-	if err := b.spool.checkSpace(0); err != nil {
-		return err
+// flush adds the last piece to the File.
+func (b *TwiceRead) flush() error {
+	last := b.last
+	if last.Piece == nil {
+		return nil
 	}
-	leave, err := b.spool.twice.Take(b.ctx, op, 1, twiceWait)
-	if err != nil {
-		return err
-	}
-	if b.disk, err = b.spool.create(b.ctx); err != nil {
-		leave()
-		return err
-	}
-	b.leave = leave
-	return nil
+	b.last = piece{}
+	return b.kept.keep(b.ctx, last, b.size <= fileMemoryMax)
 }
 
 // Err returns the error that stopped Read, whether it came from the body or from the disk. It
@@ -97,28 +78,25 @@ func (b *TwiceRead) Err() error {
 // Again returns a reader of the whole body: the kept bytes, then those that were
 // not read yet. Read must not be called afterwards.
 func (b *TwiceRead) Again() (io.Reader, error) {
-	kept := []io.Reader{bytes.NewReader(b.head)}
-	if b.disk != nil {
-		f, err := b.disk.open()
-		if err != nil {
-			return nil, err
-		}
-		b.again = f
-		kept = append(kept, f)
+	if err := errors.Join(b.flush(), b.kept.finish()); err != nil {
+		return nil, err
 	}
-	return io.MultiReader(append(kept, b.body)...), nil
+	kept, err := b.kept.Open()
+	if err != nil {
+		return nil, err
+	}
+	b.again = kept
+	return io.MultiReader(kept, b.body), nil
 }
 
-// Close removes the temporary file, if part of the body was written to disk.
+// Close frees the body's memory and removes its file.
 func (b *TwiceRead) Close() {
-	if b.disk == nil {
-		return
-	}
 	if b.again != nil {
 		_ = b.again.Close() // it was only read, so an error does no harm
 	}
-	_ = b.disk.Close() // its bytes are not needed any more
-	b.disk.remove()
-	b.disk = nil
-	b.leave()
+	if b.last.Piece != nil {
+		b.kept.spool.release(b.last)
+	}
+	b.again, b.last = nil, piece{}
+	b.kept.Close()
 }

@@ -75,10 +75,7 @@ func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64
 			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": limit},
 		}
 	}
-	if f.disk != nil {
-		err = errors.Join(err, f.disk.Close())
-	}
-	if err != nil {
+	if err = errors.Join(err, f.finish()); err != nil {
 		f.Close()
 		return nil, err
 	}
@@ -142,6 +139,14 @@ func (f *File) keep(ctx context.Context, p piece, fits bool) (err error) {
 	return f.disk.err
 }
 
+// finish closes the file on disk for writing, if there is one.
+func (f *File) finish() error {
+	if f.disk == nil {
+		return nil
+	}
+	return f.disk.Close()
+}
+
 // Open returns a reader of the whole body. It must not be called after Close, but the reader may outlive the File.
 func (f *File) Open() (io.ReadCloser, error) {
 	r := &fileReader{pieces: f.pieces}
@@ -169,6 +174,7 @@ func (f *File) Close() {
 		f.spool.release(p)
 	}
 	if f.disk != nil {
+		_ = f.disk.Close() // its bytes are not needed any more
 		f.disk.remove()
 	}
 	f.pieces, f.disk = nil, nil

@@ -37,7 +37,6 @@ type Spool struct {
 	volume Volume
 	logger *slog.Logger
 	names  atomic.Uint64       // number of the last file; the directory was empty at the start
-	twice  *share.Pool         // files of TwiceRead
 	memory *semaphore.Weighted // bytes of memory for the pieces of all Files
 
 	mu   sync.Mutex       // protects held
@@ -54,7 +53,7 @@ func Open(fs vfs.FS, dir string, volume Volume, logger *slog.Logger) (*Spool, er
 	}
 	return &Spool{
 		fs: fs, dir: dir, volume: volume, logger: logger, held: map[string]int64{},
-		twice: share.New(twiceFilesMax, twiceFilesEach), memory: semaphore.NewWeighted(allMemoryMax),
+		memory: semaphore.NewWeighted(allMemoryMax),
 	}, nil
 }
 
@@ -116,6 +115,9 @@ func (s *Spool) shrink(customer share.Customer, n int64) {
 }
 
 func (s *Spool) create(ctx context.Context) (*diskWriter, error) {
+	if err := s.checkSpace(0); err != nil {
+		return nil, err
+	}
 	path := s.fs.PathJoin(s.dir, strconv.FormatUint(s.names.Add(1), 10))
 	f, err := s.fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -157,9 +159,14 @@ func (d *diskWriter) Write(p []byte) (int, error) {
 	return n, err //nolint:wrapcheck // a writer passes errors on
 }
 
-// Close implements io.Closer. The file stays until it is removed.
+// Close implements io.Closer. The file stays until it is removed. Further calls do nothing.
 func (d *diskWriter) Close() error {
-	if err := d.file.Close(); err != nil {
+	file := d.file
+	if file == nil {
+		return nil
+	}
+	d.file = nil
+	if err := file.Close(); err != nil {
 		return storage.DiskError(op, err)
 	}
 	return nil

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sync/semaphore"
@@ -40,14 +39,6 @@ func open(t *testing.T, dir string, v volume) *Spool {
 	return s
 }
 
-func keep(t *testing.T, s *Spool, size int) (*TwiceRead, error) {
-	t.Helper()
-	b := s.Keep(t.Context(), strings.NewReader(strings.Repeat("x", size)))
-	t.Cleanup(b.Close)
-	_, err := io.Copy(io.Discard, b)
-	return b, err
-}
-
 func wantEmpty(t *testing.T, dir string) {
 	t.Helper()
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -55,53 +46,51 @@ func wantEmpty(t *testing.T, dir string) {
 	}
 }
 
+// TestReadTwice: a body comes back whole, however much of it was read before, and frees its memory and its file.
 func TestReadTwice(t *testing.T) {
 	t.Parallel()
-	const body = 2*memoryMax + 1
-	for _, first := range []int64{0, 1, memoryMax, memoryMax + 1, body} {
-		dir := t.TempDir()
-		b := open(t, dir, volume{}).Keep(t.Context(), strings.NewReader(strings.Repeat("x", body)))
-		if _, err := io.CopyN(io.Discard, b, first); err != nil {
-			t.Fatal(err)
+	body := make([]byte, 3*scarcePiece)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
+	for _, memory := range []int64{0, 2 * twicePiece, allMemoryMax} {
+		for _, first := range []int{0, 1, twicePiece, twicePiece + 1, twicePiece + 2, len(body)} {
+			for _, twice := range []bool{false, true} {
+				dir := t.TempDir()
+				s := open(t, dir, volume{})
+				s.memory = semaphore.NewWeighted(memory)
+				b := s.Keep(t.Context(), iotest.HalfReader(bytes.NewReader(body)))
+				if _, err := io.CopyN(io.Discard, b, int64(first)); err != nil {
+					t.Fatal(err)
+				}
+				if twice {
+					again, err := b.Again()
+					if err != nil {
+						t.Fatal(err)
+					}
+					if got, err := io.ReadAll(again); !bytes.Equal(got, body) || err != nil {
+						t.Errorf("memory %d, after %d bytes: %d bytes, %v", memory, first, len(got), err)
+					}
+				}
+				b.Close()
+				if wantEmpty(t, dir); !s.memory.TryAcquire(memory) {
+					t.Errorf("memory %d, after %d bytes: some is still reserved", memory, first)
+				}
+			}
 		}
-		again, err := b.Again()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n, err := io.Copy(io.Discard, again); n != body || err != nil {
-			t.Errorf("after %d bytes: %d, %v", first, n, err)
-		}
-		b.Close()
-		wantEmpty(t, dir)
 	}
 }
 
 // A body that can't be kept is a fault of the server.
-func TestFaults(t *testing.T) {
+func TestNoDirectory(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, testFaults)
-}
-
-func testFaults(t *testing.T) {
 	dir := t.TempDir() + "/spool"
 	s := open(t, dir, volume{})
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := keep(t, s, memoryMax+1); err == nil || b.Err() == nil || storage.KindOf(err) == storage.KindInvalid {
-		t.Error("no directory:", err)
-	}
-	s = open(t, t.TempDir(), volume{})
-	for range twiceFilesMax {
-		if _, err := keep(t, s, memoryMax+1); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := keep(t, s, memoryMax+1); storage.CodeOf(err) != "overloaded" { // after twiceWait
-		t.Error("no slot:", err)
-	}
-	if b, err := keep(t, s, memoryMax); err != nil || b.Err() != nil {
-		t.Error("a small body needs no slot:", err)
+	b := s.Keep(t.Context(), bytes.NewReader(make([]byte, 2*fileMemoryMax)))
+	defer b.Close()
+	if _, err := io.Copy(io.Discard, b); err == nil || b.Err() == nil || storage.KindOf(err) == storage.KindInvalid {
+		t.Error(err)
 	}
 }
 
@@ -112,9 +101,10 @@ func TestStopsBeforeTheDiskIsFull(t *testing.T) {
 	for asked, want := range map[int]int{1: 0, 2: spaceCheckBytes} {
 		dir, looks := t.TempDir(), 0
 		s := open(t, dir, volume{full: func() bool { looks++; return looks >= asked }})
+		s.memory = semaphore.NewWeighted(0)
 		b := s.Keep(t.Context(), strings.NewReader(strings.Repeat("x", 3*spaceCheckBytes)))
 		n, err := io.Copy(io.Discard, b)
-		if storage.KindOf(err) != storage.KindFull || n > int64(want)+memoryMax {
+		if storage.KindOf(err) != storage.KindFull || n > int64(want)+2*twicePiece {
 			t.Errorf("full at look %d: %d bytes kept, %v", asked, n, err)
 		}
 		b.Close()
