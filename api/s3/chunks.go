@@ -196,11 +196,13 @@ func (c *chunkReader) lastLine() (string, error) {
 		return "", cutOff(err)
 	}
 	line, err := c.from.ReadSlice('\n')
-	if errors.Is(err, io.EOF) {
+	switch {
+	case errors.Is(err, io.EOF):
 		return string(line), nil
-	}
-	if err != nil {
+	case errors.Is(err, bufio.ErrBufferFull):
 		return "", malformedChunks("A line of the trailer is too long")
+	case err != nil:
+		return "", cutOff(err)
 	}
 	return strings.TrimSuffix(string(line[:len(line)-1]), "\r"), nil
 }

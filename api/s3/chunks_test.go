@@ -1,0 +1,21 @@
+package s3
+
+import (
+	"bufio"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"ringbin/storage"
+)
+
+// A connection that breaks within the trailer is reported as an incomplete body, not as a malformed one.
+func TestTrailerBreaksOff(t *testing.T) {
+	t.Parallel()
+	body := io.MultiReader(strings.NewReader("x-amz-check"), iotest.ErrReader(io.ErrUnexpectedEOF))
+	c := chunkReader{from: bufio.NewReader(body)}
+	if _, err := c.lastLine(); storage.CodeOf(err) != codeIncomplete {
+		t.Error(err)
+	}
+}
