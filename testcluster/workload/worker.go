@@ -239,6 +239,7 @@ func (cl *worker) done(node int, a client.Acknowledged) error {
 	cl.w.ack()
 	if a.What == "upload" {
 		cl.w.mu.Lock()
+		cl.w.last = a.CID
 		if len(cl.w.acked) < readableMax {
 			cl.w.acked = append(cl.w.acked, a.CID)
 		} else {

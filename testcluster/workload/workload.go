@@ -75,6 +75,7 @@ type Clients struct {
 	broken   error           // errors of clients that ended before Stop
 	refusals [][]string      // by client: its newest tries without a final answer
 	acked    []storage.CID   // a sample of acknowledged uploads, for readers
+	last     storage.CID     // the newest acknowledged upload
 	accounts []*customer
 	buckets  []*Bucket
 	start    time.Time
@@ -255,15 +256,11 @@ func longestGap(at []time.Duration, in Span, except, less []Span) (gap time.Dura
 	return gap
 }
 
-// LastUpload returns the CID of an acknowledged upload, or the zero CID if there is none. It is the
-// newest upload until readableMax uploads have been made. After that, it is usually an older one.
+// LastUpload returns the CID of the newest acknowledged upload, or the zero CID if there is none.
 func (w *Clients) LastUpload() storage.CID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if n := len(w.acked); n > 0 {
-		return w.acked[n-1]
-	}
-	return storage.CID{}
+	return w.last
 }
 
 func (w *Clients) ack() {
