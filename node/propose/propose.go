@@ -435,18 +435,19 @@ func (p *Proposer) runQueue(ctx context.Context) {
 			}
 		}
 		var packs []*queuedPack
-		packs, next = p.merge(ctx, next, expect.expected())
-		expect.merged(packs)
+		packs, next = p.merge(ctx, next, &expect)
+		began := time.Now()
 		p.commit(ctx, packs)
+		expect.merged(packs, time.Since(began))
 	}
 }
 
 // merge collects waiting packs (batches of commands from different nodes) for one log entry. It
-// waits up to joinMax for the expected number of packs. The result `over` is a pack that did not
+// waits a short time for the expected number of packs. The result `over` is a pack that did not
 // fit into the entry, or nil.
-func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (packs []*queuedPack, over *queuedPack) {
+func (p *Proposer) merge(ctx context.Context, first *queuedPack, expect *expectedPacks) (packs []*queuedPack, over *queuedPack) {
 	packs = []*queuedPack{first}
-	bytes := first.bytes()
+	bytes, expected := first.bytes(), expect.expected()
 	var late <-chan time.Time
 	for {
 		var r *queuedPack
@@ -457,7 +458,7 @@ func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (
 				return packs, nil
 			}
 			if late == nil {
-				late = time.After(joinMax)
+				late = time.After(expect.patience())
 			}
 			select {
 			case r = <-p.queue:
