@@ -96,6 +96,8 @@ func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 		n.clocks.disagreed.Store(new(time.Now()))
 		n.logger.Error("this node's clock is off the cluster's date, and a majority of the voters does not confirm it",
 			"ahead", time.Duration(r.now-now.Clocks)*time.Millisecond)
+	case asked && date > now.Clocks && n.caughtUp.Load() == nil: // the first entry after a start of all nodes
+		n.logger.Info("the cluster's date catches up with the time in which it was off", "by", time.Duration(date-now.Clocks)*time.Millisecond)
 	case asked:
 		n.logger.Warn("the clocks of a majority of the voters have moved, and the cluster's date follows them", "by", time.Duration(date-now.Clocks)*time.Millisecond)
 	}

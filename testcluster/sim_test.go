@@ -440,7 +440,7 @@ func TestSimSnapshots(t *testing.T) {
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		testcluster.SimOf(t).Tune(cluster.Tuning{SnapshotThreshold: 20, SnapshotInterval: time.Second, TrailingLogs: 10})
-		installed := new(installs)
+		installed := &logLines{text: "Installed remote snapshot"}
 		c := testcluster.Start(t, 3, testcluster.Options{Log: installed})
 		_, key := c.Account(simOpening)
 		l := startSimLoad(t, c, key, 1)
@@ -462,12 +462,38 @@ func TestSimSnapshots(t *testing.T) {
 	t.Logf("%v virtual, %d requests", r.Virtual.Round(time.Second), r.Requests)
 }
 
-// installs counts the lines in the nodes' logs by which Raft reports an installed
-// snapshot.
-type installs struct{ atomic.Int64 }
+// TestSimDowntimeIsNoClockJump starts all nodes after an hour in which they were off. Their clocks are then ahead of
+// the cluster's date, which is no reason for a warning.
+func TestSimDowntimeIsNoClockJump(t *testing.T) {
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		warned := &logLines{text: "have moved"}
+		c := testcluster.Start(t, 3, testcluster.Options{Log: warned})
+		for i := range c.Len() {
+			c.Kill(i)
+		}
+		time.Sleep(time.Hour) // virtual
+		restartAll(c)
+		c.WaitReady()
+		if n := warned.Load(); n > 0 {
+			t.Errorf("%d warnings about clocks", n)
+		}
+		for i := range c.Len() {
+			c.SetClock(i, time.Hour)
+		}
+		c.WaitFor("a warning about clocks that were set", func() bool { return warned.Load() > 0 })
+	})
+}
 
-func (n *installs) Write(p []byte) (int, error) {
-	if bytes.Contains(p, []byte("Installed remote snapshot")) {
+// logLines counts the lines in the nodes' logs that contain a text.
+type logLines struct {
+	atomic.Int64
+
+	text string
+}
+
+func (n *logLines) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte(n.text)) {
 		n.Add(1)
 	}
 	return len(p), nil
