@@ -28,10 +28,10 @@ func TestCommitWaitsForLaggingOwner(t *testing.T) {
 			statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 			statetest.Must(t, st, meta.Deposit{EntryID: "deposit", Account: "a", AmountCents: 100, Reference: "r"})
 
-			caughtUp := time.Now().Add(lag)
+			began := time.Now()
 			s := New(st, nil, nil, nil, func(_ context.Context, id storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {
 				r := storage.Receipt{Node: id, Incarnation: 1, CID: cid, Time: st.Applied.Times().Running}
-				if !time.Now().Before(caughtUp) {
+				if time.Since(began) >= lag {
 					r.Generation = st.Applied.AppliedIndex()
 				}
 				return r, true, nil
@@ -42,6 +42,9 @@ func TestCommitWaitsForLaggingOwner(t *testing.T) {
 			})
 			if (err == nil) != (want == "") || err != nil && storage.CodeOf(err) != want {
 				t.Errorf("an owner that lags by %v: %v, want %q", lag, err, want)
+			}
+			if took := time.Since(began); lag == 0 && took > 0 {
+				t.Errorf("waited %v for an owner that does not lag", took)
 			}
 		})
 	}
