@@ -195,6 +195,15 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 	return f.Index(), nil
 }
 
+// Barrier returns once the leader's FSM has applied all entries that are in its log, also those of earlier
+// terms. It returns KindUnavailable (not_leader) if this node does not lead, or stops leading meanwhile.
+func (r *Raft) Barrier(ctx context.Context) error {
+	if err := r.futures.wait(ctx, func() raft.Future { return r.raft.Barrier(applyTimeout(ctx)) }); err != nil {
+		return notLeader("cluster.Barrier", err)
+	}
+	return nil
+}
+
 // inFlightEntry is the future of a log entry. The entry counts as in flight until Raft has
 // answered, even if its caller has stopped waiting.
 type inFlightEntry struct {

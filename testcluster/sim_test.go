@@ -462,26 +462,43 @@ func TestSimSnapshots(t *testing.T) {
 	t.Logf("%v virtual, %d requests", r.Virtual.Round(time.Second), r.Requests)
 }
 
-// TestSimDowntimeIsNoClockJump starts all nodes after an hour in which they were off. Their clocks are then ahead of
-// the cluster's date, which is no reason for a warning.
-func TestSimDowntimeIsNoClockJump(t *testing.T) {
+// TestSimStartsWithWrongClocks kills a cluster that has never flushed its metadata, and starts it with clocks that are far
+// ahead. Its leader knows the cluster's times only after it has applied its log again. The jump must not count as time that
+// has passed, or content would be erased for good.
+func TestSimStartsWithWrongClocks(t *testing.T) {
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
+		const jump = 40 * 24 * time.Hour
 		warned := &logLines{text: "have moved"}
 		c := testcluster.Start(t, 3, testcluster.Options{Log: warned})
+		_, key := c.Account(simOpening)
+		month := content(1, 5000)
+		if _, _, err := c.Client(0, key).Put(month, 30); err != nil {
+			t.Fatal(err)
+		}
+		before := c.Node(0).Times()
 		for i := range c.Len() {
 			c.Kill(i)
 		}
-		time.Sleep(time.Hour) // virtual
+		for i := range c.Len() {
+			c.SetClock(i, jump)
+		}
 		restartAll(c)
 		c.WaitReady()
-		if n := warned.Load(); n > 0 {
-			t.Errorf("%d warnings about clocks", n)
+		after := c.Node(0).Times()
+		if most := time.Minute.Milliseconds(); after.Running-before.Running > most || after.Settled-before.Settled > most {
+			t.Errorf("the cluster's times went from %+v to %+v", before, after)
+		}
+		if n := warned.Load(); n > 0 { // the nodes can't tell this from a cluster that was off
+			t.Errorf("%d warnings about clocks at a start", n)
 		}
 		for i := range c.Len() {
-			c.SetClock(i, time.Hour)
+			c.SetClock(i, 0)
 		}
-		c.WaitFor("a warning about clocks that were set", func() bool { return warned.Load() > 0 })
+		c.WaitFor("content that is back", func() bool {
+			_, err := c.Client(0, "").Get(storage.SumCID(month))
+			return err == nil && warned.Load() > 0
+		})
 	})
 }
 

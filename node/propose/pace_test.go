@@ -53,6 +53,7 @@ func (l slowLog) Apply(_ context.Context, data []byte) (uint64, error) {
 
 func (l slowLog) IsLeader() bool                       { return l.self == leaderOfAll }
 func (slowLog) Leader() (storage.NodeID, uint64, bool) { return leaderOfAll, term, true }
+func (slowLog) Barrier(context.Context) error          { return nil }
 func (slowLog) Term() uint64                           { return term }
 func (slowLog) HurryNext(storage.NodeID)               {}
 func (slowLog) AnnounceCommit(uint64)                  {}

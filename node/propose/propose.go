@@ -44,6 +44,7 @@ const (
 // Log is the part of the Raft group that a Proposer uses.
 type Log interface {
 	Apply(ctx context.Context, data []byte) (uint64, error)
+	Barrier(ctx context.Context) error
 	IsLeader() bool
 	Leader() (storage.NodeID, uint64, bool)
 	Term() uint64
@@ -90,6 +91,8 @@ type Proposer struct {
 
 	gather chan struct{}    // signals that a proposal waits
 	queue  chan *queuedPack // batches of commands that wait on this node as the leader
+
+	appliedBefore uint64 // the FSM has applied all entries from before this term; only runQueue uses it
 
 	committed struct{ entries, commands atomic.Int64 } // by this node as the leader
 }
@@ -497,6 +500,15 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 	}
 	if len(live) == 0 {
 		return
+	}
+	// An entry's times are computed from the FSM. After a crash the FSM may be far behind the log, or empty. The
+	// leader would then take its own clock for the cluster's running time, and a wrong clock could erase content.
+	if p.appliedBefore != term {
+		if err := raft.Barrier(ctx); err != nil {
+			answer(live, packResult{err: err})
+			return
+		}
+		p.appliedBefore = term
 	}
 	index, err := raft.Apply(ctx, table.Pack(p.Stamp(ctx), commands))
 	if err == nil {

@@ -72,6 +72,8 @@ func (l *oneLog) Term() uint64 {
 	return term
 }
 
+func (l *oneLog) Barrier(context.Context) error { return nil }
+
 func (l *oneLog) AnnounceCommit(uint64) {}
 
 func (l *oneLog) HurryNext(storage.NodeID) {}
