@@ -132,8 +132,11 @@ upgrade: ## nodes, dialogues, commands and programs of all releases, or of RELEA
 suites: ## public test suites of S3, with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part
 	sh testcluster/suites/run.sh $(or $(S3_TESTS),$(error S3_TESTS=... must name a clone of ceph/s3-tests)) '$(SUBJECT)'
 
-bench: build ## measures a cluster of its own on spare ports, and writes the figures into docs/performance.md
-	./bin/ringbin bench --self --output json | $(GO) run ./testcluster/benchmark/figures docs/performance.md $$(git rev-parse --short HEAD)
+BENCH_RUNS ?= 3
+
+bench: build ## measures a cluster of its own on spare ports BENCH_RUNS times, and writes the medians into docs/performance.md
+	set -e; for run in $$(seq $(BENCH_RUNS)); do ./bin/ringbin bench --self --output json; done > bin/bench.json
+	$(GO) run ./testcluster/benchmark/figures docs/performance.md $$(git rev-parse --short HEAD) < bin/bench.json
 
 fuzz: ## each fuzzer for FUZZTIME
 	@set -e; for p in $$($(GO) list ./...); do \

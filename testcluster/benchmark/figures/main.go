@@ -1,11 +1,15 @@
-// Command figures writes a benchmark report into a Markdown file, between two marker comments. It
-// reads the report as JSON from standard input. "make bench" calls it.
+// Command figures writes the medians of benchmark reports into a Markdown file, between two marker comments. It
+// reads the reports as JSON from standard input, one after the other. "make bench" calls it.
 package main
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,9 +34,9 @@ func run(args []string) error {
 	if len(args) != 2 {
 		return fmt.Errorf("%d arguments: give a page and a commit", len(args))
 	}
-	var r benchmark.Report
-	if err := json.NewDecoder(os.Stdin).Decode(&r); err != nil {
-		return fmt.Errorf("read the report: %w", err)
+	reports, err := readReports(os.Stdin)
+	if err != nil {
+		return err
 	}
 	page, err := os.ReadFile(args[0])
 	if err != nil {
@@ -43,16 +47,45 @@ func run(args []string) error {
 	if !found || !closed {
 		return fmt.Errorf("%s has no lines %q and %q", args[0], strings.TrimSpace(begin), strings.TrimSpace(end))
 	}
-	return os.WriteFile(args[0], []byte(before+begin+figures(&r, args[1], time.Now())+end+after), 0o644)
+	return os.WriteFile(args[0], []byte(before+begin+figures(reports, args[1], time.Now())+end+after), 0o644)
 }
 
-// figures returns the machine and the goals of a report as Markdown.
-func figures(r *benchmark.Report, commit string, at time.Time) string {
+// readReports returns all reports in a stream, at least one.
+func readReports(from io.Reader) ([]benchmark.Report, error) {
+	var reports []benchmark.Report
+	for in := json.NewDecoder(from); ; {
+		var r benchmark.Report
+		if err := in.Decode(&r); errors.Is(err, io.EOF) && len(reports) > 0 {
+			return reports, nil
+		} else if err != nil {
+			return nil, fmt.Errorf("read report %d: %w", len(reports)+1, err)
+		}
+		reports = append(reports, r)
+	}
+}
+
+// median returns the middle one of some values, or the higher of two middle ones.
+func median[T any](all []T, of func(T) float64) float64 {
+	return of(slices.SortedFunc(slices.Values(all), func(a, b T) int { return cmp.Compare(of(a), of(b)) })[len(all)/2])
+}
+
+// figures returns the machine and the goals of the reports as Markdown. Each number is a median by itself.
+func figures(reports []benchmark.Report, commit string, at time.Time) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Measured on %s at commit %s. The machine has %d CPUs, does %.0f fsyncs a second, and computes %.0f MiB/s of SHA-512\non one core.\n\n",
-		at.Format(time.DateOnly), commit, r.Machine.CPUs, r.Machine.FsyncsPerSecond, r.Machine.SHA512MiBPerSec)
+	fmt.Fprintf(&b, "Measured on %s at commit %s; runs: %d, with their medians. The machine has %d CPUs, does %.0f fsyncs a second, and\ncomputes %.0f MiB/s of SHA-512 on one core.\n\n",
+		at.Format(time.DateOnly), commit, len(reports), reports[0].Machine.CPUs,
+		median(reports, func(r benchmark.Report) float64 { return r.Machine.FsyncsPerSecond }),
+		median(reports, func(r benchmark.Report) float64 { return r.Machine.SHA512MiBPerSec }))
 	b.WriteString("| measured | figure | times the floor | goal |\n|---|---|---|---|\n")
-	for _, g := range r.Goals {
+	runs := map[string][]benchmark.Goal{}
+	for _, r := range reports {
+		for _, g := range r.Goals {
+			runs[g.Name] = append(runs[g.Name], g)
+		}
+	}
+	for _, g := range reports[0].Goals {
+		g.Figure = median(runs[g.Name], func(g benchmark.Goal) float64 { return g.Figure })
+		g.Ratio = median(runs[g.Name], func(g benchmark.Goal) float64 { return g.Ratio })
 		times := ""
 		if g.Ratio > 0 {
 			times = fmt.Sprintf("%.1f", g.Ratio)
