@@ -435,10 +435,11 @@ func TestCreateDeclaredTooLarge(t *testing.T) {
 // A body that can't be kept on disk is a fault of the server, and not of the body.
 func TestCreateWithoutDisk(t *testing.T) {
 	t.Parallel()
-	r := httptest.NewRequest(http.MethodPost, "/p", strings.NewReader("content="+strings.Repeat("x", 1<<20)))
+	const size = 17 << 20 // more than the spool keeps in memory
+	r := httptest.NewRequest(http.MethodPost, "/p", strings.NewReader("content="+strings.Repeat("x", size)))
 	r.Header.Set("Content-Type", urlencoded)
 	dir := t.TempDir()
-	o := createOptions{Limit: testLimit, Keep: keepIn(t, dir), Now: at(noon)}
+	o := createOptions{Limit: size, Keep: keepIn(t, dir), Now: at(noon)}
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
