@@ -241,6 +241,8 @@ func (tt *tailTest) end() {
 	for _, node := range tt.nodes {
 		tt.stop(node)
 	}
+	// Raft sets no deadline for its replies. Unlike a socket, this network has no buffer that would take them.
+	tt.net.silent.change(func() { clear(tt.net.silent.of) })
 	time.Sleep(time.Minute)
 }
 
