@@ -24,7 +24,8 @@ import (
 type source struct {
 	c     *testcluster.Cluster
 	asked atomic.Int64
-	// stop, when above 0, is the number of requests after which the source fails.
+	blobs atomic.Int64 // that were asked for, several at a time
+	// stop, when above 0, is the number of blobs after which the source fails.
 	stop int64
 }
 
@@ -44,7 +45,7 @@ func (s *source) Snapshot(context.Context) (io.ReadCloser, string, error) {
 }
 
 func (s *source) Blob(_ context.Context, cid storage.CID) (io.ReadCloser, error) {
-	if s.stop > 0 && s.asked.Load() > s.stop {
+	if s.stop > 0 && s.blobs.Add(1) > s.stop {
 		return nil, storage.E("test", storage.KindInternal, errStopped)
 	}
 	a, err := s.get("/api/admin/backup/blobs/" + cid.String())
