@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/storage"
 	"ringbin/testcluster/replay"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
@@ -310,6 +311,7 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 	_, key := c.Account(1_000_000)
 	r := rand.New(rand.NewPCG(o.Seed, 2))
 	const each = 1 << 20
+	var cids []storage.CID
 	for n := int64(0); n < o.RefillBytes; n += each {
 		b := make([]byte, each)
 		for i := range b {
@@ -319,9 +321,17 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 			c.tb.Errorf("upload: %v", err)
 			return
 		}
+		cids = append(cids, storage.SumCID(b))
 	}
 	c.WaitConverged()
 	i := (c.WaitLeader() + 1) % c.Len()
+	ring, _ := c.Node(i).Rings()
+	owned := int64(0) // among more than three nodes, each has only a part
+	for _, cid := range cids {
+		if ring.Owns(c.ID(i), cid) {
+			owned += each
+		}
+	}
 	c.WipeBlobs(i)
 	start := time.Now()
 	c.Restart(i)
@@ -333,8 +343,8 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 	})
 	rep.Refill = time.Since(start).Seconds()
 	rep.RefillBytes = c.copyBytes(i) // less than before the wipe: unreferenced blobs are not fetched
-	if rep.RefillBytes < o.RefillBytes {
-		c.tb.Errorf("%d bytes came back of %d", rep.RefillBytes, o.RefillBytes)
+	if rep.RefillBytes < owned {
+		c.tb.Errorf("%d bytes came back of %d", rep.RefillBytes, owned)
 	}
 	rep.RefillPerGiB = rep.Refill / float64(rep.RefillBytes) * (1 << 30)
 	c.WaitConverged()
