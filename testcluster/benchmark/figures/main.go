@@ -86,6 +86,7 @@ func figures(reports []benchmark.Report, commit string, at time.Time) string {
 	for _, g := range reports[0].Goals {
 		g.Figure = median(runs[g.Name], func(g benchmark.Goal) float64 { return g.Figure })
 		g.Ratio = median(runs[g.Name], func(g benchmark.Goal) float64 { return g.Ratio })
+		g.Limit = median(runs[g.Name], func(g benchmark.Goal) float64 { return g.Limit })
 		times := ""
 		if g.Ratio > 0 {
 			times = fmt.Sprintf("%.1f", g.Ratio)
