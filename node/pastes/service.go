@@ -32,7 +32,7 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *counts.Cou
 	return &Service{state: st, accounts: a, content: c, counts: n, store: store}
 }
 
-// Keep wraps a body in a reader that spools the bytes to this node's disk, so that they can be read
+// Keep wraps a body in a reader that keeps the bytes in this node's spool, so that they can be read
 // twice. The caller closes the reader.
 func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
 	return s.content.Keep(ctx, body)
