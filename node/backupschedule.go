@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -75,6 +76,7 @@ type scheduledBackups struct {
 // run checks periodically whether a backup is due, and makes it if this node leads. It returns when ctx ends.
 func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	if s.To != "" {
+		s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 		duty.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
 	}
 }

@@ -152,6 +152,34 @@ func TestBackupInBucket(t *testing.T) {
 			t.Errorf("two transfers broke off: %+v: %v", r, err)
 		}
 	})
+	run("left", func(t *testing.T, o offline.BackupOptions) {
+		t.Helper()
+		o.Prune, o.Access.Owner = true, "first"
+		proxy.set(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.Method == http.MethodDelete {
+				w.WriteHeader(http.StatusForbidden)
+				return
+			}
+			next.ServeHTTP(w, r)
+		})
+		if _, err := offline.CreateBackup(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+		proxy.set(nil)
+		for _, owner := range []string{"", "firs", "second"} {
+			other := o
+			other.Access.Owner = owner
+			if _, err := offline.CreateBackup(t.Context(), other); storage.KindOf(err) != storage.KindConflict {
+				t.Errorf("owner %q must respect the lock of another: %v", owner, err)
+			}
+		}
+		if r, err := offline.CreateBackup(t.Context(), o); err != nil || r.NotPruned != "" {
+			t.Errorf("an owner must not wait for its own locks: %+v: %v", r, err)
+		}
+		for o := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "left/locks/"}) {
+			t.Errorf("%s is left: %v", o.Key, o.Err)
+		}
+	})
 	run("shared", func(t *testing.T, o offline.BackupOptions) {
 		t.Helper()
 		o.Prune = true

@@ -120,7 +120,20 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 	follower := (p.WaitLeader() + 1) % 3
 	p.Kill(follower)
 	waitNewBackup()
+
+	// The store dies just when the leader wants to give up its lock for pruning, so that the lock stays.
+	var unlocking atomic.Bool
+	proxy.set(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.Method == http.MethodDelete && strings.HasSuffix(r.URL.Path, ".prune") {
+			unlocking.Store(true)
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+	p.WaitFor("the end of pruning", unlocking.Load)
 	store.Kill(0)
+	proxy.set(nil)
 	p.Start(follower)
 	waitWarning(true)
 	endWriters(t, w)

@@ -1,7 +1,9 @@
 package offline
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -67,6 +69,7 @@ type bucket struct {
 	client    *minio.Client
 	transport *http.Transport
 	lease     time.Duration // of locks
+	owner     string        // of the locks that are written here
 	// ownName and ownLock are the name and content hash of the lock object that this process wrote to the bucket. They
 	// are set while the process adds to the backup.
 	ownName string
@@ -82,7 +85,7 @@ func openBucket(address string, access Access) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &bucket{bucketAddress: at, lease: lockLease}
+	b := &bucket{bucketAddress: at, lease: lockLease, owner: cmp.Or(access.Owner, rand.Text())}
 	if b.transport, err = newTransport(access.CAFile); err != nil {
 		return nil, err
 	}

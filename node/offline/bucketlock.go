@@ -19,6 +19,9 @@ import (
 //
 // A process writes its lock first, and then lists all locks. So if two processes start at once, at least
 // one sees the other's lock. The age of a lock is measured by the S3 store's clock.
+//
+// A lock stays behind if the store fails while it is removed. Its name begins with its owner
+// ([Access].Owner), so that the owner's next run can remove it at once.
 const (
 	locksDir    = "locks"
 	pruneSuffix = ".prune"
@@ -34,21 +37,21 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	if u == reading { // readers take no lock, so read-only credentials are enough for a restore
 		return work(ctx)
 	}
-	id := rand.Text()
-	name := locksDir + "/" + id
+	id := rand.Text() // new for each lock, so that a delayed request can't remove a later one
+	name := b.ownLocks() + id
 	if u == pruning {
 		name += pruneSuffix
 	}
 	text := "ringbin writes to this backup, and removes this object when it is done: " + id + "\n"
 	write := func(ctx context.Context) error { return b.put(ctx, name, strings.NewReader(text), int64(len(text))) }
-	if err := b.create(ctx, write); err != nil {
-		return err
-	}
-	defer func() {
+	defer func() { // also after a failed write, which the store may have carried out all the same
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 		defer cancel()
 		_ = b.remove(ctx, name) // if this fails, the lock expires with its lease
 	}()
+	if err := b.create(ctx, write); err != nil {
+		return err
+	}
 	if u == adding {
 		b.ownName, b.ownLock = name, storage.SumCID([]byte(text))
 	}
@@ -83,6 +86,9 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	return err
 }
 
+// ownLocks returns how the names of this owner's locks begin.
+func (b *bucket) ownLocks() string { return locksDir + "/" + b.owner + "-" }
+
 // create runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write` again.
 func (b *bucket) create(ctx context.Context, write func(context.Context) error) error {
 	err := write(ctx)
@@ -97,7 +103,7 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 }
 
 // checkLocks returns KindConflict if another process holds a lock that conflicts with the operation u. Pruning
-// conflicts with every other lock. checkLocks also removes the locks of dead processes.
+// conflicts with every other lock. checkLocks also removes the locks of dead processes, and of this owner's earlier runs.
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "node.checkLocks"
 	written := map[string]time.Time{}
@@ -117,8 +123,8 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	for name, at := range written {
 		switch left := b.lease - now.Sub(at); {
 		case name == own || name == b.ownName:
-		case left < 0:
-			_ = b.remove(ctx, name) // if this fails, the expired lock is still ignored
+		case left < 0 || strings.HasPrefix(name, b.ownLocks()):
+			_ = b.remove(ctx, name) // if this fails, the lock is ignored all the same
 		case u == pruning || strings.HasSuffix(name, pruneSuffix):
 			return &storage.Error{
 				Op: op, Kind: storage.KindConflict,
