@@ -15,6 +15,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -68,8 +69,9 @@ type bucket struct {
 
 	client    *minio.Client
 	transport *http.Transport
-	lease     time.Duration // of locks
-	owner     string        // of the locks that are written here
+	lease     time.Duration             // of locks
+	owner     string                    // of the locks that are written here
+	renewed   atomic.Pointer[time.Time] // when a lock was last written, by the wall clock; nil: never
 	// ownName and ownLock are the name and content hash of the lock object that this process wrote to the bucket. They
 	// are set while the process adds to the backup.
 	ownName string
@@ -211,6 +213,9 @@ func (o objectBody) Read(p []byte) (int, error) {
 }
 
 func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
+	if err := b.checkLease(); err != nil {
+		return err
+	}
 	// SendContentMd5 makes the library keep each part in memory, so it can retry a failed request.
 	// Buckets with object lock also require that checksum.
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, size, minio.PutObjectOptions{SendContentMd5: true})
@@ -239,6 +244,9 @@ func (b *bucket) objects(ctx context.Context, folder string, each func(minio.Obj
 }
 
 func (b *bucket) remove(ctx context.Context, name string) error {
+	if err := b.checkLease(); err != nil {
+		return err
+	}
 	return b.failure(ctx, "node.remove", b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 

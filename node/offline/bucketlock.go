@@ -33,7 +33,6 @@ const (
 )
 
 func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
-	const op = "node.hold"
 	if u == reading { // readers take no lock, so read-only credentials are enough for a restore
 		return work(ctx)
 	}
@@ -43,7 +42,14 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 		name += pruneSuffix
 	}
 	text := "ringbin writes to this backup, and removes this object when it is done: " + id + "\n"
-	write := func(ctx context.Context) error { return b.put(ctx, name, strings.NewReader(text), int64(len(text))) }
+	write := func(ctx context.Context) error {
+		began := time.Now().Round(0) // without the monotonic clock, which stands still while the machine sleeps
+		err := b.put(ctx, name, strings.NewReader(text), int64(len(text)))
+		if err == nil {
+			b.renewed.Store(&began)
+		}
+		return err
+	}
 	defer func() { // also after a failed write, which the store may have carried out all the same
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 		defer cancel()
@@ -60,9 +66,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	}
 	held, end := context.WithCancelCause(ctx)
 	// If the lock can't be renewed, cancel the work well before other processes consider the lock expired.
-	lost := time.AfterFunc(b.lease/2, func() {
-		end(&storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s has not renewed the lock of this backup", b.host)})
-	})
+	lost := time.AfterFunc(b.lease/2, func() { end(b.notRenewed()) })
 	defer lost.Stop()
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
@@ -84,6 +88,22 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 		return context.Cause(held)
 	}
 	return err
+}
+
+// checkLease returns KindUnavailable if other processes may soon consider this one's locks expired. Each change of the
+// backup asks first, because the timers of hold don't notice that the machine has slept.
+func (b *bucket) checkLease() error {
+	if at := b.renewed.Load(); at != nil && time.Since(*at) > b.lease/2 {
+		return b.notRenewed()
+	}
+	return nil
+}
+
+func (b *bucket) notRenewed() error {
+	return &storage.Error{
+		Op: "node.hold", Kind: storage.KindUnavailable,
+		Text: fmt.Sprintf("the lock of this backup was not renewed in time, because the store at %s failed or this machine slept: try again", b.host),
+	}
 }
 
 // ownLocks returns how the names of this owner's locks begin.
