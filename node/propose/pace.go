@@ -15,9 +15,8 @@ import (
 const (
 	packPause       = 2 * time.Millisecond  // shortest time between the starts of a node's packs
 	gatherThreshold = 2                     // after a pack with this many commands a node collects for longer
-	gatherMax       = 50 * time.Millisecond // upper limit of that longer collection, and of the leader's wait
-	joinPause       = 2 * time.Millisecond  // how long the leader waits for packs of other nodes
-	fewSenders      = 3                     // with more sending nodes than this the leader waits longer
+	gatherMax       = 50 * time.Millisecond // upper limit of that longer collection
+	joinMax         = 2 * time.Millisecond  // longest wait of the leader for packs of other nodes
 )
 
 // gatherPause returns how long a node collects new commands after its previous batch (a pack) to the leader has
@@ -37,7 +36,6 @@ func gatherPause(commands int, took time.Duration, err error) time.Duration {
 // would get an entry of its own and the rest would go into the next, which doubles the number of entries.
 type expectedPacks struct {
 	before, last map[storage.NodeID]bool // nodes whose commands were in the last two entries
-	took         time.Duration           // to commit the last entry
 }
 
 // expected returns how many nodes are likely to send commands for the next log entry: all those that had
@@ -52,19 +50,8 @@ func (j *expectedPacks) expected() int {
 	return n
 }
 
-// patience returns how long the leader waits for the expected packs. Each node that sends a pack must sync and
-// apply the entry at once, so with many such nodes an entry costs more. The leader then waits as long as the last
-// entry took, up to gatherMax. That saves CPU time and adds latency.
-func (j *expectedPacks) patience() time.Duration {
-	if j.expected() <= fewSenders {
-		return joinPause
-	}
-	return max(joinPause, min(j.took, gatherMax))
-}
-
 // merged records which nodes sent the batches of commands that the leader has merged into the newest log entry.
-func (j *expectedPacks) merged(packs []*queuedPack, took time.Duration) {
-	j.took = took
+func (j *expectedPacks) merged(packs []*queuedPack) {
 	j.before, j.last = j.last, make(map[storage.NodeID]bool, len(packs))
 	for _, r := range packs {
 		j.last[r.origin] = true

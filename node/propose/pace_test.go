@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -58,14 +57,14 @@ func (slowLog) Term() uint64                           { return term }
 func (slowLog) HurryNext(storage.NodeID)               {}
 func (slowLog) AnnounceCommit(uint64)                  {}
 
-// proposers returns the proposers of several nodes with one log. The first node leads.
+// proposers returns the proposers of three nodes with one log. The first node leads.
 // They run until ctx ends.
-func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup, nodes int) []*Proposer {
+func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup) []*Proposer {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	log := &slowEntries{}
 	var all []*Proposer
-	for i := range nodes {
+	for i := range 3 {
 		fsm, err := meta.Open("meta", meta.Options{FS: vfs.NewMem(), Logger: logger})
 		if err != nil {
 			t.Fatal(err)
@@ -93,31 +92,28 @@ func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup, nodes int)
 func TestEntriesFill(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		nodes, clients int
-		spread         time.Duration // longest further work of a client before a command
-		min            float64       // commands in an entry
-		max            time.Duration // that a command may take
+		clients int
+		min     float64       // commands in an entry
+		max     time.Duration // that a command may take
 	}{
-		"many clients": {3, clientsMany, 0, wantEntry, 8 * appendTakes},
-		"many nodes":   {7, clientsMany, 4 * appendTakes, 17, 10 * appendTakes},
-		"few clients":  {3, 6, 0, 1.5, 4 * appendTakes},
-		"one client":   {3, 1, 0, 1, appendTakes + 2*wireTakes},
+		"many clients": {clientsMany, wantEntry, 8 * appendTakes},
+		"few clients":  {6, 1.5, 4 * appendTakes},
+		"one client":   {1, 1, appendTakes + 2*wireTakes},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var nodes, clients sync.WaitGroup
-				all := proposers(ctx, t, &nodes, c.nodes)
+				all := proposers(ctx, t, &nodes)
 				var mu sync.Mutex // protects slowest
 				var slowest time.Duration
 				end := time.Now().Add(lasts)
 				for i := range c.clients {
 					p := all[(i+1)%len(all)] // a single client uses a follower
 					clients.Go(func() {
-						random := rand.New(rand.NewPCG(uint64(i), 0))
 						for time.Now().Before(end) {
-							time.Sleep(blobTakes + time.Duration(random.Float64()*float64(c.spread)))
+							time.Sleep(blobTakes)
 							began := time.Now()
 							mustPropose(t, p, meta.Tick{})
 							took := time.Since(began)

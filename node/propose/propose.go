@@ -438,19 +438,18 @@ func (p *Proposer) runQueue(ctx context.Context) {
 			}
 		}
 		var packs []*queuedPack
-		packs, next = p.merge(ctx, next, &expect)
-		began := time.Now()
+		packs, next = p.merge(ctx, next, expect.expected())
+		expect.merged(packs)
 		p.commit(ctx, packs)
-		expect.merged(packs, time.Since(began))
 	}
 }
 
 // merge collects waiting packs (batches of commands from different nodes) for one log entry. It
-// waits a short time for the expected number of packs. The result `over` is a pack that did not
+// waits up to joinMax for the expected number of packs. The result `over` is a pack that did not
 // fit into the entry, or nil.
-func (p *Proposer) merge(ctx context.Context, first *queuedPack, expect *expectedPacks) (packs []*queuedPack, over *queuedPack) {
+func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (packs []*queuedPack, over *queuedPack) {
 	packs = []*queuedPack{first}
-	bytes, expected := first.bytes(), expect.expected()
+	bytes := first.bytes()
 	var late <-chan time.Time
 	for {
 		var r *queuedPack
@@ -461,7 +460,7 @@ func (p *Proposer) merge(ctx context.Context, first *queuedPack, expect *expecte
 				return packs, nil
 			}
 			if late == nil {
-				late = time.After(expect.patience())
+				late = time.After(joinMax)
 			}
 			select {
 			case r = <-p.queue:
