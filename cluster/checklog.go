@@ -81,6 +81,7 @@ func (c *logCheck) guarded(look func() error) (err error) {
 func (c *logCheck) bolt() error {
 	c.snapshots()
 	path := filepath.Join(c.dir, raftFile)
+	preload(path)
 	if err := c.guarded(func() error { return c.pages(path) }); err != nil {
 		return err // entries on corrupt pages can't be read
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	iofs "io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -185,8 +186,10 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 // bbolt's list of free pages is kept in memory only. Writing the whole list at each commit would
 // cost more than the entries.
 func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
+	path := filepath.Join(o.Dir, raftFile)
+	preload(path)
 	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path:                    filepath.Join(o.Dir, raftFile),
+		Path:                    path,
 		BoltOptions:             &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second},
 		NoSync:                  storage.BugEnabled(storage.BugLogUnsynced),
 		MsgpackUseNewTimeFormat: true,
@@ -204,4 +207,15 @@ func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 		return nil, nil, errors.Join(err, bolt.Close())
 	}
 	return boltFault{bolt, o.OnFatal}, snaps, nil
+}
+
+// preload reads a bbolt file from start to end, so that its pages are in the page cache when the whole log is checked.
+// bbolt turns read-ahead off. After a reboot it would wait for the disk once for each page of 4 KiB.
+func preload(path string) {
+	f, err := os.Open(path)
+	if err != nil {
+		return // the log is new, or bbolt reports the error
+	}
+	_, _ = io.Copy(io.Discard, f) // a bad sector matters only if bbolt uses its page
+	_ = f.Close()                 // it was only read, so an error does no harm
 }
