@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -234,7 +235,7 @@ func (o *Object) Canonical() string {
 func (o *Object) Unasked() string {
 	for _, name := range slices.Sorted(maps.Keys(o.members)) {
 		if _, asked := o.asked[name]; !asked && string(o.members[name]) != "null" {
-			return name
+			return cmp.Or(name, `""`) // an empty name must not read as "none"
 		}
 	}
 	return ""

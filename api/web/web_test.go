@@ -354,3 +354,15 @@ func TestHeaderText(t *testing.T) {
 		}
 	}
 }
+
+// TestMemberWithoutName checks that an empty name is reported, too. It sorts first, so it could hide all others.
+func TestMemberWithoutName(t *testing.T) {
+	t.Parallel()
+	o, err := readObject(t, `{"":1,"misspelt":2}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := o.Unasked(); got != `""` {
+		t.Errorf("unasked is %q", got)
+	}
+}
