@@ -64,8 +64,9 @@ func (b BackupSchedule) fault() (field, want string) {
 type scheduledBackups struct {
 	BackupSchedule
 
-	n     *Node
-	retry time.Time // the leader makes no attempt before it; used only by run
+	n      *Node
+	retry  time.Time // the leader makes no attempt before it; used only by run
+	locked bool      // an attempt may have left a lock at the destination; used only by run
 
 	mu       sync.Mutex // protects the fields below
 	last     time.Time  // when the newest complete backup began; zero: none is known
@@ -93,6 +94,9 @@ func (s *scheduledBackups) due() bool {
 }
 
 func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
+	if s.locked { // also on a former leader, whose lock would hold up the next one
+		s.locked = offline.RemoveLocks(ctx, s.To, s.Access) != nil
+	}
 	leads := raft.IsLeader()
 	if !s.due() || leads && time.Now().Before(s.retry) {
 		return
@@ -170,6 +174,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 		return errors.New("the leader has no room for a copy of the metadata: " + full)
 	}
 	n.logger.Info("backup begins", "to", s.To)
+	s.locked = true
 	r, err := offline.CreateBackup(ctx, offline.BackupOptions{
 		Dir: s.To, Access: s.Access, Source: ownSource{n.service}, Prune: s.Keep > 0, Keep: s.Keep, Logger: n.logger,
 		WorkDir: n.dir.Path(datadir.Spool), // each start empties it

@@ -166,15 +166,15 @@ func TestBackupInBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		proxy.set(nil)
-		for _, owner := range []string{"", "firs", "second"} {
-			other := o
-			other.Access.Owner = owner
-			if _, err := offline.CreateBackup(t.Context(), other); storage.KindOf(err) != storage.KindConflict {
-				t.Errorf("owner %q must respect the lock of another: %v", owner, err)
+		for _, owner := range []string{"", "firs", "second", "first"} {
+			access := o.Access
+			access.Owner = owner
+			if err := offline.RemoveLocks(t.Context(), o.Dir, access); err != nil {
+				t.Fatal(err)
 			}
-		}
-		if r, err := offline.CreateBackup(t.Context(), o); err != nil || r.NotPruned != "" {
-			t.Errorf("an owner must not wait for its own locks: %+v: %v", r, err)
+			if _, err := offline.CreateBackup(t.Context(), o); (err == nil) != (owner == "first") {
+				t.Errorf("after owner %q has removed its locks: %v", owner, err)
+			}
 		}
 		for o := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "left/locks/"}) {
 			t.Errorf("%s is left: %v", o.Key, o.Err)

@@ -122,6 +122,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 	waitNewBackup()
 
 	// The store dies just when the leader wants to give up its lock for pruning, so that the lock stays.
+	// Another node leads when the store is back.
 	var unlocking atomic.Bool
 	proxy.set(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method == http.MethodDelete && strings.HasSuffix(r.URL.Path, ".prune") {
@@ -137,6 +138,10 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 	p.Start(follower)
 	waitWarning(true)
 	endWriters(t, w)
+	leader = p.WaitLeader()
+	p.Freeze(leader)
+	p.WaitLeader()
+	p.Thaw(leader)
 	store.Start(0)
 	waitNewBackup()
 	waitWarning(false)

@@ -21,7 +21,7 @@ import (
 // one sees the other's lock. The age of a lock is measured by the S3 store's clock.
 //
 // A lock stays behind if the store fails while it is removed. Its name begins with its owner
-// ([Access].Owner), so that the owner's next run can remove it at once.
+// ([Access].Owner), so that the owner can remove it later.
 const (
 	locksDir    = "locks"
 	pruneSuffix = ".prune"
@@ -106,6 +106,25 @@ func (b *bucket) notRenewed() error {
 	}
 }
 
+// RemoveLocks removes the locks that runs of access.Owner have left at an address, so that nobody has to wait until
+// they expire. None of these runs may be under way. A directory needs nothing, since its lock ends with the run.
+func RemoveLocks(ctx context.Context, address string, access Access) error {
+	if isDirectory(address) {
+		return nil
+	}
+	b, err := openBucket(address, access)
+	if err != nil {
+		return err
+	}
+	defer b.close()
+	return b.list(ctx, locksDir, func(name string, _ int64) error {
+		if !strings.HasPrefix(name, b.ownLocks()) {
+			return nil
+		}
+		return b.remove(ctx, name)
+	})
+}
+
 // ownLocks returns how the names of this owner's locks begin.
 func (b *bucket) ownLocks() string { return locksDir + "/" + b.owner + "-" }
 
@@ -123,7 +142,7 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 }
 
 // checkLocks returns KindConflict if another process holds a lock that conflicts with the operation u. Pruning
-// conflicts with every other lock. checkLocks also removes the locks of dead processes, and of this owner's earlier runs.
+// conflicts with every other lock. checkLocks also removes the locks of dead processes.
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "node.checkLocks"
 	written := map[string]time.Time{}
@@ -143,8 +162,8 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	for name, at := range written {
 		switch left := b.lease - now.Sub(at); {
 		case name == own || name == b.ownName:
-		case left < 0 || strings.HasPrefix(name, b.ownLocks()):
-			_ = b.remove(ctx, name) // if this fails, the lock is ignored all the same
+		case left < 0:
+			_ = b.remove(ctx, name) // if this fails, the expired lock is still ignored
 		case u == pruning || strings.HasSuffix(name, pruneSuffix):
 			return &storage.Error{
 				Op: op, Kind: storage.KindConflict,

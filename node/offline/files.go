@@ -20,8 +20,8 @@ type Access struct {
 	CredentialsFile string
 	Region          string // of the bucket; "": the store is asked
 	CAFile          string // certificates to trust besides those of the system; "": none
-	// Owner is a random id of a caller that makes one backup after the other. A run removes the locks that the same
-	// owner left in a bucket, and does not wait until they expire. If it is "", each run is an owner of its own.
+	// Owner is a random id of a caller that makes one backup after the other. It marks the caller's locks in a bucket
+	// for [RemoveLocks]. If it is "", each run is an owner of its own.
 	Owner string
 }
 
