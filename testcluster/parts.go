@@ -102,7 +102,8 @@ func KeyObject(id string) Object { return history.KeyObject(id) }
 // BinObject returns the [Object] that identifies a JSON document (a bin of the JSONBin API) in a history.
 func BinObject(id string) Object { return history.BinObject(id) }
 
-// ReferenceObject returns the history [Object] for the operations on an account's upload of one content.
+// ReferenceObject returns the [Object] that identifies a reference in a history. A reference is what an account
+// gets by uploading content.
 func ReferenceObject(account string, cid storage.CID) Object {
 	return history.ReferenceObject(account, cid)
 }

@@ -104,8 +104,8 @@ func (s *Service) checkCollection(ctx context.Context, c accounts.Caller, id str
 	return err
 }
 
-// CreateSchemaDoc stores a schema and makes a schema doc for it in the caller's
-// account. The caller has checked that the schema is valid.
+// CreateSchemaDoc stores a JSON Schema under a name in c's account. JSONBin calls that a schema doc.
+// The schema must have been validated before.
 func (s *Service) CreateSchemaDoc(ctx context.Context, c accounts.Caller, name string, schema []byte) (meta.SchemaDoc, error) {
 	if err := accounts.RequireMaster("node.CreateSchemaDoc", c); err != nil {
 		return meta.SchemaDoc{}, err

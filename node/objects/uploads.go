@@ -182,7 +182,8 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 		known.sum = Checksum{}
 	}
 	// Read the bytes if their ETag is unknown, or if the client wants a whole-object checksum and this part's checksum
-	// is unknown. Other checksums are not worth a read: the part, and so the object, then gets none.
+	// is unknown. A composite checksum (one made of the parts' checksums) is not worth a read. Without a read,
+	// the part has no checksum, and neither has the object.
 	if err == nil && (known.etag == "" || sums.Whole && known.sum.Value == "") {
 		known, err = s.sum(ctx, length, sums.Algorithm, open)
 	}

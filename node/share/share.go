@@ -161,8 +161,8 @@ func (c *Counter) Enter(customer Customer, each, most int64) (leave func(), ok b
 	}, true
 }
 
-// HalfFull reports whether a customer, or an IPv6 network that contains its address, uses more than
-// half of the limit that Enter applies.
+// HalfFull reports whether a customer has more than half as many resources open as Enter allows with the same
+// arguments. Like Enter, it also checks the customer's IPv6 networks.
 func (c *Counter) HalfFull(customer Customer, each, most int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -55,7 +55,7 @@ type bundles struct {
 	queues map[storage.NodeID]*ownerQueue
 }
 
-// ownerQueue has the blobs that wait for one owner.
+// ownerQueue has the small blobs that wait to be sent to one owner, a node that stores them.
 type ownerQueue struct {
 	to       storage.NodeID
 	waiting  []parcel
