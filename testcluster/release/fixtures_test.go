@@ -5,12 +5,14 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"ringbin/node"
 	"ringbin/node/offline"
+	"ringbin/node/openid"
 	"ringbin/testcluster/dialogue"
 )
 
@@ -27,15 +29,20 @@ var data = &dialogue.Dialect{
 // s3Domain is the domain of public buckets.
 const s3Domain = "s3.example"
 
-// fixture is the data that one cluster of a released program wrote. It has three
-// archives. NAME-data is a member's data directory. NAME-backup is a backup.
-// NAME-restored is a directory as "backup restore" creates it, with only a
-// snapshot and blobs.
+// fixture is the data that one cluster of a released program wrote. Its archives are:
+//
+//   - NAME-data, a member's data directory
+//   - NAME-backup, a backup
+//   - NAME-restored, a directory as "backup restore" creates it, with only a snapshot and blobs
+//   - NAME-encrypted, an encrypted backup (since 1.0.0)
+//   - NAME-export, the directory that "account export" writes (since 1.0.0)
 type fixture struct {
 	Time   time.Time         // time at which its nodes stopped; tests set their clocks to it
 	Secret string            // the cluster's secret
 	Vars   map[string]string // values from answers to clients
 	Rows   map[string]int    // number of rows in each table of the metadata
+
+	BackupKey string // key of the encrypted backup; "": the fixture has none
 
 	path string // common beginning of the archives' paths
 }
@@ -89,7 +96,14 @@ func TestFixtures(t *testing.T) {
 			})
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, f.restore(t), "read", "write")
+				f.check(t, f.restore(t, "backup", offline.Access{}), "read", "write")
+			})
+			if f.BackupKey == "" {
+				return
+			}
+			t.Run("encrypted", func(t *testing.T) {
+				t.Parallel()
+				f.check(t, f.restore(t, "encrypted", offline.Access{KeyFile: tempFile(t, f.BackupKey)}), "read", "write")
 			})
 		})
 	}
@@ -101,7 +115,7 @@ func TestFixtures(t *testing.T) {
 func (f *fixture) check(t *testing.T, dir string, scripts ...string) {
 	t.Helper()
 	t.Run("open", func(t *testing.T) {
-		r := data.NewFixture(t, func(c *node.Config) { f.configure(c, dir, f.Time) })
+		r, _ := f.open(t, dir, f.Time)
 		vars := maps.Clone(f.Vars)
 		for _, script := range scripts {
 			t.Run(script, func(t *testing.T) { data.RunFile(t, r, f.script(script), vars) })
@@ -110,23 +124,44 @@ func (f *fixture) check(t *testing.T, dir string, scripts ...string) {
 	fsck(t, dir)
 }
 
-// configure gives a node the fixture's data, and a clock that starts at the given
-// time.
-func (f *fixture) configure(c *node.Config, dir string, at time.Time) {
+// open starts a node on a directory with the fixture's data, with a clock that starts at the given time. It also
+// returns the receiver of the node's events.
+func (f *fixture) open(t *testing.T, dir string, at time.Time) (*dialogue.Fixture, *receiver) {
+	t.Helper()
+	issuer, events := f.Vars["ISSUER"], startReceiver(t)
+	network := routedNetwork{routes: map[string]string{f.Vars["RECEIVER"]: events.Listener.Addr().String()}}
+	var provider openid.Config
+	if issuer != "" {
+		network.routes[issuer] = startProvider(t, issuer).Listener.Addr().String()
+		// With FirstRefuse, only an identity that the release stored can log in.
+		provider = openid.Config{Issuer: issuer, ClientID: clientID, ClientSecretFile: tempFile(t, clientSecret), FirstLogin: openid.FirstRefuse}
+	}
 	began := time.Now()
-	c.DataDir, c.Secret, c.S3Domain = dir, []byte(f.Secret), s3Domain
-	c.Clock = func() time.Time { return at.Add(time.Since(began)) }
+	return data.NewFixture(t, func(c *node.Config) {
+		c.DataDir, c.Secret, c.S3Domain, c.Network, c.OIDC = dir, []byte(f.Secret), s3Domain, network, provider
+		c.Clock = func() time.Time { return at.Add(time.Since(began)) }
+	}), events
 }
 
-// restore verifies the fixture's backup and restores it into a new directory.
-func (f *fixture) restore(t *testing.T) string {
+// tempFile writes a temporary file and returns its path.
+func tempFile(t *testing.T, text string) string {
 	t.Helper()
-	backup, dir := unpack(t, f.archive("backup")), filepath.Join(t.TempDir(), "restored")
-	v, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: backup})
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// restore verifies one of the fixture's backups and restores it into a new directory.
+func (f *fixture) restore(t *testing.T, archive string, access offline.Access) string {
+	t.Helper()
+	backup, dir := unpack(t, f.archive(archive)), filepath.Join(t.TempDir(), "restored")
+	v, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: backup, Access: access})
 	if err != nil || len(v.Problems) > 0 {
 		t.Fatalf("the backup: %v %q", err, v.Problems)
 	}
-	r, err := offline.RestoreBackup(t.Context(), offline.RestoreOptions{Dir: backup, DataDir: dir})
+	r, err := offline.RestoreBackup(t.Context(), offline.RestoreOptions{Dir: backup, Access: access, DataDir: dir})
 	if err != nil || len(r.Lost) > 0 || r.Blobs == 0 {
 		t.Fatalf("restored %+v: %v", r, err)
 	}
@@ -150,10 +185,30 @@ func TestFixtureAfterYears(t *testing.T) {
 			t.Parallel()
 			dir := unpack(t, f.archive("data"))
 			t.Run("open", func(t *testing.T) {
-				r := data.NewFixture(t, func(c *node.Config) { f.configure(c, dir, f.Time.AddDate(10, 0, 0)) })
+				r, _ := f.open(t, dir, f.Time.AddDate(10, 0, 0))
 				data.RunFile(t, r, f.script("years"), maps.Clone(f.Vars))
 			})
 			fsck(t, dir)
+		})
+	}
+}
+
+// TestFixtureEvents opens a directory with undelivered events. The node must post them in order, with the target's token.
+func TestFixtureEvents(t *testing.T) {
+	t.Parallel()
+	for name, f := range fixtures(t) {
+		if f.Rows["Events"] == 0 {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, events := f.open(t, unpack(t, f.archive("data")), f.Time)
+			events.accept()
+			data.RunFile(t, r, f.script("events"), maps.Clone(f.Vars))
+			want := []string{"Bearer test-token s3:ObjectCreated:Put uploads/a.jpg", "Bearer test-token s3:ObjectRemoved:Delete uploads/a.jpg"}
+			if got := slices.Compact(events.accepted()); !slices.Equal(got, want) { // delivery is at least once
+				t.Errorf("the target got %q, want %q", got, want)
+			}
 		})
 	}
 }

@@ -62,14 +62,20 @@ func keepLogs(t *testing.T) {
 
 func (f *fixture) make(t *testing.T, raftLog string) {
 	t.Helper()
+	f.Vars["ISSUER"], f.Vars["RECEIVER"] = startProvider(t, "").URL, startReceiver(t).URL
 	p := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
 		Args: func(int) []string {
-			return []string{"--raft-log", raftLog, "--ballast-bytes", "0", "--s3-domain", s3Domain, "--trusted-proxies", "127.0.0.0/8"}
+			return []string{
+				"--raft-log", raftLog, "--ballast-bytes", "0", "--s3-domain", s3Domain, "--trusted-proxies", "127.0.0.0/8",
+				"--oidc-issuer", f.Vars["ISSUER"], "--oidc-client-id", clientID, "--oidc-client-secret-file", tempFile(t, clientSecret),
+			}
 		},
 	})
 	f.Secret = string(p.Secret())
 	r := attach(p, 0)
 	data.RunFile(t, r, f.script("fill"), f.Vars)
+	f.pasteEncrypted(t, p)
+	f.export(t, p)
 	const condemnedWithin = 4 * time.Second // the grace that fill sets; after it, the table of condemned content has rows, which the released API does not show
 	time.Sleep(condemnedWithin)
 	data.RunFile(t, r, f.script("fill-late"), f.Vars)
@@ -80,13 +86,15 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.members(t, p)
 
 	work := t.TempDir()
-	secret := filepath.Join(work, "secret")
-	if err := os.WriteFile(secret, []byte(f.Secret), 0o600); err != nil {
-		t.Fatal(err)
+	backup, encrypted, restored := filepath.Join(work, "backup"), filepath.Join(work, "encrypted"), filepath.Join(work, "restored")
+	url, secret := "http://"+p.Addr(0), tempFile(t, f.Secret)
+	run(t, releasedBin, "backup", "create", backup, "--url", url, "--cluster-secret-file", secret)
+	if raftLog == "bolt" { // one is enough: it does not compress, and no backup depends on the kind of log
+		f.BackupKey = run(t, releasedBin, "backup", "key")
+		run(t, releasedBin, "backup", "create", encrypted, "--url", url, "--cluster-secret-file", secret, "--backup-key-file", tempFile(t, f.BackupKey))
+		pack(t, encrypted, f.archive("encrypted"))
 	}
-	backup, restored := filepath.Join(work, "backup"), filepath.Join(work, "restored")
-	run(t, "backup", "create", backup, "--url", "http://"+p.Addr(0), "--cluster-secret-file", secret)
-	run(t, "backup", "restore", backup, "--data-dir", restored)
+	run(t, releasedBin, "backup", "restore", backup, "--data-dir", restored)
 	p.Stop(0)
 	f.Time = time.Now().UTC().Truncate(time.Second)
 	f.Vars["FILLED"] = f.Time.Add(-time.Second).Format("2006-01-02+15:04:05") // later log entries come from tests
@@ -110,18 +118,30 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	for _, script := range []string{"read", "members", "write"} {
 		t.Run(script, func(t *testing.T) { data.RunFile(t, attach(p, 0), f.script(script), vars) })
 	}
+	t.Run("import", func(t *testing.T) {
+		empty := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+			Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
+		})
+		f.checkImport(t, releasedBin, attach(empty, 0), empty.Addr(0))
+	})
 }
 
 func attach(p *testcluster.Processes, i int) *dialogue.Fixture {
 	return data.Attach(dialogue.Process{HTTP: p.Addr(i), Admin: p.Admin(i), Operator: p.OperatorToken(), Log: func() string { return p.LogText(i) }})
 }
 
-// run runs a command of the released program.
-func run(t *testing.T, args ...string) {
+// run runs a command of a program, without the developer's variables and stored logins. It returns the standard output.
+func run(t *testing.T, bin string, args ...string) string {
 	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), releasedBin, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%q: %v\n%s", args, err, out)
+	var stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), bin, args...)
+	home := t.TempDir()
+	cmd.Env, cmd.Stderr = []string{"HOME=" + home, "TMPDIR=" + home}, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%q: %v\n%s%s", args, err, out, &stderr)
 	}
+	return string(out)
 }
 
 var verifyToken = regexp.MustCompile(`verify.token=([0-9a-f]+)`)

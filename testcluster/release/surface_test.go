@@ -21,10 +21,12 @@ import (
 // promised lists the packages that other programs may import, with the names that
 // they may use; nil: all names.
 var promised = map[string][]string{
-	"ringbin/testcluster": nil,
-	"ringbin/storage":     {"CID", "ParseCID", "SumCID"},
-	"ringbin/node":        {"Config", "SMTPConfig", "Open", "Node"},
-	"ringbin/api":         {"New"},
+	"ringbin/testcluster":  nil,
+	"ringbin/storage":      {"CID", "ParseCID", "SumCID"},
+	"ringbin/node":         {"Config", "SMTPConfig", "BackupSchedule", "Network", "Handlers", "Open", "Node", "ErrReopen"},
+	"ringbin/node/openid":  {"Config", "FirstRefuse", "FirstMatch", "FirstCreate"}, // for node.Config.OIDC
+	"ringbin/node/offline": {"Access"},                                             // for node.Config.Backup
+	"ringbin/api":          {"New"},
 }
 
 // surface writes a program that uses each promised name with the type that it has

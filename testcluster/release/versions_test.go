@@ -3,8 +3,6 @@ package release_test
 import (
 	"maps"
 	"testing"
-
-	"ringbin/node"
 )
 
 // TestVersionsOfReleasedObjects turns on versions in a bucket that a released version wrote, after the cluster's level has
@@ -19,7 +17,7 @@ func TestVersionsOfReleasedObjects(t *testing.T) {
 			t.Parallel()
 			dir := unpack(t, f.archive("restored")) // all members in it take part, so its level rises
 			t.Run("open", func(t *testing.T) {
-				r := data.NewFixture(t, func(c *node.Config) { f.configure(c, dir, f.Time) })
+				r, _ := f.open(t, dir, f.Time)
 				vars := maps.Clone(f.Vars)
 				data.RunFile(t, r, "versions.txtar", vars)
 				data.RunFile(t, r, f.script("read"), vars)
