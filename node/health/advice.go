@@ -165,6 +165,10 @@ var advice = map[string]Advice{
 		"A backup of the schedule is late by half its period, or this node can't use the place of --backup-to.",
 		"Correct the cause that the leader's health and log name. All nodes need the same options for backups. The leader tries again by itself.",
 	},
+	CodeNotPruned: {
+		"The last scheduled backup is complete, but the leader could not remove the expired ones, so the backup target keeps growing.",
+		"Correct the cause that the leader's health and log name. The leader tries again after each backup.",
+	},
 	CodeDiskSoon: {
 		"A disk is nearly full. At its floor of free space, its node takes no content.",
 		"Make room on the volume, add a larger one, or let more nodes join.",

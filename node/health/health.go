@@ -72,12 +72,13 @@ const (
 	CodeReports      = "reports_open"         // things that were reported as abuse
 	CodeBackup       = "backup_old"           // no backup for a week
 	CodeBackupMissed = "backup_missed"        // a backup of the schedule is late, or fails
+	CodeNotPruned    = "backup_not_pruned"    // the leader could not remove expired backups
 	CodeDiskSoon     = "disk_filling"         // a disk will soon reach its minimum of free space
 )
 
 // Advisory lists the reason codes that do not degrade the health status. CodeClockJump is among
 // them, because a cluster that is switched off every night always reports it.
-var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeDiskSoon, CodeLinks}
+var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeNotPruned, CodeDiskSoon, CodeLinks}
 
 // byItself lists the reason codes that need no action of the operator. They clear by themselves, or are only a
 // consequence of a member being down.
