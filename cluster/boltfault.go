@@ -2,24 +2,44 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"syscall"
 
 	"github.com/hashicorp/raft"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"ringbin/storage"
 )
 
 // boltFault wraps the bbolt Raft log and reports failed writes as fatal. Raft itself would keep
 // running, so the node would stay a member although it stores no more entries. Also, after a failed
-// sync the contents of the disk are unknown. A full disk is not reported: the node deletes its
-// ballast file (reserved space), and the next write may succeed.
+// sync the contents of the disk are unknown. A full disk or quota is not reported, because a later
+// write may succeed.
 type boltFault struct {
 	raftDisk
 	report func(error)
 }
 
 func (b boltFault) check(err error) error {
-	if err != nil && b.report != nil && !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
+	if err == nil {
+		return nil
+	}
+	err = withErrno(err)
+	full := storage.DiskError("cluster.boltFault", err).Kind == storage.KindFull
+	if b.report != nil && !full && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		b.report(err)
+	}
+	return err
+}
+
+// withErrno restores the error number of a full disk. When bbolt fails to grow its file, it keeps
+// only the text of the cause.
+func withErrno(err error) error {
+	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
+		if text, found := strings.CutSuffix(err.Error(), errno.Error()); found && !errors.Is(err, errno) {
+			return fmt.Errorf("%s%w", text, errno)
+		}
 	}
 	return err
 }

@@ -22,6 +22,16 @@ func (d failingDisk) DeleteRange(uint64, uint64) error { return d.err }
 func (d failingDisk) Set([]byte, []byte) error         { return d.err }
 func (d failingDisk) SetUint64([]byte, uint64) error   { return d.err }
 
+// bbolt reports a failure to grow its file as text.
+func TestBoltCannotGrow(t *testing.T) {
+	t.Parallel()
+	disk := failingDisk{err: errors.New("file resize error: truncate raft.db: " + syscall.EDQUOT.Error())}
+	b := boltFault{disk, func(err error) { t.Errorf("a full quota is fatal: %v", err) }}
+	if err := b.StoreLogs(nil); !errors.Is(err, syscall.EDQUOT) || err.Error() != disk.err.Error() {
+		t.Errorf("StoreLogs returns %v", err)
+	}
+}
+
 // A write error on a broken disk is reported, so that the node ends. A full
 // disk may have room again, and a write to a closed log is not a fault.
 func TestBoltFaultsAreReported(t *testing.T) {
@@ -34,6 +44,7 @@ func TestBoltFaultsAreReported(t *testing.T) {
 		{fmt.Errorf("write raft.db: %w", syscall.EIO), true},
 		{fmt.Errorf("write raft.db: %w", syscall.EROFS), true},
 		{fmt.Errorf("write raft.db: %w", syscall.ENOSPC), false},
+		{fmt.Errorf("write raft.db: %w", syscall.EDQUOT), false},
 		{bolterrors.ErrDatabaseNotOpen, false},
 	} {
 		var told []error

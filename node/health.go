@@ -139,6 +139,7 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 	if r, unready := n.wrongCluster(); r.Code != "" && !unready {
 		reasons = append(reasons, r)
 	}
+	add(health.CodeLogFull, int64(count(n.logFails())), "this node's disk has no room for Raft log entries: all writes through it fail, including deletes")
 	cur, next := n.fsm.Ring()
 	if cur != nil && cur.R == 1 {
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
@@ -398,7 +399,7 @@ func (n *Node) unready() []health.Reason {
 		reasons = append(reasons, r)
 	}
 	cur, _ := n.fsm.Ring()
-	leaderless := cur == nil || time.Since(raft.LastContact()) > n.cfg.MaxStale
+	leaderless := cur == nil || time.Since(raft.LastContact()) > n.cfg.MaxStale && !n.readsWithoutLeader()
 	add(leaderless, health.CodeNoLeader, "no leader, or no majority that this node can reach")
 	behind := !n.follower.proven.Load() || n.behindFor() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
@@ -410,5 +411,5 @@ func (n *Node) unready() []health.Reason {
 }
 
 // Ready reports whether the node should get requests now: it has all committed
-// entries and can take a write.
+// entries and can take a write, unless its disk is full.
 func (s *Service) Ready() bool { return len(s.n.unready()) == 0 }

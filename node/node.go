@@ -68,7 +68,7 @@ type Node struct {
 	orderTerm     uint64                 // last Raft term in which Config.Replace was sent; used only by memberDuties
 
 	ballast   *disk.Ballast
-	diskFS    vfs.FS // like fs, but deletes the ballast file when the volume is full
+	diskFS    vfs.FS // like fs, but takes space from the ballast when the volume is full
 	slow      disk.Slow
 	logWrites disk.Writes // to the Raft log
 	store     *storage.Store
@@ -232,7 +232,7 @@ func (n *Node) openDisks() error {
 	if n.ballast, err = disk.OpenBallast(n.fs, n.dir.Path(disk.BallastFile), n.cfg.BallastBytes, n.logger); err != nil {
 		return err
 	}
-	n.diskFS = vfs.OnDiskFull(n.fs, n.ballast.Release)
+	n.diskFS = n.ballast.FS()
 	fs := n.diskFS
 	var all errgroup.Group
 	all.Go(func() error {
@@ -241,18 +241,24 @@ func (n *Node) openDisks() error {
 		return err
 	})
 	all.Go(func() error { return n.openMetadata(fs) })
-	all.Go(func() error {
-		var err error
-		n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
-			FS: n.fs, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, Logger: n.logger, CheckCommand: table.VerifyChecksum,
-			OnFatal: func(err error) { n.fail("raft log can't go on", err) }, OnWrite: n.logWrites.Add,
-		})
-		return err
-	})
+	all.Go(func() error { return n.ballast.Retry(n.openLog) }) // bbolt writes when it opens, and bypasses fs
 	if err := all.Wait(); err != nil {
 		return err //nolint:wrapcheck // an error of this package
 	}
 	n.ballast.Attach(n.store.SetFull)
+	return nil
+}
+
+func (n *Node) openLog() error {
+	var err error
+	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
+		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, Logger: n.logger, CheckCommand: table.VerifyChecksum,
+		OnFatal: func(err error) { n.fail("raft log can't go on", err) }, OnWrite: n.logWrites.Add,
+	})
+	if err != nil {
+		return err
+	}
+	n.raftLog.UseReserve(n.ballast)
 	return nil
 }
 
@@ -322,7 +328,11 @@ func (n *Node) openPeers() {
 
 // openService creates the Service that the HTTP APIs call, and then starts serving RPCs from other nodes.
 func (n *Node) openService(places *counts.Countries) error {
-	bodies, err := spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
+	var bodies *spool.Spool
+	err := n.ballast.Retry(func() (err error) { // Open creates a directory
+		bodies, err = spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -68,6 +68,9 @@ func (n *Node) askReadIndex(ctx context.Context) (uint64, error) {
 	if !ok {
 		return 0, state.NoLeader("node.askReadIndex", nil)
 	}
+	if n.readsWithoutLeader() {
+		return raft.SoleVoterReadIndex()
+	}
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
@@ -147,6 +150,9 @@ func (n *Node) leaderless() bool {
 	if !ok {
 		return true
 	}
+	if n.readsWithoutLeader() {
+		return false
+	}
 	_, _, led := raft.Leader()
 	return n.detour.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(n.opened) > propose.Timeout
 }
@@ -156,6 +162,13 @@ func (n *Node) leaderless() bool {
 func (n *Node) logFails() bool {
 	raft, ok := n.raft()
 	return ok && raft.LogFails()
+}
+
+// readsWithoutLeader reports whether this node is the only voter and can't write its Raft log. Raft then
+// has no leader, but this node's own log is enough for linearizable reads.
+func (n *Node) readsWithoutLeader() bool {
+	raft, ok := n.raft()
+	return ok && raft.LogFails() && raft.IsSoleVoter()
 }
 
 // Timing of the readiness check that tests whether this node keeps up with the Raft log.
@@ -191,6 +204,10 @@ func (f *follower) look(ctx context.Context, raft *cluster.Raft) {
 		}
 		f.proven.Store(false)
 		n.logger.Warn("not ready: this node does not keep up with the log", "applied", n.fsm.AppliedIndex())
+	}
+	if n.readsWithoutLeader() {
+		f.proven.Store(n.catchUp(ctx) == nil)
+		return
 	}
 	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
 	// it, and this node receives it with all entries before it.

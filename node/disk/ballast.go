@@ -1,5 +1,5 @@
-// Package disk keeps a node working on a full or slow volume. It reserves space in a ballast file, which is
-// deleted to make room for metadata when the disk fills up. It also tracks slow writes.
+// Package disk keeps a node working on a full or slow volume. It reserves space in a ballast file, which
+// shrinks to make room for metadata when the disk fills up. It also tracks slow writes.
 package disk
 
 import (
@@ -9,6 +9,7 @@ import (
 	iofs "io/fs"
 	"log/slog"
 	mathrand "math/rand/v2"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,25 +30,26 @@ const (
 	ballastRoomFold = 2       // ballast sizes that must be free above the upload floor to recreate it
 )
 
-// Ballast is a file that only reserves disk space. Uploads are refused when free space
-// falls below a floor, but the disk may still fill up. The node then deletes the
-// ballast. The Raft log and the metadata can then still be written, and an operator has
-// time to free more space.
+// Ballast is a file that only reserves disk space. Uploads are refused when free space falls below
+// a floor, but the disk may still fill up. The node then releases half of the ballast, for any
+// writer on the volume. Another program may take that space too, so the node keeps the other half
+// and frees it in small steps, only for its own essential writes: see [Ballast.Retry].
 //
-// Without its ballast the node refuses content. It creates the file again by itself
-// when there is enough free space.
+// Without its complete ballast the node refuses content. It recreates the file automatically when
+// there is enough free space.
 type Ballast struct {
-	fs     vfs.FS // must not be the wrapper that calls Release when the disk is full
+	fs     vfs.FS // must not be the wrapper that [Ballast.FS] returns
 	path   string
 	bytes  int64 // size of the file; 0: no ballast
 	logger *slog.Logger
 	full   func(bool) // switches the store between refusing and taking content; nil until it is open
 
-	mu sync.Mutex  // protects full and the file; held for seconds while the file is filled with data
-	in atomic.Bool // the file exists; changes only while mu is held
+	mu   sync.Mutex  // protects full, left and the file; held for seconds while the file is filled with data
+	left int64       // current size of the file
+	in   atomic.Bool // the file has its full size; changes only while mu is held
 }
 
-// OpenBallast creates the ballast, a file that reserves disk space. If the disk is full it deletes
+// OpenBallast creates the ballast, a file that reserves disk space. If the disk is full it shrinks
 // the file instead, since a database may need that space to open. The argument `wanted` is the size
 // in bytes. A negative value derives the size from the volume's size, and 0 means no ballast.
 func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ballast, error) {
@@ -66,7 +68,10 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 	st, err := fs.Stat(path)
 	switch {
 	case err == nil && st.Size() == b.bytes && b.bytes > 0 && (b.reserved(st) || b.isFilled()):
+		b.left = b.bytes
 		b.in.Store(true)
+	case err == nil && st.Size() > 0 && st.Size() < b.bytes: // the disk may still be full, so the rest stays reserved
+		b.left = st.Size()
 	case err == nil: // the option has changed, or the file reserves no space
 		if err := fs.Remove(path); err != nil {
 			return nil, storage.E(op, storage.KindInternal, err)
@@ -78,7 +83,7 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 	return b, nil
 }
 
-// Run checks the free disk space every second until ctx ends, and deletes or recreates the ballast file as needed.
+// Run checks the free disk space every second until ctx ends, and shrinks or recreates the ballast file as needed.
 func (b *Ballast) Run(ctx context.Context, store *storage.Store) {
 	if b.bytes == 0 {
 		return
@@ -90,7 +95,7 @@ func (b *Ballast) Run(ctx context.Context, store *storage.Store) {
 	})
 }
 
-// adjust deletes the ballast file when free space falls below the file's size, and recreates it when there
+// adjust releases the ballast file when free space falls below the file's size, and recreates it when there
 // is plenty again. free is the free space, and floor the minimum that uploads must leave, both in bytes.
 func (b *Ballast) adjust(free, floor int64) {
 	in := b.in.Load()
@@ -109,20 +114,41 @@ func (b *Ballast) adjust(free, floor int64) {
 // disk space) and accepts uploads again. floor is the free space, in bytes, that uploads must always leave.
 func (b *Ballast) RoomFrom(floor int64) int64 { return floor + ballastRoomFold*b.bytes }
 
-// Release deletes the ballast file to free its disk space. Pebble calls it when a write finds the disk full.
+// Release frees half of the ballast and makes the node refuse content. Further calls have no effect.
 func (b *Ballast) Release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.in.Load() {
-		return
+	b.shrink(b.bytes / 2)
+}
+
+// shrink reduces the file to at most size bytes, and reports whether that freed space. The caller holds mu.
+func (b *Ballast) shrink(size int64) bool {
+	if size >= b.left {
+		return false
 	}
-	if err := b.fs.Remove(b.path); err != nil {
-		b.logger.Error("the disk is full, and the ballast can't be removed", "err", err)
-		return
+	if err := b.truncate(size); err != nil {
+		b.logger.Error("the disk is full, and the ballast can't be released", "err", err)
+		return false
 	}
-	b.in.Store(false)
-	b.logger.Error("the disk is full: the ballast was deleted, and the node refuses content", "bytes", b.bytes)
-	b.set(false)
+	if b.in.Swap(false) {
+		b.logger.Error("the disk is full: the node uses its ballast and refuses content", "bytes", b.bytes)
+		b.set(false)
+	}
+	return true
+}
+
+// truncate sets the size of the file. It deletes the file if it can't truncate it: vfs.FS has no such
+// operation, and a full copy-on-write file system may refuse it. The caller holds mu.
+func (b *Ballast) truncate(size int64) error {
+	if size > 0 && vfs.Root(b.fs) == vfs.Default && os.Truncate(b.path, size) == nil {
+		b.left = size
+		return nil
+	}
+	if err := b.fs.Remove(b.path); err != nil && !errors.Is(err, iofs.ErrNotExist) {
+		return err //nolint:wrapcheck // the error contains the path
+	}
+	b.left = 0
+	return nil
 }
 
 func (b *Ballast) create() {
@@ -132,10 +158,11 @@ func (b *Ballast) create() {
 		return
 	}
 	if err := b.write(); err != nil {
-		b.logger.Warn("can't create the ballast", "err", errors.Join(err, b.fs.Remove(b.path)))
+		b.logger.Warn("can't create the ballast", "err", errors.Join(err, b.truncate(b.left)))
 		b.set(false)
 		return
 	}
+	b.left = b.bytes
 	b.in.Store(true)
 	b.set(true)
 }
@@ -146,7 +173,7 @@ func (b *Ballast) report(in bool) {
 	b.set(in)
 }
 
-// set tells the blob store to accept new content if `in` is true (the ballast file exists), and to
+// set tells the blob store to accept new content if `in` is true (the ballast is complete), and to
 // refuse it otherwise. The caller holds mu.
 func (b *Ballast) set(in bool) {
 	if b.full != nil {
@@ -165,7 +192,7 @@ func (b *Ballast) Attach(full func(bool)) {
 	}
 }
 
-// IsOut reports whether the node should have a ballast file but has none, as after the disk filled up. It
+// IsOut reports whether the node should have a complete ballast file but does not, as after the disk filled up. It
 // must not block on disk I/O, because it is called for each status that the node reports to its peers.
 func (b *Ballast) IsOut() bool { return b.bytes > 0 && !b.in.Load() }
 
@@ -193,6 +220,9 @@ func (b *Ballast) write() error {
 		if st, err = f.Stat(); err == nil && b.reserved(st) {
 			return f.Close() //nolint:wrapcheck // the error contains the path
 		}
+	}
+	if isFull(err) {
+		return errors.Join(err, f.Close()) // a quota: the free space of the volume does not show it
 	}
 	if err = b.fill(f); err == nil {
 		err = b.end(f, ballastFilled)

@@ -22,11 +22,13 @@ type smallDisk struct {
 	total, free uint64
 }
 
+func (d *smallDisk) Unwrap() vfs.FS { return d.FS }
+
 func (d *smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: d.free, TotalBytes: d.total, UsedBytes: d.total - d.free}, nil
 }
 
-// TestBallast checks that the ballast is deleted when the disk is full, before any
+// TestBallast checks that half of the ballast is released when the disk is full, before any
 // database is opened. It is created again when there is space. Until then no
 // content is taken.
 func TestBallast(t *testing.T) {
@@ -52,8 +54,8 @@ func TestBallast(t *testing.T) {
 		t.Errorf("it takes up %d bytes, want %d", sys, size)
 	}
 	b.adjust(size-1, floor)
-	if _, err := os.Stat(path); !os.IsNotExist(err) || !b.IsOut() {
-		t.Errorf("the disk is full, and the ballast is in: %v", err)
+	if left := blocksOf(t, path); left < size/2 || left >= size || !b.IsOut() {
+		t.Errorf("the disk is full, and the ballast has %d bytes", left)
 	}
 	b.adjust(floor+2*size-1, floor) // too little: the ballast would soon be deleted again
 	if !b.IsOut() {
@@ -68,15 +70,14 @@ func TestBallast(t *testing.T) {
 	}
 	// A node that starts on a full disk frees the space before it opens anything.
 	disk.free = size - 1
-	if b = open(); !b.IsOut() {
-		t.Error("in, on a full disk")
-	}
-	if _, err := os.Stat(path); !os.IsNotExist(err) {
-		t.Errorf("still there: %v", err)
+	for range 2 { // the second start keeps the other half
+		if b = open(); !b.IsOut() || sizeOf(t, path) != size/2 {
+			t.Errorf("started on a full disk: %d bytes of ballast", sizeOf(t, path))
+		}
 	}
 	disk.free = 512 << 20
 	b = open()
-	b.Release() // Pebble calls it when the disk is full
+	b.Release()
 	b.Release()
 	if !b.IsOut() {
 		t.Error("not out")

@@ -22,10 +22,14 @@ type Advice struct {
 	Do      string `json:"do"`
 }
 
+// makeRoom is the advice for all reasons that mean too little disk space.
+const makeRoom = "Free space on the volume, enlarge it, or add nodes. Deleted content keeps its space for deletion_grace_seconds (24 hours by default). " +
+	"To get it back sooner, run \"ringbin settings set deletion_grace_seconds=60\", and restore the old value afterwards."
+
 // advice has an entry for every reason; a test checks that.
 var advice = map[string]Advice{
 	CodeNoLeader: {
-		"No majority of the voters can be reached from this node. Content that it has is still served; nothing can be written, and balances and keys can't be checked.",
+		"No majority of the voters can be reached from this node. Writes fail, and so do reads that need the current state: S3, bins, lists, balances and requests with a key. Content that this node has is still served by its CID.",
 		"See which members are down (\"ringbin cluster status\" on another node) and start them, or mend the network. If a majority is lost for ever: \"ringbin cluster recover\" on a survivor.",
 	},
 	CodeNotMember: {
@@ -71,7 +75,7 @@ var advice = map[string]Advice{
 	},
 	CodeDisk: {
 		"Nodes have less free space than their floor, and take no content.",
-		"Make room on the volume, add a larger one, or let more nodes join.",
+		makeRoom,
 	},
 	CodeSkew: {
 		"This node's clock is off from the others' by more than two seconds. It does not lead, and gets no requests.",
@@ -94,8 +98,12 @@ var advice = map[string]Advice{
 		"See what else uses the disk; check it (smartctl, the kernel's log). Leadership goes to a node with a quicker disk by itself.",
 	},
 	CodeBallast: {
-		"A disk was full. The node has deleted its ballast, a file that reserves space, and refuses content.",
-		"Make room on its volume, for twice the ballast above the floor. The node then creates the ballast again.",
+		"A disk was full. The node refuses content, and takes the space for its metadata from the ballast, a file that reserves space.",
+		"The node recreates the ballast when twice its size is free above the floor. " + makeRoom,
+	},
+	CodeLogFull: {
+		"This node's disk is full and it has no ballast left for the Raft log, so writes and deletes fail. A single node still serves reads.",
+		"Remove other files or file system snapshots from the volume, enlarge it, or raise its quota. Do not delete files in the data directory. The node recovers automatically.",
 	},
 	CodeLogLong: {
 		"A node's Raft log grows without end: it can't make snapshots.",
@@ -123,7 +131,7 @@ var advice = map[string]Advice{
 	},
 	CodeNoRoom: {
 		"So many disks are at their floor of free space that no upload finds enough owners with room. Reads go on, on each node that is asked directly.",
-		"Make room on the volumes, add larger ones, or let more nodes join.",
+		makeRoom,
 	},
 	CodeSecretOpen: {
 		"Every user of this node's machine can read a file with one of its secrets. Whoever has the cluster secret controls the cluster.",
@@ -171,7 +179,7 @@ var advice = map[string]Advice{
 	},
 	CodeDiskSoon: {
 		"A disk is nearly full. At its floor of free space, its node takes no content.",
-		"Make room on the volume, add a larger one, or let more nodes join.",
+		makeRoom,
 	},
 	CodeScrub: {
 		"A node has not read all its copies again in the time that it has for that, so that rot in them may not be known yet.",
@@ -195,6 +203,8 @@ func (h Health) Advise(code string) (Advice, bool) {
 	switch {
 	case code == CodeNoLeader && has(CodeOtherSecret):
 		a.Do = "Correct the cluster secret first, see " + CodeOtherSecret + "."
+	case code == CodeNoLeader && has(CodeLogFull):
+		a.Do = "Free disk space first, see " + CodeLogFull + "."
 	case code == CodeNodeDown && has(CodeOtherSecret):
 		a.Do = "Correct the cluster secret where it differs, see " + CodeOtherSecret + ". Start the other members."
 	case code == CodeNodeDown && has(CodeNoLeader):

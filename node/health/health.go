@@ -54,6 +54,7 @@ const (
 	CodeVoters       = "few_voters" // fewer voters than there should be
 	CodeDiskSlow     = "disk_slow"
 	CodeBallast      = "ballast_out"   // a disk was full and still has too little free space
+	CodeLogFull      = "log_full"      // this node's disk has no room for Raft log entries
 	CodeLogLong      = "log_long"      // snapshots do not shorten a Raft log
 	CodeLost         = "lost"          // no node has a good copy of some blob
 	CodeRebuild      = "store_rebuild" // a damaged database of blobs is being replaced

@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"ringbin/storage"
+)
+
+// Reserve is disk space that the Raft log may use when the disk is full. Both methods call write, and
+// repeat it after freeing space for as long as it finds the disk full and the reserve lasts.
+type Reserve interface {
+	Retry(write func() error) error
+	// RetryAppend gives up earlier than Retry. Raft survives a failed append, but panics if it can't store its term.
+	RetryAppend(write func() error) error
+}
+
+// UseReserve makes a bbolt log retry writes that find the disk full. Call it before [OpenRaft]. It has no
+// effect on a Pebble log, which writes through LogOptions.FS.
+func (l *Log) UseReserve(r Reserve) {
+	if bolt, ok := l.disk.raftDisk.(boltFault); ok {
+		l.disk.raftDisk = reserveBolt{bolt, r}
+	}
+}
+
+// reserveBolt repeats writes. That is safe, because bbolt rolls a failed transaction back.
+type reserveBolt struct {
+	boltFault
+	reserve Reserve
+}
+
+// StoreLog implements raft.LogStore.
+func (b reserveBolt) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Log{l}) }
+
+// StoreLogs implements raft.LogStore.
+func (b reserveBolt) StoreLogs(logs []*raft.Log) error {
+	return b.reserve.RetryAppend(func() error { return b.boltFault.StoreLogs(logs) })
+}
+
+// DeleteRange implements raft.LogStore.
+func (b reserveBolt) DeleteRange(first, last uint64) error {
+	return b.reserve.RetryAppend(func() error { return b.boltFault.DeleteRange(first, last) })
+}
+
+// Set implements raft.StableStore.
+func (b reserveBolt) Set(key, value []byte) error {
+	return b.reserve.Retry(func() error { return b.boltFault.Set(key, value) })
+}
+
+// SetUint64 implements raft.StableStore.
+func (b reserveBolt) SetUint64(key []byte, value uint64) error {
+	return b.reserve.Retry(func() error { return b.boltFault.SetUint64(key, value) })
+}
+
+// IsSoleVoter reports whether this node is the only voter in its latest configuration.
+func (r *Raft) IsSoleVoter() bool { return slices.Equal(r.Voters(), []storage.NodeID{r.opts.ID}) }
+
+// SoleVoterReadIndex returns the index of the newest command in this node's log, or 0 if it has none. It
+// returns KindUnavailable (not_leader) unless this node is the only voter.
+//
+// No entry is committed before the only voter has stored it. A read is therefore linearizable once the FSM
+// has applied this index, even if the node can't lead because its disk is full. The commit index would
+// not do: it starts at 0 after a restart, and only a leader advances it.
+func (r *Raft) SoleVoterReadIndex() (uint64, error) {
+	const op = "cluster.SoleVoterReadIndex"
+	r.logInUse.RLock()
+	defer r.logInUse.RUnlock()
+	if r.logClosed || !r.IsSoleVoter() {
+		return 0, notLeader(op, nil)
+	}
+	last, err := r.log.disk.LastIndex()
+	if err != nil {
+		return 0, storage.E(op, storage.KindInternal, err)
+	}
+	for i := last; i > 0; i-- {
+		var l raft.Log
+		err := r.log.entries.GetLog(i, &l)
+		switch {
+		case errors.Is(err, raft.ErrLogNotFound):
+			return 0, nil // the FSM has the snapshot that replaced older entries
+		case err != nil:
+			return 0, storage.E(op, storage.KindInternal, err)
+		case l.Type == raft.LogCommand:
+			return i, nil
+		}
+	}
+	return 0, nil
+}
