@@ -4,8 +4,14 @@ import (
 	"context"
 	"math"
 
+	"ringbin/node/health"
 	"ringbin/storage/meta"
 )
+
+// FindUnreadable counts the stored secrets that the node can't decrypt.
+func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
+	return n.findUnreadable(ctx)
+}
 
 // WaitSealed returns once all secrets are sealed under the current key.
 func (n *Node) WaitSealed(ctx context.Context) error {

@@ -35,6 +35,8 @@ type healthWatch struct {
 	shutdown atomic.Bool
 	skew     atomic.Int64 // milliseconds by which this node's clock is off; 0 while that is tolerable
 	noRoom   atomic.Bool  // whether the disk was too full at the last check
+	// unreadable reports the stored secrets that this node can't decrypt; nil: there are none.
+	unreadable atomic.Pointer[health.Reason]
 
 	mu       sync.Mutex                     // protects the fields below
 	margins  []health.Reason                // reasons that do not make the node unready, as of the last check
@@ -46,6 +48,7 @@ type healthWatch struct {
 
 	unreachable health.Unreachable
 	outvoted    time.Time // begin of the first check that found this node's cluster secret to be the wrong one; zero: none did
+	strangers   []string  // addresses of the members that had another cluster secret at the last check
 }
 
 func newHealthWatch(n *Node) *healthWatch {
@@ -55,7 +58,8 @@ func newHealthWatch(n *Node) *healthWatch {
 // look asks every member for its status and updates this node's health.
 func (h *healthWatch) look(ctx context.Context) {
 	n, began := h.n, time.Now()
-	ids := n.otherMembers()
+	unlisted := n.unlistedMembers()
+	ids := append(n.otherMembers(), unlisted...)
 	asking, cancel := context.WithTimeout(ctx, lookTimeout)
 	answers := n.askStatus(asking, ids, n.readClock())
 	cancel()
@@ -81,6 +85,9 @@ func (h *healthWatch) look(ctx context.Context) {
 			return answered
 		}, n.gossips, func(id storage.NodeID) bool { return strange[id] })
 		h.checkSecret(began, ids, len(statuses)-1)
+	}
+	for _, id := range unlisted {
+		delete(statuses, id) // the checks below count members by the metadata
 	}
 	n.compareStates(statuses)
 	h.updateReadiness(statuses)
@@ -145,7 +152,10 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
 	}
 	down := n.down(statuses)
-	reasons = append(reasons, health.OtherSecretReasons(down)...)
+	reasons = append(reasons, h.otherSecretReasons(down)...)
+	if r := h.unreadable.Load(); r != nil {
+		reasons = append(reasons, *r)
+	}
 	if len(down) > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DownText(down, size), Members: down})
 	}

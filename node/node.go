@@ -408,6 +408,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
 		n.wg.Go(func() { n.runReseal(n.ctx, raft) })
+		n.wg.Go(func() { n.watchSealed(n.ctx) })
 		n.wg.Go(func() { n.runEvents(n.ctx, raft) })
 		n.wg.Go(func() { n.runAudits(n.ctx) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })

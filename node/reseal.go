@@ -45,10 +45,10 @@ type sealedKind struct {
 
 func (n *Node) sealedKinds() []sealedKind {
 	return []sealedKind{
-		{"access keys", cluster.SealAccessKeys, n.staleAccessKeys},
-		{"secrets of S3 keys", cluster.SealS3Keys, n.staleS3Keys},
-		{"keys of what is read once", cluster.SealNotes, n.staleNotes},
-		{"tokens of targets of events", cluster.SealTargets, n.staleEventTokens},
+		{"JSONBin access keys", cluster.SealAccessKeys, n.staleAccessKeys},
+		{"S3 keys", cluster.SealS3Keys, n.staleS3Keys},
+		{"burn-after-read pastes", cluster.SealNotes, n.staleNotes},
+		{"tokens of event targets", cluster.SealTargets, n.staleEventTokens},
 	}
 }
 
@@ -81,9 +81,6 @@ type staleSecrets struct {
 }
 
 func (n *Node) resealStale(ctx context.Context, what string, old staleSecrets) error {
-	if old.unopened > 0 {
-		n.logger.Warn("no cluster secret of this node decrypts some stored secrets", "what", what, "count", old.unopened)
-	}
 	for _, c := range old.again {
 		switch err := n.state.Run(ctx, c); {
 		case err == nil, storage.KindOf(err) == storage.KindNotFound, storage.KindOf(err) == storage.KindConflict:
@@ -119,7 +116,7 @@ func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.K
 		secret, current, err := accounts.DecryptKey(sealer, k.Account, k.Hash, k.Sealed)
 		switch {
 		case err != nil:
-			old.unopened++
+			old.unopened += count(k.Revoked == 0)
 		case !current:
 			old.again = append(old.again, again(k, accounts.EncryptKey(sealer, k.Account, k.Hash, secret)))
 		}

@@ -36,7 +36,12 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 		}
 	}
 	wrong := !n.secretProven.Load() && hasWrongSecret(len(strange), answered, n.dir.Identity().SecretMarks, n.trust.Marks())
+	slices.Sort(strange)
 	h.mu.Lock()
+	if len(strange) > 0 && !slices.Equal(strange, h.strangers) {
+		n.logger.Warn("members have another cluster secret than this node", "members", strings.Join(strange, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
+	}
+	h.strangers = strange
 	switch {
 	case !wrong:
 		h.outvoted = time.Time{}
@@ -46,7 +51,6 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 	ends := !h.outvoted.IsZero() && began.Sub(h.outvoted) >= secretShown
 	h.mu.Unlock()
 	if ends {
-		slices.Sort(strange)
 		n.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", strange))
 	}
 }
@@ -55,11 +59,40 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 // (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
 // that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
 func hasWrongSecret(strange, same int, proven, marks []string) bool {
-	// Older versions saved no fingerprints, so if there are none, assume that the secret has worked before.
-	if len(proven) == 0 || slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) }) {
-		same++
+	return strange > same+count(!secretReplaced(proven, marks))
+}
+
+// secretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
+// earlier runs (`proven`). A rotation always keeps one. Older versions saved none, which counts as unchanged.
+func secretReplaced(proven, marks []string) bool {
+	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
+}
+
+// unlistedMembers returns the other servers of Raft's configuration that the metadata does not list, until
+// this node has reached a leader. The metadata is not synced to disk, so after a crash it may lack members,
+// and without a leader the node can't apply its log again.
+func (n *Node) unlistedMembers() []storage.NodeID {
+	raft, ok := n.raft()
+	if !ok || n.secretProven.Load() {
+		return nil
 	}
-	return strange > same
+	var ids []storage.NodeID
+	for _, s := range raft.Servers() {
+		if _, listed := n.fsm.Node(s.ID); !listed && s.ID != n.self() {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
+// otherSecretReasons returns a health reason if members have another cluster secret than this node.
+func (h *healthWatch) otherSecretReasons(down []health.DownMember) []health.Reason {
+	down = slices.Clone(down)
+	for _, id := range h.n.unlistedMembers() {
+		addr, _ := h.n.resolve(id)
+		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: h.unreachable.HadOtherSecret(id)})
+	}
+	return health.OtherSecretReasons(down)
 }
 
 // keepSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
@@ -69,6 +102,10 @@ func (n *Node) keepSecretMarks() {
 	marks := n.trust.Marks()
 	if slices.Equal(n.dir.Identity().SecretMarks, marks) {
 		return
+	}
+	if secretReplaced(n.dir.Identity().SecretMarks, marks) {
+		n.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
+			"do", "if this was not intended, restore the previous secret file and restart the node")
 	}
 	if err := n.dir.Update(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
 		n.logger.Error("marks of the cluster secret not written down", "err", err)

@@ -20,12 +20,12 @@ const (
 	fillStep       = 1 << 20
 )
 
-// smallDisk mounts a file system of 1 GiB. It skips the test if that is not
+// smallDisk mounts a file system of the given size. It skips the test if that is not
 // allowed.
-func smallDisk(t *testing.T) (dir string) {
+func smallDisk(t *testing.T, bytes int64) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	if err := syscall.Mount("ringbin-test", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", smallDiskBytes)); err != nil {
+	if err := syscall.Mount("ringbin-test", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", bytes)); err != nil {
 		t.Skipf("no small file system on this machine (mount needs root): %v", err)
 	}
 	t.Cleanup(func() {
@@ -76,7 +76,7 @@ func freeBytes(t *testing.T, dir string) int64 {
 func smallDisksCluster(t *testing.T, bin string, small int) (p *testcluster.Processes, disks []string) {
 	t.Helper()
 	for range small {
-		disks = append(disks, smallDisk(t))
+		disks = append(disks, smallDisk(t, smallDiskBytes))
 	}
 	p = testcluster.StartProcessesWith(t, bin, 3, testcluster.ProcessOptions{
 		DataDir: func(i int) string {

@@ -15,12 +15,19 @@ import (
 
 // TestMemberWithAnotherSecret gives one of three members another cluster secret. The member must end
 // and name the cause, and the others must report it. Nobody may make a second cluster of its
-// directory. With the right secret it is a member again.
+// directory. With the right secret it is a member again. After a crash in a new cluster, the member's
+// metadata is empty, and only its Raft log names the other members.
 func TestMemberWithAnotherSecret(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the command line and starts processes")
 	}
 	bin := testcluster.Build(t)
+	t.Run("after a shutdown", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Stop) })
+	t.Run("after a crash", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Kill) })
+}
+
+func memberWithAnotherSecret(t *testing.T, bin string, stop func(*testcluster.Processes, int)) {
+	t.Helper()
 	p := testcluster.StartProcesses(t, bin, 3)
 	key := p.Account(1000)
 	put := func(seed uint64) {
@@ -31,7 +38,7 @@ func TestMemberWithAnotherSecret(t *testing.T) {
 	}
 	put(1)
 	const changed = 2
-	p.Stop(changed)
+	stop(p, changed)
 	dir := t.TempDir()
 	for name, secret := range map[string]string{"wrong": cluster.NewSecret(), "right": string(p.Secret())} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(secret), 0o600); err != nil {

@@ -153,6 +153,10 @@ var advice = map[string]Advice{
 		"Members run, and refuse each other, because their cluster secrets differ. Nothing is lost. It happens when a machine is given a new secret instead of a copy.",
 		"Find the machine whose secret file was changed. Copy the file of another member to it, and start its node again. Do not run \"ringbin cluster recover\": it would make two clusters.",
 	},
+	CodeUnreadable: {
+		"Stored secrets were encrypted under a cluster secret that this node does not have. Requests with the affected S3 keys fail with status 500, and so do reads of the affected JSONBin access keys and burn-after-read pastes.",
+		"Restore the previous cluster secret file on every node and restart the nodes. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes.",
+	},
 	CodeCertificate: {
 		"The certificate that a node shows to clients has expired, or ends within 14 days. After its end, clients refuse the connection.",
 		"Renew the certificate on the named machine. Then let the node read it: \"systemctl reload ringbin\", or send SIGHUP to its process.",

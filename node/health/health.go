@@ -68,6 +68,7 @@ const (
 	CodeLinks        = "links_wrong" // links in answers don't lead back to the proxy
 	CodeUnlimited    = "unlimited"   // limits are not set
 	CodeOtherSecret  = "secret_differs"
+	CodeUnreadable   = "secrets_unreadable"   // this node's cluster secret does not decrypt stored secrets
 	CodeCertificate  = "certificate_ends"     // a public port's certificate has expired or soon will
 	CodeCertFiles    = "certificate_not_read" // a public port still uses its old certificate, because the new files are unusable
 	CodeReports      = "reports_open"         // things that were reported as abuse

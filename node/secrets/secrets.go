@@ -83,7 +83,7 @@ func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err e
 		return nil, false, NotOpened("it is of no known form")
 	}
 	epoch := binary.BigEndian.Uint32(sealed[1:])
-	err = NotOpened(fmt.Sprintf("this node has no secret of epoch %d", epoch))
+	err = NotOpened(fmt.Sprintf("it was encrypted under cluster secret number %d, which this node's secret file lacks", epoch))
 	for i, k := range s.keys {
 		if k.epoch != epoch {
 			continue
@@ -92,7 +92,7 @@ func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err e
 		if openErr == nil {
 			return b, i == 0, nil
 		}
-		err = NotOpened("it was changed, or is another record's")
+		err = NotOpened(fmt.Sprintf("cluster secret number %d is not the one that encrypted it, or the record is damaged", epoch))
 	}
 	return nil, false, err
 }
