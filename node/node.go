@@ -357,7 +357,7 @@ func (n *Node) openRaft() error {
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.endRemoved,
-		OnStuck:   func(err error) { n.fail("can't follow the leader", stuck(err)) },
+		OnStuck:   func(err error) { n.fail("Raft is stuck", stuck(err)) },
 	})
 	if err != nil {
 		return err
@@ -372,7 +372,7 @@ var ErrRemoved = errors.New("this node was removed")
 func stuck(err error) error {
 	return &storage.Error{
 		Op: "node.raft", Kind: storage.KindInternal, Err: err,
-		Text: "this node's log does not fit the cluster's any more: start it again; should that not help, remove the raft directory from its data directory and start it with --replace and its name: it then takes its old place as a new node and keeps its content",
+		Text: "Raft cannot make progress on this node: restart the node, after freeing disk space if the disk is full",
 	}
 }
 
