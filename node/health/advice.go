@@ -181,6 +181,10 @@ var advice = map[string]Advice{
 		"The last scheduled backup is complete, but the leader could not remove the expired ones, so the backup target keeps growing.",
 		"Correct the cause that the leader's health and log name. The leader tries again after each backup.",
 	},
+	CodeEventsPaused: {
+		"This cluster was restored from a backup, so it delivers no S3 events to the original cluster's webhooks.",
+		"If this cluster replaces the original one, run \"ringbin s3 target resume\". If it is a copy, leave the targets paused or remove them.",
+	},
 	CodeDiskSoon: {
 		"A disk is nearly full. At its floor of free space, its node takes no content.",
 		makeRoom,

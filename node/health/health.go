@@ -75,6 +75,7 @@ const (
 	CodeBackup       = "backup_old"           // no backup for a week
 	CodeBackupMissed = "backup_missed"        // a backup of the schedule is late, or fails
 	CodeNotPruned    = "backup_not_pruned"    // the leader could not remove expired backups
+	CodeEventsPaused = "events_paused"        // S3 events are not delivered since a restore
 	CodeDiskSoon     = "disk_filling"         // a disk will soon reach its minimum of free space
 )
 
