@@ -55,9 +55,25 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 
 // StoredBlob returns stored content for a backup, including content that was taken
 // down or has expired since. The caller must close it.
+//
+// If no copy can be read, the error is KindNotFound (content_not_found) if nothing refers to the
+// content any more, and KindUnavailable otherwise. That is how a backup tells deleted from lost content.
 func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage.CID) (*content.Content, error) {
-	if err := accounts.RequireBackup("node.StoredBlob", c); err != nil {
+	const op = "node.StoredBlob"
+	if err := accounts.RequireBackup(op, c); err != nil {
 		return nil, err
 	}
-	return s.Content.Open(ctx, cid, ""), nil
+	stored := s.Content.Open(ctx, cid, "")
+	unreadable := stored.Prepare()
+	if unreadable == nil {
+		return stored, nil
+	}
+	if s.n.catchUp(ctx) != nil {
+		return nil, unreadable
+	}
+	// Backups select their blobs by the settled date, too.
+	if blob, _, err := s.n.fsm.Blob(cid, s.n.fsm.Times().Settled); err != nil || blob.Alive {
+		return nil, unreadable
+	}
+	return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "content_not_found"}
 }

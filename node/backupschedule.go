@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -256,14 +255,13 @@ func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) 
 // Blob implements offline.BackupSource. It retries for a few seconds, in case the nodes with the blob are restarting.
 func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
 	for try := 1; ; try++ {
-		content := o.s.Content.Open(ctx, cid, "")
-		r := bufio.NewReader(content)
-		_, err := r.Peek(1) // the first read looks for a copy
-		if err == nil {
-			return closingReader{r, content.Close}, nil
-		}
-		_ = content.Close() // opened for reading only
-		if ctx.Err() == nil && (try == blobTries || storage.KindOf(err) == storage.KindNotFound) {
+		content, err := o.s.StoredBlob(ctx, backupCaller, cid)
+		switch {
+		case err == nil:
+			return content, nil
+		case storage.CodeOf(err) == "content_not_found":
+			return nil, storage.E("node.Blob", storage.KindGone, err)
+		case ctx.Err() == nil && try == blobTries:
 			return nil, storage.E("node.Blob", storage.KindNotFound, err)
 		}
 		select {

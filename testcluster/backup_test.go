@@ -49,6 +49,12 @@ func (s *source) Blob(_ context.Context, cid storage.CID) (io.ReadCloser, error)
 		return nil, storage.E("test", storage.KindInternal, errStopped)
 	}
 	a, err := s.get("/api/admin/backup/blobs/" + cid.String())
+	switch a.Status {
+	case http.StatusNotFound:
+		return nil, storage.E("test", storage.KindGone, err)
+	case http.StatusServiceUnavailable:
+		return nil, storage.E("test", storage.KindNotFound, err)
+	}
 	return io.NopCloser(bytes.NewReader(a.Body)), err
 }
 

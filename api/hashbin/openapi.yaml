@@ -1592,7 +1592,9 @@ paths:
       operationId: getStoredBlob
       tags: [operator]
       summary: The bytes of stored content, for a backup
-      description: Whatever the catalogue says of it; content that was taken down is in backups, too.
+      description: >-
+        Returns any content that a node still stores, also if it was taken down. If no replica can be read, the
+        status is 404 for content that was deleted and 503 for content that is still referenced.
       security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
       parameters:
         - $ref: '#/components/parameters/cid'

@@ -139,13 +139,15 @@ func (s *nodeSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error
 // Blob implements node.BackupSource.
 func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
 	resp, err := s.get(ctx, "/api/admin/backup/blobs/"+cid.String(), min(s.o.timeout, blobTimeout))
-	if ae, ok := errors.AsType[*client.Error](err); ok && (ae.Status == http.StatusNotFound || ae.Status == http.StatusServiceUnavailable) {
+	switch e, answered := errors.AsType[*client.Error](err); {
+	case err == nil:
+		return resp.Body, nil
+	case answered && e.Code() == "content_not_found":
+		return nil, storage.E("backup", storage.KindGone, err)
+	case answered && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
 		return nil, storage.E("backup", storage.KindNotFound, err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	return nil, err
 }
 
 func backupCreate() *cobra.Command {

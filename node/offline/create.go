@@ -9,19 +9,11 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
-)
-
-// Limits of the sample of blobs that each backup reads back to verify them.
-const (
-	sampleBlobs = 32
-	sampleBytes = 256 << 20 // a sample stops growing once it has this many bytes
 )
 
 // BackupSource provides the data of a backup. It is the API of a node. Its methods are
@@ -29,8 +21,8 @@ const (
 type BackupSource interface {
 	// Snapshot opens a snapshot of the cluster's metadata for reading. It also returns the cluster's id.
 	Snapshot(ctx context.Context) (body io.ReadCloser, clusterID string, err error)
-	// Blob opens the bytes of a blob. It returns KindNotFound if no copy in the cluster
-	// can be read. Any other error ends the backup.
+	// Blob opens the bytes of a blob. If no copy in the cluster can be read, it returns KindGone if the
+	// cluster has deleted the content, and KindNotFound otherwise. Any other error ends the backup.
 	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
 }
 
@@ -92,10 +84,8 @@ type backup struct {
 	o      BackupOptions
 	report BackupReport
 
+	cluster string    // id of the cluster that the target belongs to; "" until the first snapshot of a new target
 	settled time.Time // the cluster's settled date in the new snapshot
-
-	mu     sync.Mutex // protects report and looked while blobs are fetched
-	looked int64
 }
 
 func (b *backup) run(ctx context.Context) error {
@@ -103,11 +93,8 @@ func (b *backup) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fsm, err := b.takeSnapshot(ctx, was.Cluster)
-	if err != nil {
-		return err
-	}
-	if err = errors.Join(b.takeContent(ctx, fsm), fsm.Close()); err != nil {
+	b.cluster = was.Cluster
+	if err := b.takeContent(ctx); err != nil {
 		return err
 	}
 	if err := b.publish(ctx, was.Index); err != nil {
@@ -175,9 +162,8 @@ func classify(name string) (isBlob, encrypted bool) {
 	return err == nil, false
 }
 
-// takeSnapshot downloads a snapshot of the metadata, opens it, and checks its consistency. The snapshot must come from
-// the cluster with the id `was`, which made the existing backup. For a first backup, `was` is "".
-func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error) {
+// takeSnapshot downloads a snapshot of the metadata, opens it, and describes it in the report.
+func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	const op = "node.takeSnapshot"
 	body, clusterID, err := b.o.Source.Snapshot(ctx)
 	if err != nil {
@@ -188,25 +174,36 @@ func (b *backup) takeSnapshot(ctx context.Context, was string) (*meta.FSM, error
 	if err = errors.Join(err, body.Close()); err != nil {
 		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot broke off: %w", err))
 	}
-	if was != "" && was != clusterID {
-		return nil, OtherCluster(was, clusterID)
+	if b.cluster != "" && b.cluster != clusterID {
+		return nil, OtherCluster(b.cluster, clusterID)
 	}
+	b.cluster = clusterID
 	fsm, err := b.openCopy()
 	if err != nil {
 		return nil, err
 	}
-	if _, err = fsm.Audit(ctx); err == nil {
-		err = b.refuseItself(fsm)
+	if err = b.refuseItself(fsm); err == nil {
+		err = b.describeSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
 	if err != nil {
 		return nil, errors.Join(err, fsm.Close())
 	}
+	return fsm, nil
+}
+
+// describeSnapshot sets the report's manifest for the metadata in fsm, whose snapshot file has the given size and
+// SHA-256.
+func (b *backup) describeSnapshot(ctx context.Context, fsm *meta.FSM, size int64, sum []byte) error {
 	m := &b.report.Manifest
 	*m = describe(fsm)
-	m.Cluster, m.Created = clusterID, time.Now().UTC().Truncate(time.Second)
-	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum.Sum(nil))
+	m.Cluster, m.Created = b.cluster, time.Now().UTC().Truncate(time.Second)
+	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum)
 	b.settled = time.UnixMilli(fsm.Times().Settled)
-	return fsm, nil
+	return eachAlive(ctx, fsm, func(blob meta.Blob) error {
+		m.Blobs++
+		m.BlobBytes += blob.CID.Size()
+		return nil
+	})
 }
 
 // OtherCluster returns the error for a backup location that belongs to a different cluster. `was` is the cluster id in
@@ -231,146 +228,6 @@ func (b *backup) refuseItself(fsm *meta.FSM) error {
 		return badOption(theAddress, "%s is a node of the cluster that is backed up: choose another store", in.host)
 	}
 	return err
-}
-
-// takeContent copies the missing blobs into the backup, and reads a sample back. If the sample has
-// a damaged file, takeContent checks all files.
-func (b *backup) takeContent(ctx context.Context, fsm *meta.FSM) error {
-	err := eachAlive(ctx, fsm, func(blob meta.Blob) error {
-		b.report.Blobs++
-		b.report.BlobBytes += blob.CID.Size()
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	var problems []string
-	for _, check := range []bool{b.o.Check, true} {
-		if err := b.takeBlobs(ctx, fsm, check); err != nil {
-			return err
-		}
-		v := VerifyReport{Manifest: b.report.Manifest}
-		if err := b.checkBlobs(ctx, fsm, sampleBlobs, sampleBytes, &v); err != nil {
-			return err
-		}
-		if b.report.Verified, problems = v.Checked, v.Problems; len(problems) == 0 {
-			return nil
-		}
-		b.logger.Warn("the sample of the backup has damaged content", "first", problems[0])
-	}
-	return &storage.Error{Op: "node.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
-}
-
-// takeBlobs fetches the blobs that the backup does not have yet. If `check` is set, it also verifies the existing ones.
-func (b *backup) takeBlobs(ctx context.Context, fsm *meta.FSM, check bool) error {
-	there, err := b.takeInventory(ctx)
-	if err != nil {
-		return err
-	}
-	r := &b.report
-	r.Missing, b.looked = r.Missing[:0], 0
-	err = eachAliveAtOnce(ctx, fsm, func(ctx context.Context, cid storage.CID) error {
-		size, err := there.size(b.stored(b.blobName(cid)))
-		if err != nil {
-			return err
-		}
-		return b.takeBlob(ctx, cid, size == b.storedSize(cid.Size()), check)
-	})
-	slices.SortFunc(r.Missing, storage.CID.Compare)
-	r.Kept = max(r.Blobs-r.Fetched-int64(len(r.Missing)), 0)
-	return errors.Join(err, there.close())
-}
-
-func (b *backup) takeBlob(ctx context.Context, cid storage.CID, there, check bool) error {
-	var damaged, found bool
-	if there && check {
-		err := b.checkBlob(ctx, cid)
-		if damaged = isDamage(err); err != nil && !damaged {
-			return err
-		}
-	}
-	wanted := !there || damaged
-	if wanted {
-		var err error
-		if found, err = b.fetch(ctx, cid); err != nil {
-			return err
-		}
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if damaged {
-		b.report.Damaged++
-	}
-	switch {
-	case found:
-		b.report.Fetched++
-		b.report.FetchedBytes += cid.Size()
-	case wanted:
-		b.report.Missing = append(b.report.Missing, cid)
-	}
-	if b.looked++; b.o.Progress != nil {
-		b.o.Progress(b.looked, b.report.Blobs)
-	}
-	return nil
-}
-
-// fetch copies a blob into the backup. It reports whether the source has an intact copy.
-func (b *backup) fetch(ctx context.Context, cid storage.CID) (found bool, err error) {
-	for range fetchTriesMax {
-		var body io.ReadCloser
-		if body, err = b.o.Source.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
-			break
-		}
-		if err != nil {
-			return false, err
-		}
-		checked := &blobReader{r: body, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
-		err = b.write(ctx, b.blobName(cid), checked, cid.Size())
-		_ = body.Close() // it was only read, so an error does no harm
-		if checked.err == nil {
-			return err == nil, err
-		}
-		err = checked.err
-	}
-	if ctx.Err() != nil {
-		return false, context.Cause(ctx)
-	}
-	b.logger.Warn("content has no copy that can be read", "blob", cid, "err", err)
-	return false, nil
-}
-
-// blobReader verifies a blob while it is read. It withholds the last bytes unless the whole blob matches its CID. So
-// a writer never completes a file with wrong bytes, even if it stops at the expected size without waiting for EOF.
-type blobReader struct {
-	r    io.Reader
-	cid  storage.CID
-	left int64
-	hash *storage.Hasher
-	err  error // why the source gave no intact copy
-}
-
-var errOtherBytes = errors.New("has other bytes than its CID")
-
-func (r *blobReader) Read(p []byte) (int, error) {
-	if r.err != nil {
-		return 0, r.err
-	}
-	if r.left == 0 {
-		return 0, io.EOF
-	}
-	n, err := r.r.Read(p[:min(int64(len(p)), r.left)])
-	_, _ = r.hash.Write(p[:n]) // an error shows in the CID
-	if r.left -= int64(n); r.left == 0 {
-		if got, err := r.hash.CID(); err != nil || got != r.cid {
-			r.err = errOtherBytes
-		}
-	} else if err != nil {
-		r.err = errors.New("the body broke off: " + err.Error()) // not wrapped, so that it never matches io.EOF
-	}
-	if r.err != nil {
-		return 0, r.err
-	}
-	return n, nil
 }
 
 // publish makes this backup the newest one. It writes the manifest only after all other files of

@@ -16,6 +16,21 @@ import (
 // requests than checking each object. The inventory is kept on disk, because it may be too large for memory.
 type inventory struct{ db *pebble.DB }
 
+// fileInfo is an entry of an inventory.
+type fileInfo struct {
+	size  int64 // -1: there is no such file
+	state fileState
+}
+
+// fileState is what the current run knows about the bytes of a file.
+type fileState byte
+
+const (
+	fileListed  fileState = iota // only their number
+	fileChecked                  // it has hashed them
+	fileFetched                  // it has written them
+)
+
 // takeInventory lists the blobs' files. The caller must close the result.
 func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
 	const op = "node.takeInventory"
@@ -31,7 +46,7 @@ func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
 		if isBlob, _ := classify(name); !isBlob {
 			return nil
 		}
-		return storage.Wrap(op, storage.KindInternal, db.Set([]byte(name), binary.AppendVarint(nil, size), pebble.NoSync))
+		return inventory{db}.set(name, fileInfo{size, fileListed})
 	})
 	if err != nil {
 		return inventory{}, errors.Join(err, db.Close())
@@ -39,18 +54,23 @@ func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
 	return inventory{db}, nil
 }
 
-// size returns the size of a file in bytes, or -1 if there is none.
-func (i inventory) size(name string) (int64, error) {
-	const op = "node.size"
+func (i inventory) get(name string) (fileInfo, error) {
+	const op = "node.get"
 	value, closer, err := i.db.Get([]byte(name))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return -1, nil
+		return fileInfo{size: -1}, nil
 	}
 	if err != nil {
-		return 0, storage.E(op, storage.KindInternal, err)
+		return fileInfo{}, storage.E(op, storage.KindInternal, err)
 	}
-	size, _ := binary.Varint(value)
-	return size, storage.Wrap(op, storage.KindInternal, closer.Close())
+	size, _ := binary.Varint(value[1:])
+	file := fileInfo{size, fileState(value[0])}
+	return file, storage.Wrap(op, storage.KindInternal, closer.Close())
+}
+
+func (i inventory) set(name string, file fileInfo) error {
+	value := binary.AppendVarint([]byte{byte(file.state)}, file.size)
+	return storage.Wrap("node.set", storage.KindInternal, i.db.Set([]byte(name), value, pebble.NoSync))
 }
 
 // strike takes a name out of the inventory. The file stays.

@@ -1,0 +1,80 @@
+package offline
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"os"
+
+	"ringbin/cluster"
+	"ringbin/storage"
+	"ringbin/storage/clock"
+	"ringbin/storage/meta"
+	"ringbin/storage/table"
+)
+
+// burnsMax is the largest number of notes that a backup burns in its copy of the metadata.
+const burnsMax = 10_000
+
+// burnNotes burns the burn-after-read notes whose content is in `deleted` in the backup's copy of the metadata, and
+// removes their blobs from `deleted`. The cluster erases such content within seconds, so under steady traffic every
+// snapshot of a large cluster is outdated before it is downloaded.
+//
+// The burns form one log entry after the snapshot. The cluster needed at least two entries to erase the content, so
+// all its later snapshots have a higher index.
+func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[storage.CID]bool) error {
+	if len(deleted) == 0 || len(deleted) > burnsMax {
+		return nil
+	}
+	var commands [][]byte
+	err := fsm.SealedNotes(func(n meta.Note) error {
+		if !deleted[n.CID] {
+			return nil
+		}
+		var h meta.Header
+		_, _ = rand.Read(h.ID[:]) // never fails
+		command, err := meta.Encode(h, meta.BurnNote{Hash: n.Hash, Revision: n.Revision})
+		commands = append(commands, command)
+		return err
+	})
+	if err != nil || len(commands) < len(deleted) { // other content is gone too, so a newer snapshot is needed anyway
+		return err
+	}
+	entry := table.Pack(clock.Stamp{Running: fsm.Times().Running}, commands)
+	if err := cluster.ApplyOffline(fsm, fsm.AppliedIndex()+1, fsm.AppliedTerm(), entry); err != nil {
+		return err
+	}
+	for cid := range deleted {
+		blob, _, err := fsm.Blob(cid, fsm.Times().Settled)
+		if err != nil {
+			return err
+		}
+		if !blob.Alive { // a note that was taken down can't be burned
+			delete(deleted, cid)
+		}
+	}
+	return b.rewriteSnapshot(ctx, fsm)
+}
+
+// rewriteSnapshot replaces the local copy of the snapshot by the state of fsm, and describes it in the report.
+func (b *backup) rewriteSnapshot(ctx context.Context, fsm *meta.FSM) error {
+	const op = "node.rewriteSnapshot"
+	stream, err := fsm.Stream()
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	f, err := os.OpenFile(b.snapshotCopy(), os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return storage.DiskError(op, err)
+	}
+	sum := sha256.New()
+	err = stream.Write(io.MultiWriter(f, sum))
+	size, seekErr := f.Seek(0, io.SeekCurrent)
+	if err = errors.Join(err, seekErr, f.Close()); err != nil {
+		return storage.DiskError(op, err)
+	}
+	return b.describeSnapshot(ctx, fsm, size, sum.Sum(nil))
+}

@@ -1,0 +1,241 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// A backup does not stop the cluster from erasing content, so a blob of its snapshot may be gone when its turn comes.
+// The backup then takes a newer snapshot, which no longer refers to that blob, and copies only what is new in it. Each
+// such round is shorter than the one before, and a round that is shorter than the deletion grace period finds all
+// blobs. The exception is burn-after-read content, which has no grace period: see [backup.burnNotes].
+
+// Limits of copying content.
+const (
+	roundsMax   = 10
+	sampleBlobs = 32        // each backup reads this many blobs back to verify them
+	sampleBytes = 256 << 20 // a sample stops growing once it has this many bytes
+)
+
+// takeContent takes a snapshot, copies its blobs into the backup, and reads a sample back. If the sample has a damaged
+// file, takeContent starts over and checks all files.
+func (b *backup) takeContent(ctx context.Context) error {
+	var problems []string
+	for _, check := range []bool{b.o.Check, true} {
+		fsm, err := b.takeRounds(ctx, check)
+		if err != nil {
+			return err
+		}
+		v := VerifyReport{Manifest: b.report.Manifest}
+		if _, err = fsm.Audit(ctx); err == nil {
+			err = b.checkBlobs(ctx, fsm, sampleBlobs, sampleBytes, &v)
+		}
+		if err = errors.Join(err, fsm.Close()); err != nil {
+			return err
+		}
+		if b.report.Verified, problems = v.Checked, v.Problems; len(problems) == 0 {
+			return nil
+		}
+		b.logger.Warn("the sample of the backup has damaged content", "first", problems[0])
+	}
+	return &storage.Error{Op: "node.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
+}
+
+// takeRounds returns the metadata of a snapshot of which each blob is either in the backup or lost, and lists the lost
+// ones in the report. If `check` is set, it also verifies the blobs that the backup already has.
+func (b *backup) takeRounds(ctx context.Context, check bool) (*meta.FSM, error) {
+	files, err := b.takeInventory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = files.close() }() // it is thrown away
+	last := &round{}
+	for number := 1; number <= roundsMax; number++ {
+		fsm, err := b.takeSnapshot(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r := &round{backup: b, inventory: files, check: check, deleted: map[storage.CID]bool{}, missing: []storage.CID{}}
+		err = eachAliveAtOnce(ctx, fsm, r.takeBlob)
+		slices.SortFunc(r.missing, storage.CID.Compare)
+		if err == nil && number > 1 { // the first round may have taken days, and a newer snapshot is more exact
+			err = b.burnNotes(ctx, fsm, r.deleted)
+		}
+		if err == nil && len(r.deleted) == 0 && (r.confirms(last) || number == roundsMax) {
+			b.report.Kept, b.report.Missing = r.kept, r.missing
+			return fsm, nil
+		}
+		if err = errors.Join(err, fsm.Close()); err != nil {
+			return nil, err
+		}
+		last = r
+	}
+	return nil, &storage.Error{
+		Op: "node.takeRounds", Kind: storage.KindUnavailable,
+		Text: fmt.Sprintf("the cluster erased deleted content before the backup could copy it, %d times in a row: raise the setting deletion_grace_seconds", roundsMax),
+	}
+}
+
+// round copies the blobs of one snapshot.
+type round struct {
+	*backup
+
+	inventory inventory
+	check     bool
+
+	mu      sync.Mutex // protects the fields below and the backup's report
+	done    int64
+	kept    int64
+	missing []storage.CID        // unreadable, and not known to be deleted
+	deleted map[storage.CID]bool // erased since the snapshot; it stops growing above burnsMax
+}
+
+// confirms reports whether all missing blobs were already missing in the round before. That proves that they are lost,
+// because a snapshot taken after the failed read still refers to them. One round is no proof: nodes up to version
+// 1.0.0 respond in the same way for deleted and for lost content.
+func (r *round) confirms(before *round) bool {
+	return !slices.ContainsFunc(r.missing, func(cid storage.CID) bool {
+		_, found := slices.BinarySearchFunc(before.missing, cid, storage.CID.Compare)
+		return !found
+	})
+}
+
+// outcome is what a round did about a blob.
+type outcome int
+
+const (
+	blobKept    outcome = iota // the backup had it before this run
+	blobCopied                 // an earlier round fetched it
+	blobFetched                // this round fetched it
+	blobDeleted
+	blobMissing
+)
+
+// takeBlob copies a blob unless the backup has it, and counts the outcome.
+func (r *round) takeBlob(ctx context.Context, cid storage.CID) error {
+	result, damaged, err := r.ensureBlob(ctx, cid)
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if damaged {
+		r.report.Damaged++
+	}
+	switch result {
+	case blobKept:
+		r.kept++
+	case blobCopied:
+	case blobFetched:
+		r.report.Fetched++
+		r.report.FetchedBytes += cid.Size()
+	case blobDeleted:
+		if len(r.deleted) <= burnsMax {
+			r.deleted[cid] = true
+		}
+	case blobMissing:
+		r.missing = append(r.missing, cid)
+	}
+	if r.done++; r.o.Progress != nil {
+		r.o.Progress(r.done, r.report.Blobs)
+	}
+	return nil
+}
+
+// ensureBlob copies a blob unless the backup has it. It also reports whether the backup had it with wrong bytes.
+func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome, damaged bool, err error) {
+	name, size := r.stored(r.blobName(cid)), r.storedSize(cid.Size())
+	file, err := r.inventory.get(name)
+	switch {
+	case err != nil:
+		return 0, false, err
+	case file.size != size:
+	case file.state == fileFetched:
+		return blobCopied, false, nil
+	case file.state == fileChecked || !r.check:
+		return blobKept, false, nil
+	default:
+		if err = r.checkBlob(ctx, cid); err == nil {
+			return blobKept, false, r.inventory.set(name, fileInfo{size, fileChecked})
+		}
+		if damaged = isDamage(err); !damaged {
+			return 0, false, err
+		}
+	}
+	if result, err = r.fetch(ctx, cid); err != nil {
+		return 0, false, err
+	}
+	if result != blobFetched {
+		return result, damaged, r.inventory.strike(name)
+	}
+	return result, damaged, r.inventory.set(name, fileInfo{size, fileFetched})
+}
+
+// fetch copies a blob from the source into the backup.
+func (b *backup) fetch(ctx context.Context, cid storage.CID) (result outcome, err error) {
+	for range fetchTriesMax {
+		var body io.ReadCloser
+		if body, err = b.o.Source.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
+			break
+		}
+		if storage.KindOf(err) == storage.KindGone {
+			return blobDeleted, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		checked := &blobReader{r: body, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
+		err = b.write(ctx, b.blobName(cid), checked, cid.Size())
+		_ = body.Close() // it was only read, so an error does no harm
+		if checked.err == nil {
+			return blobFetched, err
+		}
+		err = checked.err
+	}
+	if ctx.Err() != nil {
+		return 0, context.Cause(ctx)
+	}
+	b.logger.Warn("content has no copy that can be read", "blob", cid, "err", err)
+	return blobMissing, nil
+}
+
+// blobReader verifies a blob while it is read. It withholds the last bytes unless the whole blob matches its CID. So
+// a writer never completes a file with wrong bytes, even if it stops at the expected size without waiting for EOF.
+type blobReader struct {
+	r    io.Reader
+	cid  storage.CID
+	left int64
+	hash *storage.Hasher
+	err  error // why the source gave no intact copy
+}
+
+var errOtherBytes = errors.New("has other bytes than its CID")
+
+func (r *blobReader) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	if r.left == 0 {
+		return 0, io.EOF
+	}
+	n, err := r.r.Read(p[:min(int64(len(p)), r.left)])
+	_, _ = r.hash.Write(p[:n]) // an error shows in the CID
+	if r.left -= int64(n); r.left == 0 {
+		if got, err := r.hash.CID(); err != nil || got != r.cid {
+			r.err = errOtherBytes
+		}
+	} else if err != nil {
+		r.err = errors.New("the body broke off: " + err.Error()) // not wrapped, so that it never matches io.EOF
+	}
+	if r.err != nil {
+		return 0, r.err
+	}
+	return n, nil
+}
