@@ -38,14 +38,16 @@ const (
 	backupFailuresSeen = 3 // this many failures in a row show in the health report, even before a backup is late
 	blobTries          = 5 // attempts to find a copy of a blob
 	blobRetryPause     = time.Second
+	recordTries        = 15 // attempts to record a backup; they outlast levelEvery
+	recordRetryPause   = time.Second
 )
 
 // fault returns the name of the first invalid option and the requirement that it violates, or two empty
-// strings. It does not check files, because a node should serve its users even if it can't make backups.
-func (b BackupSchedule) fault() (field, want string) {
+// strings. It does not open files, because a node should serve its users even if it can't make backups.
+func (b BackupSchedule) fault(dataDir string) (field, want string) {
 	every := cmp.Or(b.Every, defaultBackupEvery)
-	switch wrong := offline.AddressFault(b.To); {
-	case wrong != "":
+	switch wrong := offline.TargetFault(b.To, dataDir); {
+	case b.To != "" && wrong != "":
 		return "backup-to", wrong
 	case every < backupEveryLeast:
 		return "backup-every", "at least " + backupEveryLeast.String()
@@ -71,14 +73,29 @@ type scheduledBackups struct {
 	last     time.Time  // when the newest complete backup began; zero: none is known
 	failures int        // in a row
 	cause    string     // of the last failure
+	unpruned string     // why pruning failed after this node's last backup; "": it did not, or a later backup is known
 }
 
 // run checks periodically whether a backup is due, and makes it if this node leads. It returns when ctx ends.
 func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
-	if s.To != "" {
-		s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
-		duty.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
+	if s.To == "" {
+		return
 	}
+	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
+	s.awaitRing(ctx)
+	duty.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
+}
+
+// awaitRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup would
+// lack the first settings, and could not be recorded because the cluster level is not raised yet.
+func (s *scheduledBackups) awaitRing(ctx context.Context) {
+	ctx, founded := context.WithCancel(ctx)
+	defer founded()
+	duty.Repeat(ctx, s.pause(), s.n.fsm.Watch, func(context.Context) {
+		if ring, _ := s.n.fsm.Ring(); ring != nil {
+			founded()
+		}
+	})
 }
 
 func (s *scheduledBackups) pause() time.Duration { return min(s.Every/backupLooks, backupLookMost) }
@@ -147,7 +164,9 @@ func (s *scheduledBackups) note(m offline.Manifest) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last = m.Created
+	if !m.Created.Equal(s.last) {
+		s.last, s.unpruned = m.Created, ""
+	}
 	return nil
 }
 
@@ -184,37 +203,62 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.logger.Info("backup finished", "to", s.To, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
+	n.logger.Info("backup finished", "to", s.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
 		"kept_blobs", r.Kept, "damaged_blobs", r.Damaged, "verified_blobs", r.Verified, "pruned_files", r.Pruned)
 	if r.NotPruned != "" {
 		n.logger.Warn("older backups not removed", "err", r.NotPruned)
 	}
-	if err := n.service.FinishBackup(ctx, backupCaller); err != nil {
+	if r.VersionsKept != "" {
+		n.logger.Warn("pruning frees no space", "err", r.VersionsKept)
+	}
+	s.mu.Lock()
+	s.unpruned = r.NotPruned
+	s.mu.Unlock()
+	if err := s.record(ctx); err != nil {
 		n.logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
 	}
 	return nil
 }
 
-// reasons returns a health reason if a scheduled backup is late or keeps failing.
-func (s *scheduledBackups) reasons(now time.Time) []health.Reason {
+// record adds the finished backup to the cluster's events. It retries, because a backup that starts right after an
+// upgrade can finish before the leader has raised the cluster level.
+func (s *scheduledBackups) record(ctx context.Context) error {
+	for try := 1; ; try++ {
+		err := s.n.service.FinishBackup(ctx, backupCaller)
+		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(min(recordRetryPause, s.pause())):
+		}
+	}
+}
+
+// reasons returns health reasons if a scheduled backup is late or keeps failing, or if pruning has failed.
+func (s *scheduledBackups) reasons(now time.Time) (reasons []health.Reason) {
 	if s.To == "" {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.unpruned != "" {
+		reasons = append(reasons, health.Reason{Code: health.CodeNotPruned, Count: 1, Text: "expired backups were not removed: " + s.unpruned})
+	}
 	due, last := s.n.opened, "none is known"
 	if !s.last.IsZero() {
 		due, last = s.last.Truncate(s.Every).Add(s.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
 	}
 	late := now.Sub(due)
 	if late < s.Every/2 && s.failures < backupFailuresSeen {
-		return nil
+		return reasons
 	}
 	text := fmt.Sprintf("the backup that was due at %s is not finished (%s)", due.UTC().Format(time.RFC3339), last)
 	if s.cause != "" {
 		text += ": " + s.cause
 	}
-	return []health.Reason{{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text}}
+	return append(reasons, health.Reason{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text})
 }
 
 // backupCaller is the identity under which a node makes its own backups.

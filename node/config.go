@@ -174,7 +174,7 @@ func (c Config) validate() error {
 	if field, want := c.OIDC.Fault(); field != "" {
 		return bad(field, want)
 	}
-	if field, want := c.Backup.fault(); field != "" {
+	if field, want := c.Backup.fault(c.DataDir); field != "" {
 		return bad(field, want)
 	}
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {

@@ -289,7 +289,7 @@ func TestBackupsAreKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rewrite(t, filepath.Join(dir, "snapshots", strings.TrimSuffix(m.Snapshot, "snap")+"json"), text)
+		rewrite(t, filepath.Join(dir, "snapshots", m.Name+".json"), text)
 		return m
 	}
 	old, recent := made(11*day), made(2*day)

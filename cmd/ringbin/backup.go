@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ func backupCommand() *cobra.Command {
 	token := tokenCommand("Print the token that only reads backups", (*cluster.Trust).BackupToken)
 	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
 --admin-token-file, and needs neither the cluster secret nor the operator's token.`
-	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupVerify(), backupRestore(), backupKey(), token)
+	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupList(), backupVerify(), backupRestore(), backupKey(), token)
 }
 
 // accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
@@ -192,6 +193,9 @@ run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 			if b.Prune {
 				_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
 			}
+			if r.VersionsKept != "" {
+				_, _ = fmt.Fprintln(w, "warning  ", r.VersionsKept)
+			}
 		}); err != nil {
 			return err
 		}
@@ -217,6 +221,51 @@ func printManifest(w io.Writer, m offline.Manifest) {
 	}
 }
 
+// selectFlags adds the options that select one of the backups at a target.
+func selectFlags(f *pflag.FlagSet, name *string, index *uint64) {
+	f.StringVar(name, "backup-name", "", "the backup with this name in \"ringbin backup list\", instead of the newest complete one")
+	f.Uint64Var(index, "index", 0, "the backup at this Raft index, instead of the newest complete one")
+}
+
+// printSkipped prints the newer backups that a command has passed over.
+func printSkipped(w io.Writer, skipped []string) {
+	for _, s := range skipped {
+		_, _ = fmt.Fprintf(w, "skipped   the newer backup %s\n", s)
+	}
+}
+
+func backupList() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list DIR", Short: "List the backups at a target, oldest first", Args: cobra.ExactArgs(1),
+		Long: `List the backups at a target, oldest first. "verify" and "restore" use the one
+that is marked as the default, unless --backup-name or --index selects another.` + aboutPlaces,
+	}
+	var access offline.Access
+	accessFlags(cmd.Flags(), &access)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		backups, err := offline.ListBackups(cmd.Context(), args[0], access)
+		if err != nil {
+			return err
+		}
+		return show(cmd, map[string][]offline.ListedBackup{"backups": backups}, func(w io.Writer) {
+			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
+			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
+			for _, l := range backups {
+				state := cmp.Or(l.Fault(), "complete")
+				if l.Default {
+					state += " (default)"
+				}
+				if l.Problem != "" {
+					_, _ = fmt.Fprintf(w, row, l.Name, "-", "-", l.Index, "-", state)
+					continue
+				}
+				_, _ = fmt.Fprintf(w, row, l.Name, l.Created.Format(time.RFC3339), l.Epoch, l.Index, l.Blobs, state)
+			}
+		})
+	}
+	return cmd
+}
+
 func backupVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1),
@@ -224,7 +273,7 @@ func backupVerify() *cobra.Command {
 	}
 	var o offline.VerifyOptions
 	accessFlags(cmd.Flags(), &o.Access)
-	cmd.Flags().Uint64Var(&o.Index, "index", 0, "the backup at this index, instead of the newest one")
+	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().IntVar(&o.Sample, "sample", 0, "read only so many blobs, chosen at random; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
@@ -234,6 +283,7 @@ func backupVerify() *cobra.Command {
 		}
 		if err := show(cmd, r, func(w io.Writer) {
 			printManifest(w, r.Manifest)
+			printSkipped(w, r.Skipped)
 			for _, p := range r.Problems {
 				_, _ = fmt.Fprintln(w, "PROBLEM  ", p)
 			}
@@ -264,7 +314,7 @@ they were.` + aboutPlaces,
 	var o offline.RestoreOptions
 	accessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "directory to make (required)")
-	cmd.Flags().Uint64Var(&o.Index, "index", 0, "the backup at this index, instead of the newest one")
+	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore what there is when content of the backup is missing or bad")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
@@ -276,6 +326,7 @@ they were.` + aboutPlaces,
 			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
 			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
+			printSkipped(w, r.Skipped)
 			for _, cid := range r.Lost {
 				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
 			}

@@ -55,16 +55,30 @@ func TestAddresses(t *testing.T) {
 		}
 	}
 	for address, want := range map[string]string{
-		"/var/backups/s3:x":                          "",
-		`C:\backups`:                                 "",
-		"s3://backups/a":                             "a directory, or",
-		"s3:s3.example/backups":                      "a directory, or",
-		"https://s3.example/backups":                 "a directory, or",
-		"s3:https://s3.example":                      "name of a bucket",
+		"/var/backups/s3:x":          "",
+		"backups/10:00":              "",
+		"./nas:backups":              "",
+		"./~":                        "",
+		"":                           "a directory, or",
+		"backup@nas:/srv/x":          "not supported",
+		"backup@nas/srv":             "not supported",
+		"nas:backups":                "not supported",
+		"[::1]:/srv/x":               "not supported",
+		"sftp:nas:/srv/x":            "not supported",
+		"b2:bucket/x":                "not supported",
+		"id:hunter2@nas/x":           "not supported",
+		`\\nas\backups`:              "not supported",
+		"~/x":                        "not expanded",
+		"~backup":                    "not expanded",
+		"$HOME/x":                    "not expanded",
+		"s3://backups/a":             "a directory, or",
+		"s3:s3.example/backups":      "a directory, or",
+		"https://s3.example/backups": "a directory, or",
+		"s3:https://s3.example":      "name of a bucket",
 		"s3:https://id:hunter2/x@s3.example/backups": "Credentials",
 		"s3:https://s3.example/backups?key=hunter2":  "Credentials",
 	} {
-		if got := AddressFault(address); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "hunter2") {
+		if got := TargetFault(address, ""); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %q", address, got)
 		}
 	}

@@ -21,9 +21,9 @@ import (
 
 // A backup is a directory, or the objects with one prefix in a bucket.
 //
-//	manifest.json           the manifest of the newest backup; written last
-//	snapshots/INDEX.json    the manifest of each backup that is kept
-//	snapshots/INDEX.snap    the metadata of that backup
+//	manifest.json           a copy of the manifest of the newest complete backup; written last
+//	snapshots/NAME.json     the manifest of each backup that is kept; see catalog.go for names
+//	snapshots/NAME-SUM.snap the metadata of that backup; SUM is the beginning of its SHA-256
 //	blobs/PPP/CID           bytes of blobs, by partition in hexadecimal; shared by all backups
 //	LOCK, tmp/, locks/      used while a backup is made or read
 //
@@ -41,7 +41,12 @@ const (
 
 // Limits of backups.
 const (
-	fetchersMax   = 4 // blobs that are fetched or read at the same time
+	// fetchersMax is the number of small files that are transferred concurrently. It hides the latency of a distant
+	// store. A larger blob takes several of these slots, up to slotsPerBlob, which bounds the memory for uploads.
+	fetchersMax  = 64
+	slotsPerBlob = 16
+	slotBytes    = partBytes / slotsPerBlob
+
 	fetchTriesMax = 3 // attempts to read a file or a blob whose body breaks off
 	manifestMax   = 1 << 30
 )
@@ -49,6 +54,7 @@ const (
 // Manifest describes one backup.
 type Manifest struct {
 	Format         int         `json:"format"` // as in node.json
+	Name           string      `json:"name"`   // unique at its target
 	Cluster        string      `json:"cluster_id"`
 	Index          uint64      `json:"index"` // of the last log entry that it contains
 	Term           uint64      `json:"term"`
@@ -126,14 +132,15 @@ func readArchive(ctx context.Context, address string, access Access, logger *slo
 		return err
 	}
 	defer a.files.close()
-	if _, err := a.newest(ctx); storage.KindOf(err) != storage.KindCorrupt && err != nil { // older manifests may be intact
+	if _, err := a.newest(ctx); err != nil {
 		return err
 	}
 	return a.hold(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
 }
 
-// LastBackup returns the manifest of the newest backup at an address. It returns KindNotFound if no
-// backup was finished there. It takes no lock.
+// LastBackup returns the manifest of the newest complete backup at an address, or of the newest incomplete one if none
+// is complete. It returns KindNotFound if no backup was finished there. It takes no lock, and usually reads only
+// manifest.json, which can be one backup behind after runs have overlapped.
 func LastBackup(ctx context.Context, address string, access Access) (Manifest, error) {
 	a, err := openArchive(address, access, nil)
 	if err != nil {
@@ -143,14 +150,18 @@ func LastBackup(ctx context.Context, address string, access Access) (Manifest, e
 	return a.newest(ctx)
 }
 
-// newest checks that the encryption key matches the backup, and returns the manifest of the newest backup.
+// newest checks that the encryption key matches the backup, and returns the manifest that [LastBackup] describes.
 func (a *archive) newest(ctx context.Context) (Manifest, error) {
 	if _, err := a.checkKey(ctx); err != nil {
 		return Manifest{}, err
 	}
-	m, err := a.manifest(ctx, 0)
-	if storage.KindOf(err) == storage.KindNotFound {
-		err = &storage.Error{Op: "node.newest", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.stored(manifestFile))}
+	head, headErr := a.readManifest(ctx, manifestFile)
+	if headErr == nil && head.Fault() == "" || headErr != nil && !isDamage(headErr) {
+		return head.Manifest, headErr
+	}
+	m, _, err := a.choose(ctx, selection{})
+	if storage.KindOf(err) == storage.KindNotFound && storage.KindOf(headErr) == storage.KindCorrupt {
+		err = headErr
 	}
 	return m, err
 }
@@ -202,13 +213,6 @@ func (a *archive) blobName(cid storage.CID) string {
 	}
 	hidden := a.key.hide(cid.String())
 	return fmt.Sprintf("%s/%s/%s", archiveBlobs, hidden[:3], hidden)
-}
-
-func manifestName(index uint64) string {
-	if index == 0 {
-		return manifestFile
-	}
-	return fmt.Sprintf("%s/%d.json", snapshotsDir, index)
 }
 
 func (m Manifest) snapshotName() string { return snapshotsDir + "/" + m.Snapshot }
@@ -309,19 +313,6 @@ func (a *archive) readJSON(ctx context.Context, name string, v any) error {
 	})
 }
 
-// manifest reads the manifest of the backup that was taken at a Raft index. Index 0 selects the newest backup.
-func (a *archive) manifest(ctx context.Context, index uint64) (Manifest, error) {
-	var m Manifest
-	if err := a.readJSON(ctx, manifestName(index), &m); err != nil {
-		return m, err
-	}
-	if m.Format < datadir.FormatReleased || m.Format > datadir.FormatLeveled || m.Snapshot != filepath.Base(m.Snapshot) {
-		return m, storage.E("node.manifest", storage.KindConflict,
-			fmt.Errorf("%s of %s has format %d, this program knows %d", manifestName(index), a.address, m.Format, datadir.FormatLeveled))
-	}
-	return m, nil
-}
-
 // snapshotCopy returns the path of the copy of a snapshot on this machine.
 func (a *archive) snapshotCopy() string { return filepath.Join(a.work, "state.snap") }
 
@@ -362,6 +353,5 @@ func describe(fsm *meta.FSM) Manifest {
 	if _, hash, err := fsm.StateHash(); err == nil {
 		m.StateHash = hex.EncodeToString(hash[:])
 	}
-	m.Snapshot = fmt.Sprintf("%d.snap", m.Index)
 	return m
 }

@@ -32,6 +32,9 @@ const (
 	silentMax      = 2 * time.Minute // a connection that moves no byte for so long is given up
 )
 
+// bucketForm shows the address of a backup in S3 in messages.
+const bucketForm = "s3:https://HOST/BUCKET/PREFIX"
+
 // bucketAddress is a parsed backup address of the form s3:URL/BUCKET/PREFIX.
 type bucketAddress struct {
 	host   string
@@ -43,19 +46,18 @@ type bucketAddress struct {
 // parseBucket parses the address of a backup in S3. If the address is invalid, `want` describes a valid
 // one. That text does not repeat the address, which may contain a secret.
 func parseBucket(address string) (b bucketAddress, want string) {
-	const form = "s3:https://HOST/BUCKET/PREFIX"
 	rest, isS3 := strings.CutPrefix(address, bucketScheme)
 	if strings.ContainsAny(rest, "@?#") {
-		return b, form + " without @, ? and #. Credentials go into the file of --backup-credentials-file"
+		return b, bucketForm + " without @, ? and #. Credentials go into the file of --backup-credentials-file"
 	}
 	u, err := url.Parse(rest)
 	if !isS3 || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		return b, "a directory, or " + form
+		return b, "a directory, or " + bucketForm
 	}
 	b = bucketAddress{host: u.Host, secure: u.Scheme == "https"}
 	b.name, b.prefix, _ = strings.Cut(path.Clean("/" + u.Path)[1:], "/")
 	if s3utils.CheckValidBucketName(b.name) != nil {
-		return b, "the name of a bucket must follow the host, as in " + form
+		return b, "the name of a bucket must follow the host, as in " + bucketForm
 	}
 	if b.prefix != "" {
 		b.prefix += "/"
@@ -76,6 +78,9 @@ type bucket struct {
 	// are set while the process adds to the backup.
 	ownName string
 	ownLock storage.CID
+
+	versioned    atomic.Bool // the bucket is known to keep versions of its objects
+	versionsKept string      // why versions can't be removed; "": there was no failure. Used only while pruning
 }
 
 func openBucket(address string, access Access) (*bucket, error) {
@@ -124,7 +129,7 @@ func readCredentials(file string) (*credentials.Credentials, error) {
 func newTransport(caFile string) (*http.Transport, error) {
 	dialer := &net.Dialer{Timeout: connectWithin}
 	t := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: connectWithin, MaxIdleConnsPerHost: 2 * fetchersMax, DisableCompression: true,
+		Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: connectWithin, MaxIdleConnsPerHost: fetchersMax, DisableCompression: true,
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c, err := dialer.DialContext(ctx, network, addr)
 			if err != nil {
@@ -212,16 +217,6 @@ func (o objectBody) Read(p []byte) (int, error) {
 	return n, o.failure(err)
 }
 
-func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
-	if err := b.checkLease(); err != nil {
-		return err
-	}
-	// SendContentMd5 makes the library keep each part in memory, so it can retry a failed request.
-	// Buckets with object lock also require that checksum.
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, body, size, minio.PutObjectOptions{SendContentMd5: true})
-	return b.failure(ctx, "node.put", err)
-}
-
 // sync does nothing, because an S3 store acknowledges a write only once the object is durable.
 func (*bucket) sync() error { return nil }
 
@@ -231,7 +226,12 @@ func (b *bucket) list(ctx context.Context, folder string, each func(name string,
 
 // objects calls `each` for the objects below a folder. Their keys lack the prefix of the backup.
 func (b *bucket) objects(ctx context.Context, folder string, each func(minio.ObjectInfo) error) error {
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
+	return b.listObjects(ctx, folder+"/", false, each)
+}
+
+// listObjects calls `each` for the objects whose names begin with `start`, or for all their versions and delete markers.
+func (b *bucket) listObjects(ctx context.Context, start string, versions bool, each func(minio.ObjectInfo) error) error {
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start, Recursive: true, WithVersions: versions}) {
 		if o.Err != nil {
 			return b.failure(ctx, "node.list", o.Err)
 		}
@@ -241,13 +241,6 @@ func (b *bucket) objects(ctx context.Context, folder string, each func(minio.Obj
 		}
 	}
 	return context.Cause(ctx) // when ctx ends, the library stops listing without an error
-}
-
-func (b *bucket) remove(ctx context.Context, name string) error {
-	if err := b.checkLease(); err != nil {
-		return err
-	}
-	return b.failure(ctx, "node.remove", b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 func (b *bucket) close() { b.transport.CloseIdleConnections() }

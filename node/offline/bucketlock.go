@@ -83,6 +83,10 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 			}
 		}
 	})
+	if u == pruning {
+		b.askVersioning(held)
+		b.removeOldVersions(held)
+	}
 	err := work(held)
 	if err != nil && held.Err() != nil {
 		return context.Cause(held)

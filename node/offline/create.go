@@ -60,6 +60,8 @@ type BackupReport struct {
 	Pruned       int64 `json:"pruned_files"`
 	// NotPruned is the reason why pruning failed. The backup is good all the same.
 	NotPruned string `json:"not_pruned,omitempty"`
+	// VersionsKept is the reason why a versioned bucket still stores pruned files as noncurrent versions.
+	VersionsKept string `json:"versions_kept,omitempty"`
 }
 
 // CreateBackup brings a backup up to date. It stores all metadata at one log index and the
@@ -67,6 +69,9 @@ type BackupReport struct {
 // metadata and a sample of the blobs. If it is interrupted, the last backup stays valid, and
 // the next call reuses the blobs that were fetched.
 func CreateBackup(ctx context.Context, o BackupOptions) (BackupReport, error) {
+	if want := TargetFault(o.Dir, ""); want != "" {
+		return BackupReport{}, badOption(theAddress, "%s", want)
+	}
 	a, err := openArchive(o.Dir, o.Access, o.Logger)
 	if err != nil {
 		return BackupReport{}, err
@@ -84,25 +89,34 @@ type backup struct {
 	o      BackupOptions
 	report BackupReport
 
+	earlier catalog   // the backups that were finished before this run took its snapshot
 	cluster string    // id of the cluster that the target belongs to; "" until the first snapshot of a new target
 	settled time.Time // the cluster's settled date in the new snapshot
 }
 
 func (b *backup) run(ctx context.Context) error {
-	was, err := b.prepare(ctx)
+	err := b.prepare(ctx)
 	if err != nil {
 		return err
 	}
-	b.cluster = was.Cluster
+	if b.earlier, err = b.readCatalog(ctx); err != nil {
+		return err
+	}
+	if at := b.earlier.defaultAt(); at >= 0 {
+		b.cluster = b.earlier[at].Cluster
+	}
 	if err := b.takeContent(ctx); err != nil {
 		return err
 	}
-	if err := b.publish(ctx, was.Index); err != nil {
+	if err := b.publish(ctx); err != nil {
 		return err
 	}
 	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
 		if err := b.files.hold(ctx, pruning, b.prune); err != nil {
 			b.report.NotPruned = Cause(err)
+		}
+		if in, remote := b.files.(*bucket); remote {
+			b.report.VersionsKept = in.versionsKept
 		}
 	}
 	return nil
@@ -117,21 +131,21 @@ func Cause(err error) string {
 }
 
 // prepare checks that the encryption key matches the backup, and writes the [cover] file if this is a new
-// encrypted backup. It returns the manifest of the newest existing backup, or an empty manifest.
-func (b *backup) prepare(ctx context.Context) (Manifest, error) {
+// encrypted backup.
+func (b *backup) prepare(ctx context.Context) error {
 	covered, err := b.checkKey(ctx)
 	if err != nil {
-		return Manifest{}, err
+		return err
 	}
-	was, err := b.manifest(ctx, 0)
+	_, err = b.readManifest(ctx, manifestFile)
 	if err == nil && (covered || b.key == nil) || err != nil && !isDamage(err) {
-		return was, err
+		return err
 	}
 	if covered {
-		return Manifest{}, nil
+		return nil
 	}
 	if b.key != nil && storage.KindOf(err) == storage.KindCorrupt { // without a cover, only this manifest shows the key
-		return Manifest{}, &storage.Error{
+		return &storage.Error{
 			Op: "node.prepare", Kind: storage.KindUnauthenticated,
 			Text: "backup-key-file: this key does not open the backup in " + b.address + ": give its key, or use another place",
 		}
@@ -145,10 +159,10 @@ func (b *backup) prepare(ctx context.Context) (Manifest, error) {
 		return nil
 	})
 	if err != nil || b.key == nil {
-		return Manifest{}, err
+		return err
 	}
 	inClear := archive{files: b.files}
-	return was, inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
+	return inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
 }
 
 // classify reports whether a file in the folder blobs/ holds a blob, and whether it is encrypted.
@@ -230,10 +244,16 @@ func (b *backup) refuseItself(fsm *meta.FSM) error {
 	return err
 }
 
-// publish makes this backup the newest one. It writes the manifest only after all other files of
-// the backup are durable. The argument `was` is the index of the newest backup when this run began.
-func (b *backup) publish(ctx context.Context, was uint64) error {
-	m := b.report.Manifest
+// publish names the backup and stores its snapshot and manifest. It writes the manifest only after all other files of
+// the backup are durable.
+func (b *backup) publish(ctx context.Context) (err error) {
+	const sumDigits = 16
+	m := &b.report.Manifest
+	if m.Name, err = b.earlier.nameFor(*m); err != nil {
+		return err
+	}
+	// With the checksum in its name, the file never replaces a different one that a manifest describes.
+	m.Snapshot = m.Name + "-" + m.SnapshotSHA256[:sumDigits] + ".snap"
 	f, err := os.Open(b.snapshotCopy())
 	if err != nil {
 		return storage.E("node.publish", storage.KindInternal, err)
@@ -248,17 +268,22 @@ func (b *backup) publish(ctx context.Context, was uint64) error {
 	if err := b.read(ctx, m.snapshotName(), m.checkSnapshot); err != nil {
 		return err
 	}
-	if err := b.writeJSON(ctx, manifestName(m.Index), m); err != nil {
+	if err := b.writeJSON(ctx, manifestName(m.Name), m); err != nil {
 		return err
 	}
-	// Update the manifest of the newest backup, unless another process finished a later backup during
-	// this run. A backup from before this run is replaced even if its Raft index is higher, because
-	// disaster recovery can lower the index.
-	switch is, err := b.manifest(ctx, 0); {
-	case err != nil && !isDamage(err):
+	c, err := b.readCatalog(ctx)
+	if err != nil {
 		return err
-	case err == nil && is.Index != was && is.Index > m.Index:
+	}
+	return b.writeHead(ctx, c)
+}
+
+// writeHead copies the manifest of the newest complete backup to manifest.json, where the schedule and released
+// versions look for it. Overlapping runs can leave an older one there, so the catalog does not rely on it.
+func (a *archive) writeHead(ctx context.Context, c catalog) error {
+	at := c.defaultAt()
+	if at < 0 || c[at].Fault() != "" {
 		return nil
 	}
-	return b.writeJSON(ctx, manifestFile, m)
+	return a.writeJSON(ctx, manifestFile, c[at].Manifest)
 }

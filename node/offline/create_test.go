@@ -77,7 +77,7 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 	m := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)}).Manifest
 	m.Created = m.Created.Add(-365 * day) // as a machine sees it whose clock is a year ahead
 	a := archive{files: newDirectory(dir)}
-	if err := a.hold(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, manifestName(m.Index), m) }); err != nil {
+	if err := a.hold(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, manifestName(m.Name), m) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, step := range []struct {

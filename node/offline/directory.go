@@ -83,6 +83,12 @@ func (d *directory) sync() error {
 
 func (d *directory) list(ctx context.Context, folder string, each func(name string, size int64) error) error {
 	err := fs.WalkDir(os.DirFS(d.path), folder, func(name string, e fs.DirEntry, err error) error {
+		if name == folder && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)) {
+			return nil
+		}
+		if errors.Is(err, fs.ErrPermission) {
+			return &storage.Error{Op: "node.list", Kind: storage.KindForbidden, Text: d.path + ": " + err.Error()}
+		}
 		if err != nil || ctx.Err() != nil || e.IsDir() {
 			return errors.Join(err, ctx.Err())
 		}
@@ -98,8 +104,18 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 	return nil
 }
 
-func (d *directory) remove(_ context.Context, name string) error {
-	return storage.Wrap("node.remove", storage.KindInternal, os.Remove(d.join(name)))
+func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (removed int64, err error) {
+	err = d.list(ctx, folder, func(name string, _ int64) error {
+		if goes, err := unneeded(name); err != nil || !goes {
+			return err
+		}
+		if err := os.Remove(d.join(name)); err != nil {
+			return storage.E("node.removeAll", storage.KindInternal, err)
+		}
+		removed++
+		return nil
+	})
+	return removed, err
 }
 
 // hold runs `work` under an exclusive lock on the backup. Even readers need that lock, because all processes share one

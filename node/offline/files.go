@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"ringbin/node/optionfile"
 	"ringbin/storage"
@@ -38,7 +37,8 @@ type files interface {
 	sync() error
 	// list calls `each` for every file below a folder.
 	list(ctx context.Context, folder string, each func(name string, size int64) error) error
-	remove(ctx context.Context, name string) error
+	// removeAll removes the files below a folder for which `unneeded` returns true, and returns their number.
+	removeAll(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (int64, error)
 	// hold locks the backup for the use u and calls work. It returns KindConflict if another
 	// process holds a conflicting lock.
 	hold(ctx context.Context, u use, work func(ctx context.Context) error) error
@@ -54,27 +54,10 @@ const (
 	pruning // only while adding
 )
 
-// bucketScheme begins the address of a backup in S3.
-const bucketScheme = "s3:"
-
-// isDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise
-// a mistyped S3 address would silently put the backup into a local directory.
-func isDirectory(address string) bool {
-	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
-}
-
-// AddressFault returns "" if the address of a backup is valid. Otherwise it returns a description of valid addresses.
-func AddressFault(address string) (want string) {
-	if !isDirectory(address) {
-		_, want = parseBucket(address)
-	}
-	return want
-}
-
-// theAddress names the address of a backup in error messages.
-const theAddress = "the address of the backup"
-
 func openFiles(address string, access Access) (files, error) {
+	if want := addressFault(address); want != "" {
+		return nil, badOption(theAddress, "%s", want)
+	}
 	if isDirectory(address) {
 		return newDirectory(address), nil
 	}

@@ -12,7 +12,7 @@ import (
 	"ringbin/storage"
 )
 
-// inventory has the names and sizes of the blobs' files in a backup. Listing a bucket once takes far fewer
+// inventory has the names and sizes of files in a backup. Listing a bucket once takes far fewer
 // requests than checking each object. The inventory is kept on disk, because it may be too large for memory.
 type inventory struct{ db *pebble.DB }
 
@@ -31,9 +31,9 @@ const (
 	fileFetched                  // it has written them
 )
 
-// takeInventory lists the blobs' files. The caller must close the result.
-func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
-	const op = "node.takeInventory"
+// newInventory returns an empty inventory, which the caller must close. Only one can be open at a time.
+func (a *archive) newInventory() (inventory, error) {
+	const op = "node.newInventory"
 	dir := filepath.Join(a.work, "inventory")
 	if err := os.RemoveAll(dir); err != nil {
 		return inventory{}, storage.DiskError(op, err)
@@ -42,16 +42,25 @@ func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
 	if err != nil {
 		return inventory{}, storage.DiskError(op, err)
 	}
+	return inventory{db}, nil
+}
+
+// takeInventory lists the blobs' files. The caller must close the result.
+func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
+	i, err := a.newInventory()
+	if err != nil {
+		return i, err
+	}
 	err = a.files.list(ctx, archiveBlobs, func(name string, size int64) error {
 		if isBlob, _ := classify(name); !isBlob {
 			return nil
 		}
-		return inventory{db}.set(name, fileInfo{size, fileListed})
+		return i.set(name, fileInfo{size, fileListed})
 	})
 	if err != nil {
-		return inventory{}, errors.Join(err, db.Close())
+		return inventory{}, errors.Join(err, i.close())
 	}
-	return inventory{db}, nil
+	return i, nil
 }
 
 func (i inventory) get(name string) (fileInfo, error) {
@@ -76,19 +85,6 @@ func (i inventory) set(name string, file fileInfo) error {
 // strike takes a name out of the inventory. The file stays.
 func (i inventory) strike(name string) error {
 	return storage.Wrap("node.strike", storage.KindInternal, i.db.Delete([]byte(name), pebble.NoSync))
-}
-
-// each calls visit for all names.
-func (i inventory) each(visit func(name string) error) error {
-	const op = "node.each"
-	it, err := i.db.NewIter(nil)
-	if err != nil {
-		return storage.E(op, storage.KindInternal, err)
-	}
-	for it.First(); it.Valid() && err == nil; it.Next() {
-		err = visit(string(it.Key()))
-	}
-	return errors.Join(err, storage.Wrap(op, storage.KindInternal, it.Close()))
 }
 
 func (i inventory) close() error {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -106,6 +107,7 @@ func backupAt(t *testing.T, level meta.Level) string {
 	err = state.Write(&b)
 	state.Close()
 	m := describe(fsm)
+	m.Snapshot = fmt.Sprintf("%d.snap", m.Index)
 	sum := sha256.Sum256(b.Bytes())
 	m.SnapshotBytes, m.SnapshotSHA256 = int64(b.Len()), hex.EncodeToString(sum[:])
 	text, jsonErr := json.Marshal(m)

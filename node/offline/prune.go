@@ -4,120 +4,109 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// Limits of pruning.
-const (
-	snapshotFilesMax = 1_000_000
-	// keepSlack delays pruning until the oldest snapshot's age exceeds the retention period by 25 % (1/keepSlack).
-	// Pruning reads every snapshot that stays, which is too expensive to do after each backup.
-	keepSlack = 4
-)
+// keepSlack delays pruning until the oldest snapshot's age exceeds the retention period by 25 % (1/keepSlack).
+// Pruning reads every snapshot that stays, which is too expensive to do after each backup.
+const keepSlack = 4
 
-// prune removes the snapshots that are not kept, and then all blobs that no kept snapshot needs. It removes
+// prune removes the backups that have expired, and then all files that no other backup needs. It removes
 // manifests first, so that an interruption leaves no backup with missing files.
 func (b *backup) prune(ctx context.Context) error {
-	var names []string
-	err := b.files.list(ctx, snapshotsDir, func(name string, _ int64) error {
-		if names = append(names, name); len(names) > snapshotFilesMax {
-			return fmt.Errorf("%s has more than %d files", snapshotsDir, snapshotFilesMax)
-		}
+	c, err := b.readCatalog(ctx) // another process may have finished a backup after this one
+	if err != nil {
+		return err
+	}
+	kept, due := b.keptBackups(c)
+	if !due {
 		return nil
-	})
+	}
+	needed, err := b.newInventory()
 	if err != nil {
 		return err
 	}
-	slices.Sort(names) // INDEX.json before INDEX.snap
-	kept, due, err := b.keptBackups(ctx, names)
-	if err != nil || !due {
-		return err
-	}
-	unused, err := b.takeInventory(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = unused.close() }() // it is thrown away
-	for _, m := range kept {
-		if err := b.strikeBlobs(ctx, m, unused); err != nil {
-			return &storage.Error{Op: "node.prune", Kind: storage.KindOf(err), Text: fmt.Sprintf("snapshot %s: %s", m.Snapshot, Cause(err))}
-		}
-	}
-	remove := func(name string) error {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		err := b.files.remove(ctx, name)
-		if err == nil {
-			b.report.Pruned++
-		}
-		return err
-	}
-	for _, name := range names {
-		index, _, ours := parseSnapshotName(name)
-		if _, stays := kept[index]; ours && !stays {
-			if err := remove(name); err != nil {
-				return err
+	defer func() { _ = needed.close() }() // it is thrown away
+	for _, l := range kept {
+		if err := b.addFiles(ctx, l, needed); err != nil {
+			text := fmt.Sprintf("backup %s: %s", l.Name, Cause(err))
+			if isDamage(err) {
+				text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.stored(manifestName(l.Name)))
 			}
+			return &storage.Error{Op: "node.prune", Kind: storage.KindOf(err), Text: text}
 		}
 	}
-	return unused.each(remove)
+	if err := b.writeHead(ctx, c); err != nil { // an overlapping run may have left the name of an expired backup there
+		return err
+	}
+	for _, step := range []struct {
+		folder string
+		takes  func(name string) bool
+	}{
+		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
+		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
+		{archiveBlobs, func(name string) bool { isBlob, _ := classify(name); return isBlob }},
+	} {
+		removed, err := b.files.removeAll(ctx, step.folder, func(name string) (bool, error) {
+			file, err := needed.get(name)
+			return file.size < 0 && step.takes(name), err
+		})
+		if b.report.Pruned += removed; err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// parseSnapshotName returns the log index in the name of a file in snapshots/, and whether the file is a
-// manifest. `ours` is false for files that no backup has written.
-func parseSnapshotName(name string) (index uint64, isManifest, ours bool) {
-	number, kind, _ := strings.Cut(strings.TrimSuffix(path.Base(name), sealedSuffix), ".")
-	index, err := strconv.ParseUint(number, 10, 64)
-	return index, kind == "json", err == nil && (kind == "json" || kind == "snap")
-}
-
-// keptBackups returns the manifests of the backups that stay, by index, and whether it is time to prune.
-func (b *backup) keptBackups(ctx context.Context, names []string) (kept map[uint64]Manifest, due bool, err error) {
-	newest, err := b.manifest(ctx, 0) // another process may have finished a backup after this one
-	if err != nil {
-		return nil, false, err
+// keptBackups returns the backups that stay, and whether it is time to prune. Only a backup that was finished before
+// this run took its snapshot can expire, so a run never removes the result of a run that overlapped it.
+func (b *backup) keptBackups(c catalog) (kept catalog, due bool) {
+	earlier := map[string]bool{}
+	for _, l := range b.earlier {
+		earlier[l.Name] = true
 	}
-	kept = map[uint64]Manifest{b.report.Index: b.report.Manifest, newest.Index: newest}
-	if b.o.Keep == 0 {
-		return kept, true, nil
+	// A manifest of a newer format stays, and stops the pruning: it is unknown which files it needs.
+	removable := func(l ListedBackup) bool {
+		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isDamage(l.err))
 	}
+	// A single wrong clock must not delete backups. So measure the age twice and take the lower value: by this
+	// machine's clock, and by the cluster's clock that ignores recent jumps (b.settled).
+	age := func(l ListedBackup) time.Duration { return min(b.report.Created.Sub(l.Created), b.settled.Sub(l.Time)) }
 	var oldest time.Duration
-	for _, name := range names {
-		index, isManifest, ours := parseSnapshotName(name)
-		if !ours || !isManifest {
-			continue
-		}
-		m, err := b.manifest(ctx, index)
-		if err != nil {
-			return nil, false, err
-		}
-		// A single wrong clock must not delete backups. So measure the age twice and take the lower value: by this
-		// machine's clock, and by the cluster's clock that ignores recent jumps (b.settled).
-		age := min(b.report.Created.Sub(m.Created), b.settled.Sub(m.Time))
-		if oldest = max(oldest, age); age <= b.o.Keep {
-			kept[index] = m
+	var lastExpired uint64 // a damaged manifest has no date, so it expires with the first backup after it
+	for _, l := range c {
+		if removable(l) && l.err == nil && age(l) > b.o.Keep {
+			oldest, lastExpired = max(oldest, age(l)), max(lastExpired, l.number)
 		}
 	}
-	return kept, oldest > b.o.Keep+b.o.Keep/keepSlack, nil
+	for _, l := range c {
+		expired := b.o.Keep == 0 || l.err == nil && age(l) > b.o.Keep || l.err != nil && l.number < lastExpired
+		if !expired || !removable(l) {
+			kept = append(kept, l)
+		}
+	}
+	return kept, b.o.Keep == 0 || oldest > b.o.Keep+b.o.Keep/keepSlack
 }
 
-// strikeBlobs protects the blobs of the backup m from pruning, by taking them off `from`, the list of files to delete.
-func (b *backup) strikeBlobs(ctx context.Context, m Manifest, from inventory) error {
-	if err := b.copySnapshot(ctx, m); err != nil {
+// addFiles adds the names of all files that a backup needs to an inventory.
+func (b *backup) addFiles(ctx context.Context, l ListedBackup, to inventory) error {
+	if l.err != nil {
+		return l.err
+	}
+	add := func(name string) error { return to.set(b.stored(name), fileInfo{}) }
+	if err := errors.Join(add(manifestName(l.Name)), add(l.snapshotName())); err != nil {
+		return err
+	}
+	if err := b.copySnapshot(ctx, l.Manifest); err != nil {
 		return err
 	}
 	fsm, err := b.openCopy()
 	if err != nil {
 		return err
 	}
-	err = eachAlive(ctx, fsm, func(blob meta.Blob) error { return from.strike(b.stored(b.blobName(blob.CID))) })
+	err = eachAlive(ctx, fsm, func(blob meta.Blob) error { return add(b.blobName(blob.CID)) })
 	return errors.Join(err, fsm.Close())
 }

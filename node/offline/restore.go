@@ -23,7 +23,8 @@ import (
 type RestoreOptions struct {
 	Dir     string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access  Access
-	Index   uint64 // Raft index of the backup to restore; 0: the newest
+	Name    string // of the backup to restore; without Name and Index, the newest complete one is restored
+	Index   uint64 // selects the backup by its Raft index
 	DataDir string // of the new node; it must be empty or not exist
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
@@ -42,6 +43,7 @@ type RestoreReport struct {
 	Blobs     int64          `json:"blobs"`
 	BlobBytes int64          `json:"blob_bytes"`
 	Lost      []storage.CID  `json:"lost"`
+	Skipped   []string       `json:"skipped,omitempty"` // as in [VerifyReport]
 }
 
 // restoring is the suffix of a data directory that is being filled.
@@ -84,7 +86,7 @@ type restore struct {
 func (r *restore) run(ctx context.Context) error {
 	const op = "node.RestoreBackup"
 	var v VerifyReport
-	fsm, err := r.open(ctx, r.o.Index, &v)
+	fsm, err := r.open(ctx, selection{r.o.Name, r.o.Index}, &v)
 	if err != nil {
 		return err
 	}
@@ -101,6 +103,7 @@ func (r *restore) run(ctx context.Context) error {
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 	r.report = RestoreReport{
 		Node: self.ID, Cluster: cluster.IDOf([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
+		Skipped: v.Skipped,
 	}
 	err = r.fill(ctx, fsm, self)
 	if err = errors.Join(err, fsm.Close()); err != nil {

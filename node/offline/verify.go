@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -27,7 +28,8 @@ const SampleMax = 1_000_000
 type VerifyOptions struct {
 	Dir    string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access Access
-	Index  uint64 // Raft index of the backup to check; 0: the newest
+	Name   string // of the backup to check; without Name and Index, the newest complete one is checked
+	Index  uint64 // selects the backup by its Raft index
 	Sample int    // number of blobs to choose at random, up to SampleMax; 0: all are read
 	Logger *slog.Logger
 }
@@ -39,6 +41,8 @@ type VerifyReport struct {
 	Checked      int64    `json:"checked_blobs"`
 	CheckedBytes int64    `json:"checked_bytes"`
 	Problems     []string `json:"problems"`
+	// Skipped describes the newer backups that were passed over because they are incomplete or damaged.
+	Skipped []string `json:"skipped,omitempty"`
 }
 
 func (r *VerifyReport) problem(format string, args ...any) {
@@ -53,7 +57,7 @@ func VerifyBackup(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 		return r, badOption("sample", "%d is not 0 to %d", o.Sample, SampleMax)
 	}
 	err := readArchive(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
-		fsm, err := a.open(ctx, o.Index, &r)
+		fsm, err := a.open(ctx, selection{o.Name, o.Index}, &r)
 		if err != nil || fsm == nil {
 			return err
 		}
@@ -64,13 +68,13 @@ func VerifyBackup(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 
 // open loads a backup's metadata and checks it against the backup's manifest. If the metadata is
 // damaged and can't be read, open returns a nil FSM and records the problem in r.
-func (a *archive) open(ctx context.Context, index uint64, r *VerifyReport) (*meta.FSM, error) {
+func (a *archive) open(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
 	r.Problems = []string{}
-	m, err := a.manifest(ctx, index)
+	m, skipped, err := a.choose(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	r.Manifest = m
+	r.Manifest, r.Skipped = m, skipped
 	var fsm *meta.FSM
 	if err = a.copySnapshot(ctx, m); err != nil && !isDamage(err) {
 		return nil, err
@@ -191,14 +195,20 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 	})
 }
 
-// eachAliveAtOnce calls the callback for every blob with a live reference, several calls at a time.
-// It stops at the first error.
+// eachAliveAtOnce calls the callback concurrently for every blob with a live reference. It stops at the first error.
 func eachAliveAtOnce(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(fetchersMax)
+	slots := semaphore.NewWeighted(fetchersMax)
 	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
-		g.Go(func() error { return each(ctx, b.CID) })
-		return ctx.Err()
+		taken := min(b.CID.Size()/slotBytes+1, slotsPerBlob)
+		if slots.Acquire(ctx, taken) != nil {
+			return ctx.Err()
+		}
+		g.Go(func() error {
+			defer slots.Release(taken)
+			return each(ctx, b.CID)
+		})
+		return nil
 	})
 	if first := g.Wait(); first != nil {
 		return first //nolint:wrapcheck // an error of this package

@@ -1,0 +1,95 @@
+package offline
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"ringbin/node/datadir"
+)
+
+const (
+	bucketScheme = "s3:"                       // begins the address of a backup in S3
+	theAddress   = "the address of the backup" // names the address in error messages
+	linksMax     = 40                          // symbolic links without an existing target that are followed in a path
+)
+
+// isDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise
+// a mistyped S3 address would silently put the backup into a local directory.
+func isDirectory(address string) bool {
+	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
+}
+
+// addressFault returns "" if the address of a backup is well-formed, and otherwise describes valid addresses. The
+// text does not repeat the address, which may contain a secret.
+//
+// It rejects relative paths that scp, rsync, restic, rclone or a shell would interpret, because the backup would
+// end up on the local disk while the operator believes that it is elsewhere.
+func addressFault(address string) (want string) {
+	if !isDirectory(address) {
+		_, want = parseBucket(address)
+		return want
+	}
+	const local = "For a local directory of that name, begin the path with ./"
+	first, _, _ := strings.Cut(filepath.ToSlash(address), "/")
+	switch {
+	case address == "":
+		return "a directory, or " + bucketForm
+	case filepath.VolumeName(address) != "": // a drive or a share on Windows
+		return ""
+	case strings.ContainsAny(first, ":@") || strings.HasPrefix(first, `\\`):
+		return "a directory, or " + bucketForm + ". Other remote targets are not supported: mount them, or run the command on that machine. " + local
+	case strings.IndexAny(first, "~$%") == 0:
+		return "a full path, because ~ and environment variables are not expanded. " + local
+	}
+	return ""
+}
+
+// TargetFault returns "" if backups may be written to an address, and otherwise describes valid targets. A target
+// must not be inside a data directory, with which it would be lost or wiped. That applies to any existing data
+// directory, and to dataDir, which may be "" and need not exist yet. Reading a backup from there is allowed.
+func TargetFault(address, dataDir string) (want string) {
+	if want = addressFault(address); want != "" || !isDirectory(address) {
+		return want
+	}
+	if dataDir != "" {
+		dataDir = resolve(dataDir)
+	}
+	for dir := resolve(address); ; dir = filepath.Dir(dir) {
+		if dir == dataDir || isDataDir(dir) {
+			return "a directory outside the data directory " + dir + ", preferably on another disk"
+		}
+		if dir == filepath.Dir(dir) {
+			return ""
+		}
+	}
+}
+
+func isDataDir(dir string) bool {
+	_, noIdentity := os.Lstat(filepath.Join(dir, datadir.IdentityFile))
+	_, noLog := os.Lstat(filepath.Join(dir, datadir.Raft))
+	return noIdentity == nil && noLog == nil
+}
+
+// resolve returns an absolute path without symbolic links. The path, and the targets of its links, need not exist.
+func resolve(path string) string {
+	path, rest := filepath.Clean(path), ""
+	if cwd, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
+		path = filepath.Join(resolve(cwd), path)
+	}
+	for links := 0; path != filepath.Dir(path); {
+		if resolved, err := filepath.EvalSymlinks(path); err == nil {
+			return filepath.Join(resolved, rest)
+		}
+		target, err := os.Readlink(path)
+		switch {
+		case err != nil || links == linksMax:
+			path, rest = filepath.Dir(path), filepath.Join(filepath.Base(path), rest)
+		case filepath.IsAbs(target):
+			path, links = filepath.Clean(target), links+1
+		default:
+			path, links = filepath.Join(resolve(filepath.Dir(path)), target), links+1
+		}
+	}
+	return filepath.Join(path, rest)
+}

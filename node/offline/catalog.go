@@ -1,0 +1,296 @@
+package offline
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"ringbin/node/datadir"
+	"ringbin/storage"
+)
+
+// A Raft index neither identifies nor orders backups, because a recovery or a rollback of the cluster's disks repeats
+// indexes. So the name of a backup is the number generation*generationUnit + index. The generation starts at 1, and
+// grows whenever the cluster's history does not continue that of an earlier backup.
+//
+// Released versions up to 1.0.0 name a backup by its index alone, and may write to the same target during an upgrade.
+// The name must stay a number: version 1.0.0 ignores manifests with other names, and would prune their blobs.
+const (
+	generationUnit   = 1_000_000_000_000_000
+	generationsMax   = 18_000 // names fit into a uint64
+	snapshotFilesMax = 1_000_000
+)
+
+// ListedBackup is one of the backups at a target.
+type ListedBackup struct {
+	Manifest
+
+	// Problem is why the manifest can't be read. Only Name and Index are then known.
+	Problem string `json:"problem,omitempty"`
+	// Default marks the backup that is verified or restored unless another one is selected.
+	Default bool `json:"default"`
+
+	err        error  // of which Problem is the text
+	number     uint64 // Name as a number
+	generation uint64
+}
+
+// Fault returns why the backup is not complete, or "".
+func (l ListedBackup) Fault() string {
+	if len(l.Missing) > 0 {
+		return fmt.Sprintf("incomplete: %d blobs are missing", len(l.Missing))
+	}
+	return l.Problem
+}
+
+// catalog has all backups at a target, oldest first.
+type catalog []ListedBackup
+
+// ListBackups returns the backups at an address, oldest first. It takes no lock.
+func ListBackups(ctx context.Context, address string, access Access) ([]ListedBackup, error) {
+	a, err := openArchive(address, access, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer a.files.close()
+	if _, err := a.checkKey(ctx); err != nil {
+		return nil, err
+	}
+	c, err := a.readCatalog(ctx)
+	if err == nil && len(c) == 0 {
+		err = a.noBackup()
+	}
+	return c, err
+}
+
+func (a *archive) noBackup() error {
+	return &storage.Error{Op: "node.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.stored(manifestFile))}
+}
+
+func manifestName(name string) string { return snapshotsDir + "/" + name + ".json" }
+
+// parseSnapshotName returns the number of the backup to which a file in snapshots/ belongs, and whether the file is a
+// manifest. `ours` is false for files that no backup has written.
+func (a *archive) parseSnapshotName(file string) (number uint64, isManifest, ours bool) {
+	name, kind, _ := strings.Cut(path.Base(file), ".")
+	if kind == a.stored("snap") {
+		name, _, _ = strings.Cut(name, "-")
+	}
+	number, err := strconv.ParseUint(name, 10, 64)
+	isManifest = kind == a.stored("json")
+	return number, isManifest, err == nil && path.Dir(file) == snapshotsDir && (isManifest || kind == a.stored("snap"))
+}
+
+// readManifest reads a manifest. It returns KindConflict if the manifest has the format of a newer version.
+func (a *archive) readManifest(ctx context.Context, file string) (ListedBackup, error) {
+	const op = "node.readManifest"
+	var m Manifest
+	if err := a.readJSON(ctx, file, &m); err != nil {
+		return ListedBackup{}, err
+	}
+	if m.Format > datadir.FormatLeveled {
+		return ListedBackup{}, &storage.Error{
+			Op: op, Kind: storage.KindConflict,
+			Text: fmt.Sprintf("%s of %s has format %d, this program knows %d: use a newer version", file, a.address, m.Format, datadir.FormatLeveled),
+		}
+	}
+	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10))
+	number, err := strconv.ParseUint(m.Name, 10, 64)
+	ofSnapshot, _, ours := a.parseSnapshotName(a.stored(m.snapshotName()))
+	if err != nil || !ours || ofSnapshot != number || number%generationUnit != m.Index || m.Format < datadir.FormatReleased ||
+		file != manifestFile && file != manifestName(m.Name) {
+		return ListedBackup{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: a.stored(file) + " is damaged: its fields contradict each other"}
+	}
+	return ListedBackup{Manifest: m, number: number}, nil
+}
+
+// readCatalog reads all manifests. A damaged one is an entry with a Problem, not an error.
+func (a *archive) readCatalog(ctx context.Context) (catalog, error) {
+	// manifest.json is read first, so that the list includes the backup that it names even if another run publishes.
+	head, err := a.readManifest(ctx, manifestFile)
+	if err != nil && !isDamage(err) {
+		return nil, err
+	}
+	hasHead := err == nil
+	c, err := a.readManifests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if hasHead && !slices.ContainsFunc(c, func(l ListedBackup) bool { return l.number == head.number && l.err == nil }) {
+		c = append(slices.DeleteFunc(c, func(l ListedBackup) bool { return l.number == head.number }), head)
+	}
+	c.sort(head.Name)
+	for _, acceptable := range []func(ListedBackup) bool{
+		func(l ListedBackup) bool { return l.Fault() == "" },
+		func(l ListedBackup) bool { return l.err == nil }, // a restore refuses it without AllowLost
+	} {
+		for i, l := range slices.Backward(c) {
+			if acceptable(l) {
+				c[i].Default = true
+				return c, nil
+			}
+		}
+	}
+	return c, nil
+}
+
+// readManifests reads the manifests in snapshots/.
+func (a *archive) readManifests(ctx context.Context) (catalog, error) {
+	var c catalog
+	err := a.files.list(ctx, snapshotsDir, func(file string, _ int64) error {
+		if number, isManifest, ours := a.parseSnapshotName(file); ours && isManifest {
+			c = append(c, ListedBackup{Manifest: Manifest{Name: strconv.FormatUint(number, 10), Index: number % generationUnit}, number: number})
+		}
+		if len(c) > snapshotFilesMax {
+			return fmt.Errorf("%s has more than %d manifests", snapshotsDir, snapshotFilesMax)
+		}
+		return nil
+	})
+	if err != nil && storage.KindOf(err) != storage.KindNotFound {
+		return nil, err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(fetchersMax)
+	for i := range c {
+		g.Go(func() error {
+			switch l, err := a.readManifest(ctx, manifestName(c[i].Name)); {
+			case err == nil:
+				c[i] = l
+			case isDamage(err) || storage.KindOf(err) == storage.KindConflict:
+				c[i].err, c[i].Problem = err, Cause(err)
+			default:
+				return err
+			}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err //nolint:wrapcheck // an error of this package
+	}
+	// Another process may have pruned since the listing.
+	return slices.DeleteFunc(c, func(l ListedBackup) bool { return storage.KindOf(l.err) == storage.KindNotFound }), nil
+}
+
+// sort puts the backups in order. `head` is the name of the backup in manifest.json.
+//
+// A backup of a released version has no generation in its name. It belongs to the last generation whose history it
+// continues, or else to generation 0, of which manifest.json names the newest backup.
+func (c catalog) sort(head string) {
+	first := map[uint64]Manifest{} // the oldest readable backup of each generation
+	for _, l := range c {
+		g := l.number / generationUnit
+		if m, found := first[g]; l.err == nil && (!found || l.Index < m.Index) {
+			first[g] = l.Manifest
+		}
+	}
+	for i := range c {
+		l := &c[i]
+		if l.generation = l.number / generationUnit; l.err != nil {
+			l.Epoch = first[l.generation].Epoch
+		}
+		for g, m := range first {
+			if l.number < generationUnit && compareLogs(l.Manifest, m) > 0 && !l.Time.Before(m.Time) {
+				l.generation = max(l.generation, g)
+			}
+		}
+	}
+	rank := func(l ListedBackup) uint64 {
+		if l.generation == 0 && l.Name != head {
+			return 0
+		}
+		return l.generation + 1
+	}
+	slices.SortFunc(c, func(x, y ListedBackup) int {
+		return cmp.Or(cmp.Compare(rank(x), rank(y)), compareLogs(x.Manifest, y.Manifest), cmp.Compare(x.number, y.number))
+	})
+}
+
+// compareLogs compares the positions of two backups in the cluster's history.
+func compareLogs(x, y Manifest) int {
+	return cmp.Or(cmp.Compare(x.Epoch, y.Epoch), cmp.Compare(x.Index, y.Index))
+}
+
+// nameFor returns the name for a new backup. The catalog must have been read before the backup's snapshot was taken,
+// so that a higher index in the catalog proves that the cluster's history was rewound.
+func (c catalog) nameFor(m Manifest) (string, error) {
+	generation := m.Epoch + 1
+	for _, l := range c {
+		continued := l.Index < m.Index || l.Index == m.Index && l.StateHash == m.StateHash
+		if continued && (l.Epoch == m.Epoch || l.err != nil) {
+			generation = max(generation, l.generation)
+		} else {
+			generation = max(generation, l.generation+1)
+		}
+	}
+	if generation > generationsMax {
+		return "", &storage.Error{Op: "node.nameFor", Kind: storage.KindConflict, Text: "the backup target has no names left: use a new directory or prefix"}
+	}
+	return strconv.FormatUint(generation*generationUnit+m.Index, 10), nil
+}
+
+// defaultAt returns the position of the default backup, or -1 if no manifest can be read.
+func (c catalog) defaultAt() int {
+	return slices.IndexFunc(c, func(l ListedBackup) bool { return l.Default })
+}
+
+// selection selects a backup by its name or its Raft index. The zero value selects the default backup.
+type selection struct {
+	name  string
+	index uint64
+}
+
+// choose returns the manifest of the selected backup. For the default backup it also describes the newer ones.
+func (a *archive) choose(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
+	const op = "node.choose"
+	if _, err := strconv.ParseUint(s.name, 10, 64); s.name != "" && (err != nil || s.index != 0) {
+		return m, nil, badOption("backup-name", "give a name that \"ringbin backup list\" prints, and no --index")
+	}
+	c, err := a.readCatalog(ctx)
+	if storage.KindOf(err) == storage.KindForbidden { // the credentials may allow reading but not listing
+		l, err := a.readManifest(ctx, s.file())
+		return l.Manifest, nil, err
+	}
+	if err != nil {
+		return m, nil, err
+	}
+	if s == (selection{}) {
+		return a.chooseDefault(c)
+	}
+	c = slices.DeleteFunc(c, func(l ListedBackup) bool { return l.Name != s.name && (s.index == 0 || l.Index != s.index) })
+	if len(c) == 0 {
+		return m, nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: a.address + " has no such backup: see \"ringbin backup list\""}
+	}
+	last := c[len(c)-1]
+	if slices.ContainsFunc(c, func(l ListedBackup) bool { return l.StateHash != last.StateHash }) {
+		return m, nil, badOption("index", "%d backups have the index %d: select one with --backup-name, see \"ringbin backup list\"", len(c), s.index)
+	}
+	return last.Manifest, nil, last.err
+}
+
+// file returns the manifest that can be found for a selection without a listing.
+func (s selection) file() string {
+	if s == (selection{}) {
+		return manifestFile
+	}
+	return manifestName(cmp.Or(s.name, strconv.FormatUint(s.index, 10)))
+}
+
+func (a *archive) chooseDefault(c catalog) (m Manifest, skipped []string, err error) {
+	if len(c) == 0 {
+		return m, nil, a.noBackup()
+	}
+	at := c.defaultAt()
+	if at < 0 {
+		return m, nil, c[len(c)-1].err
+	}
+	for _, l := range c[at+1:] {
+		skipped = append(skipped, l.Name+": "+l.Fault())
+	}
+	return c[at].Manifest, skipped, nil
+}
