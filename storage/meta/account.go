@@ -59,7 +59,7 @@ func emailKey(email string) []byte { return key(tableEmails).str(strings.ToLower
 
 func (t *tx) emailTaken(email, by string) {
 	if owner, ok := table.Value(t, emailKey(email)); ok && string(owner) != by {
-		table.Ensure(as("emailTaken", refusal(storage.KindConflict, "email_taken", nil)))
+		table.Ensure(as(opEmailTaken, refusal(storage.KindConflict, "email_taken", nil)))
 	}
 }
 

@@ -68,7 +68,7 @@ func (t *tx) post(a *Account, e Entry) {
 	}
 	for _, k := range unique {
 		if table.Has(t, k) {
-			table.Ensure(as("post", refusal(storage.KindConflict, "id_taken", nil)))
+			table.Ensure(as(opPost, refusal(storage.KindConflict, "id_taken", nil)))
 		}
 	}
 	if e.Kind == kindDeposit && t.level() >= LevelBuckets {

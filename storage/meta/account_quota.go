@@ -190,7 +190,7 @@ func (t *tx) roomForAnswer(h Header) {
 	}
 	for _, q := range t.cache.settings.quotas(a, true) {
 		if q.bytes != 0 && q.used.Answers >= q.references() {
-			table.Ensure(as("roomForAnswer", refusal(storage.KindFull, "insufficient_storage", map[string]any{
+			table.Ensure(as(opRoomForAnswer, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 				"reason": q.reason + "_answers", "quota_answers": q.references(), "used_answers": q.used.Answers,
 			})))
 		}
@@ -286,7 +286,7 @@ func (q quota) refuseBytes(size int64) *storage.Error {
 	if q.bytes == 0 || size == 0 || q.used.Bytes+size <= q.bytes {
 		return nil
 	}
-	return as("withinQuota", refusal(storage.KindFull, "insufficient_storage", map[string]any{
+	return as(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 		"reason": q.reason, "quota_bytes": q.bytes, "used_bytes": q.used.Bytes, "size_bytes": size,
 	}))
 }
@@ -298,11 +298,11 @@ func (q quota) refuse(size, more int64) *storage.Error {
 	references := q.references()
 	switch {
 	case q.used.References+more > references:
-		return as("withinQuota", refusal(storage.KindFull, "insufficient_storage", map[string]any{
+		return as(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 			"reason": q.reason + "_references", "quota_references": references, "used_references": q.used.References,
 		}))
 	case q.used.Deleted > references, size > 0 && q.used.DeletedBytes > q.bytes:
-		return as("withinQuota", refusal(storage.KindFull, "insufficient_storage", map[string]any{
+		return as(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 			"reason": q.reason + "_deleted", "quota_bytes": q.bytes, "deleted_bytes": q.used.DeletedBytes, "deleted_contents": q.used.Deleted,
 		}))
 	}

@@ -159,7 +159,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 		return
 	}
 	if len(receipts) > receiptsMax {
-		table.Ensure(as("checkReceipts", invalid("receipts", "too many")))
+		table.Ensure(as(opCheckReceipts, invalid("receipts", "too many")))
 	}
 	floor, _ := table.Get[uint64](t, single(singleFloor))
 	good := map[storage.NodeID]bool{}
@@ -172,7 +172,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	enough := func(got, wanted int) {
 		if got < wanted {
 			details := map[string]any{"wanted": int64(wanted), "got": int64(got)}
-			table.Ensure(as("checkReceipts", refusal(storage.KindUnavailable, "not_enough_replicas", details)))
+			table.Ensure(as(opCheckReceipts, refusal(storage.KindUnavailable, "not_enough_replicas", details)))
 		}
 	}
 	if t.cache.ring == nil {

@@ -369,7 +369,7 @@ func TestGoldenCommands(t *testing.T) {
 	seen := map[commandType]bool{}
 	mustBeFilled(t, "Header", reflect.ValueOf(goldenHeader()))
 	for _, c := range allGoldenCommands() {
-		name := strings.TrimPrefix(fmt.Sprintf("%T", c), "meta.")
+		name := string(specOf(c).name)
 		seen[specOf(c).typ] = true
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -71,7 +71,7 @@ func (t *tx) carryOut(d decoded) Result {
 			return
 		}
 		if d.spec.needs(d.body) > t.level() {
-			table.Ensure(as("carryOut", refusal(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
+			table.Ensure(as(opCarryOut, refusal(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
 		}
 		t.roomForAnswer(d.header)
 		value = d.spec.apply(t, d.header, d.body)
@@ -92,9 +92,27 @@ func (t *tx) carryOut(d decoded) Result {
 	return Result{Err: as(d.spec.name, refused)}
 }
 
+// storedOp is the name of the command or check that refused a request. It is part of the stored answer, and so of
+// the hashed state: members that disagreed about a name would diverge. A name therefore never changes, even if the
+// Go type or function that it was taken from is renamed.
+type storedOp string
+
+// Names of the checks that several commands share. Any other refusal has the name of its command.
+const (
+	opAdmit         storedOp = "admit"
+	opCarryOut      storedOp = "carryOut"
+	opCheckReceipts storedOp = "checkReceipts"
+	opCheckTraits   storedOp = "CheckTraits"
+	opEmailTaken    storedOp = "emailTaken"
+	opPost          storedOp = "post"
+	opReplay        storedOp = "replay"
+	opRoomForAnswer storedOp = "roomForAnswer"
+	opWithinQuota   storedOp = "withinQuota"
+)
+
 // as sets the Op of a refusal to "meta."+op, unless Op is already set.
-func as(op string, refused *storage.Error) *storage.Error {
-	refused.Op = cmp.Or(refused.Op, "meta."+op)
+func as(op storedOp, refused *storage.Error) *storage.Error {
+	refused.Op = cmp.Or(refused.Op, "meta."+string(op))
 	return refused
 }
 
@@ -103,7 +121,7 @@ func as(op string, refused *storage.Error) *storage.Error {
 func (t *tx) admit(h Header) {
 	deny := func(is bool, kind storage.Kind, code string) {
 		if is {
-			table.Ensure(as("admit", refusal(kind, code, nil)))
+			table.Ensure(as(opAdmit, refusal(kind, code, nil)))
 		}
 	}
 	deny(h.NotAfter != 0 && t.now.Running > h.NotAfter, storage.KindUnavailable, "too_late")
@@ -130,7 +148,7 @@ func (t *tx) replay(d decoded) (Result, bool) {
 		return Result{}, false
 	}
 	if string(known.Fingerprint) != string(idem.Fingerprint[:]) || known.Type != d.spec.typ {
-		table.Ensure(as("replay", refusal(storage.KindMismatch, "idempotency_conflict", nil)))
+		table.Ensure(as(opReplay, refusal(storage.KindMismatch, "idempotency_conflict", nil)))
 	}
 	r := known.result()
 	r.Replayed = true

@@ -92,7 +92,7 @@ func decode(b []byte) (decoded, error) {
 // decode the value of its answer.
 type spec struct {
 	typ         commandType
-	name        string // name of the command's Go type
+	name        storedOp // stored in refusals, see [storedOp]
 	command     reflect.Type
 	level       Level // lowest feature level of the cluster at which it may be proposed
 	decode      func([]byte) (Command, error)
@@ -103,9 +103,9 @@ type spec struct {
 // none is the value of commands that return nothing.
 type none struct{}
 
-func define[C, V any](typ commandType, apply func(*tx, Header, C) V) *spec {
+func define[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C) V) *spec {
 	return &spec{
-		typ: typ, name: reflect.TypeFor[C]().Name(), command: reflect.TypeFor[C](),
+		typ: typ, name: name, command: reflect.TypeFor[C](),
 		decode: func(b []byte) (Command, error) {
 			var c C
 			err := table.Unmarshal(b, &c)

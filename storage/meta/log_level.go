@@ -20,7 +20,7 @@ import (
 // Raft log contains, or of what Apply stores or decides, gets a level here and stays
 // unused below it:
 //
-//   - A new command: define(N, (*tx).x).from(LevelX) in log_types.go.
+//   - A new command: define(N, "X", (*tx).x).from(LevelX) in log_types.go.
 //   - A new field of an old command: tag it omitempty, and let the command's
 //     needs method return LevelX when the field is set. The proposer sets the
 //     field only when [FSM.Level] is LevelX or above.
@@ -31,6 +31,9 @@ import (
 //     LevelX.
 //   - Another default of a setting: [NewClusterSettings]. It needs no level
 //     unless the setting itself is new.
+//
+// Apply stores refusals too, so their kinds, codes, texts and operation names
+// ([storedOp]) are as frozen as the records are.
 //
 // The field Level of [Node] is the example to copy: [Node.needs],
 // [PutNode.needs], putNode, and node.record, which sets it. The proposing node,

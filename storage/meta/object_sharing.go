@@ -103,9 +103,9 @@ func (b Bucket) CheckTraits(a Actor, s ObjectTraits) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
 	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
-		return as("CheckTraits", refusal(storage.KindForbidden, codeDenied, nil))
+		return as(opCheckTraits, refusal(storage.KindForbidden, codeDenied, nil))
 	case b.refusesPublic(s.Access == AccessPublic):
-		return as("CheckTraits", refusal(storage.KindForbidden, codePublicBlocked, nil))
+		return as(opCheckTraits, refusal(storage.KindForbidden, codePublicBlocked, nil))
 	}
 	return nil
 }

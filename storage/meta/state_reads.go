@@ -22,7 +22,7 @@ func (f *FSM) viewAtOnce(op string, look func(r table.Reader)) error {
 
 func viewed(op string, err error) error {
 	if refused, ok := errors.AsType[*storage.Error](err); ok {
-		return as(op, refused)
+		return as(storedOp(op), refused)
 	}
 	return failed(op, err)
 }
