@@ -134,7 +134,7 @@ func eventMessage(e meta.Event) any {
 				Schema: "1.0", Configuration: "Config", Bucket: bucket{Name: e.Bucket, Owner: owner, ARN: "arn:aws:s3:::" + e.Bucket},
 				Object: object{
 					Key: url.QueryEscape(e.Key), Size: e.Size, ETag: e.ETag, ContentType: e.ContentType, Version: e.Version,
-					Sequencer: fmt.Sprintf("%016X%08X", e.Place.Index, e.Place.N),
+					Sequencer: e.Sequencer(),
 				},
 			},
 		}},

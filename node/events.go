@@ -51,7 +51,7 @@ func (n *Node) runEvents(ctx context.Context, raft *cluster.Raft) {
 	p.client.CloseIdleConnections()
 }
 
-// look starts a delivery goroutine for each target that has pending events.
+// look starts a delivery goroutine for each target that has pending events and is not paused.
 func (p *eventPoster) look(ctx context.Context) {
 	if !p.raft.IsLeader() {
 		return
@@ -80,7 +80,7 @@ func (p *eventPoster) look(ctx context.Context) {
 			d = &targetDeliveries{}
 			p.targets[t.Number] = d
 		}
-		if d.busy || t.Waiting == 0 || t.URL == d.url && time.Now().Before(d.next) {
+		if d.busy || t.Paused || t.Waiting == 0 || t.URL == d.url && time.Now().Before(d.next) {
 			continue
 		}
 		d.busy = true

@@ -138,3 +138,46 @@ func TestEventsArrive(t *testing.T) {
 		t.Errorf("got %q, lost %q, faults %q; want %q", h.got, h.lost, h.faults, want)
 	}
 }
+
+// TestPausedTargetGetsNoEvents checks that a target which a restore has paused gets its events only after the operator
+// has resumed it, while a target that was added later gets them immediately.
+func TestPausedTargetGetsNoEvents(t *testing.T) {
+	t.Parallel()
+	r, paused, later := newBinRig(t, 1), newHook(t), newHook(t)
+	waitUntil(t, "newest cluster level", func() bool {
+		level, knows := r.nodes[0].Levels()
+		return level == knows
+	})
+	add := func(name string, h *hook) objects.EventRule {
+		t.Helper()
+		h.has(func() bool { h.fails = false; return true })()
+		if err := r.s(0).SetEventTarget(t.Context(), r.op, name, h.URL, "secret"); err != nil {
+			t.Fatal(err)
+		}
+		return objects.EventRule{Target: name, Created: true}
+	}
+	rules := []objects.EventRule{add("paused", paused)}
+	if err := r.nodes[0].Propose(t.Context(), meta.FenceEpoch{PauseEvents: true}); err != nil {
+		t.Fatal(err)
+	}
+	rules = append(rules, add("later", later))
+	k := newObjectKey(t, r)
+	c := k.caller(t, r.s(0))
+	must(r.s(0).Objects.CreateBucket(t.Context(), c, objects.NewBucket{Name: "one"}))(t)
+	if err := r.s(0).Objects.SetEvents(t.Context(), c, "one", []byte("<a/>"), rules); err != nil {
+		t.Fatal(err)
+	}
+	for n := 1; n <= 2; n++ {
+		if err := k.put(t, r.s(0), objects.Write{Bucket: "one", Key: fmt.Sprint(n)}, "x"); err != nil {
+			t.Fatal(err)
+		}
+		waitUntil(t, "the event at the later target", later.has(func() bool { return len(later.got) == n }))
+	}
+	if paused.has(func() bool { return len(paused.got) > 0 })() {
+		t.Error("the paused target got an event")
+	}
+	if names := must(r.s(0).ResumeEvents(t.Context(), r.op))(t); !slices.Equal(names, []string{"paused"}) {
+		t.Errorf("resumed %q", names)
+	}
+	waitUntil(t, "both events at the resumed target", paused.has(func() bool { return len(paused.got) == 2 }))
+}

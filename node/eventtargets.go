@@ -8,6 +8,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/accounts"
 	"ringbin/node/secrets"
+	"ringbin/node/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -64,6 +65,26 @@ func (s *Service) RemoveEventTarget(ctx context.Context, c accounts.Caller, name
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.RemoveEventTarget{Name: name})
+}
+
+// ResumeEvents resumes the delivery to the targets that a restore has paused, and returns their names. Only the
+// operator may call it.
+func (s *Service) ResumeEvents(ctx context.Context, c accounts.Caller) ([]string, error) {
+	if err := accounts.RequireOperator("node.ResumeEvents", c); err != nil {
+		return nil, err
+	}
+	return state.Submit[[]string](ctx, s.state, c, meta.ResumeEvents{})
+}
+
+// pausedTargets returns the names of the targets that a restore has paused.
+func (n *Node) pausedTargets() (names []string) {
+	all, _ := n.fsm.EventTargets() // after an error the node halts
+	for _, t := range all {
+		if t.Paused {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 // eventToken returns the token of a target, or "".

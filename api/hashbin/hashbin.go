@@ -99,6 +99,7 @@ func (d *dialect) operatorRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/s3/targets", d.asOperator(d.listTargets))
 	rt.Handle(http.MethodPut, "/api/admin/s3/targets/:name", d.asOperator(d.setTarget))
 	rt.Handle(http.MethodDelete, "/api/admin/s3/targets/:name", d.asOperator(d.removeTarget))
+	rt.Handle(http.MethodPost, "/api/admin/s3/resume-events", d.asOperator(d.resumeTargets))
 	rt.Handle(http.MethodGet, "/api/admin/settings", d.asOperator(d.settings))
 	rt.Handle(http.MethodPatch, "/api/admin/settings", d.asOperator(d.setSettings))
 	rt.Handle(http.MethodGet, "/api/admin/cluster", d.asOperator(d.clusterStatus))

@@ -1260,6 +1260,28 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/s3/resume-events:
+    post:
+      operationId: resumeEvents
+      tags: [operator]
+      summary: Resume event delivery to the targets that a restore has paused
+      security: [{operator: []}, {operatorHeader: []}]
+      responses:
+        "200":
+          description: The names of the targets that were paused
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/EventsResumed'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/s3/targets/{name}:
     put:
       operationId: setEventTarget
@@ -2784,6 +2806,15 @@ components:
         token: {type: boolean, description: It has one}
         waiting: {type: integer, format: int64, description: Events that it has not accepted yet}
         lost: {type: integer, format: int64, description: 'Events that it never got, because too many waited or for too long'}
+        paused: {type: boolean, description: 'Present if a restore has paused the delivery'}
+    EventsResumed:
+      type: object
+      additionalProperties: false
+      required: [resumed]
+      properties:
+        resumed:
+          type: array
+          items: {type: string}
     DismissWish:
       type: object
       required: [link]

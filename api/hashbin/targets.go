@@ -13,9 +13,10 @@ import (
 type targetJSON struct {
 	Name    string `json:"name"`
 	URL     string `json:"url"`
-	Token   bool   `json:"token"`   // whether the target has a token
-	Waiting int64  `json:"waiting"` // events that it has not accepted yet
-	Lost    int64  `json:"lost"`    // events that it never got
+	Token   bool   `json:"token"`            // whether the target has a token
+	Waiting int64  `json:"waiting"`          // events that it has not accepted yet
+	Lost    int64  `json:"lost"`             // events that it never got
+	Paused  bool   `json:"paused,omitempty"` // since a restore
 }
 
 func (d *dialect) listTargets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -25,7 +26,7 @@ func (d *dialect) listTargets(w http.ResponseWriter, r *http.Request, _ httprout
 	}
 	targets := make([]targetJSON, len(all))
 	for i, t := range all {
-		targets[i] = targetJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost}
+		targets[i] = targetJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused}
 	}
 	return answer(w, http.StatusOK, map[string]any{"targets": targets})
 }
@@ -51,4 +52,12 @@ func (d *dialect) removeTarget(w http.ResponseWriter, r *http.Request, p httprou
 		return err
 	}
 	return answer(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
+}
+
+func (d *dialect) resumeTargets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	names, err := d.s.ResumeEvents(r.Context(), c)
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, map[string][]string{"resumed": append([]string{}, names...)})
 }

@@ -20,10 +20,11 @@ type eventTarget struct {
 	Token   bool   `json:"token"`
 	Waiting int64  `json:"waiting"`
 	Lost    int64  `json:"lost"`
+	Paused  bool   `json:"paused"`
 }
 
 func s3Command() *cobra.Command {
-	targets := group("target", "Addresses to which the cluster posts events of buckets (operator)", targetAdd(), targetList(), targetRemove())
+	targets := group("target", "Addresses to which the cluster posts events of buckets (operator)", targetAdd(), targetList(), targetRemove(), targetResume())
 	return group("s3", "What the operator sets up for the S3 API", targets)
 }
 
@@ -64,8 +65,8 @@ func targetList() *cobra.Command {
 		if err := c.Call(cmd.Context(), http.MethodGet, targetsPath, nil, &all); err != nil {
 			return err
 		}
-		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST", func(t eventTarget) []any {
-			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost}
+		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED", func(t eventTarget) []any {
+			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost, t.Paused}
 		})
 	})
 	return cmd
@@ -85,6 +86,30 @@ configuration, which has no effect until there is a target of this name again.`,
 		},
 		) {
 			_, _ = fmt.Fprintln(w, "removed:", t.Name)
+		})
+	})
+	return cmd
+}
+
+func targetResume() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "resume", Short: "Resume event delivery after a restore", Args: cobra.NoArgs,
+		Long: `Resume event delivery after a restore. A cluster that was restored from a backup
+queues events but posts none, because the original cluster may still be posting to
+the same targets. Run this command only if this cluster replaces the original one.`,
+	}
+	o := bindOperator(cmd)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		return answer(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
+			Resumed []string `json:"resumed"`
+		},
+		) {
+			if len(t.Resumed) == 0 {
+				_, _ = fmt.Fprintln(w, "no target was paused")
+			}
+			for _, name := range t.Resumed {
+				_, _ = fmt.Fprintln(w, "resumed:", name)
+			}
 		})
 	})
 	return cmd

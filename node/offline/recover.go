@@ -366,15 +366,15 @@ func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry [
 	if begin.Ring, err = ringOfOne(fsm, begin.Node); err != nil {
 		return nil, e, err
 	}
-	var h meta.Header
-	_, _ = rand.Read(h.ID[:])
-	command, err := meta.Encode(h, begin)
+	var id meta.RequestID
+	_, _ = rand.Read(id[:])
+	commands, err := meta.EpochCommands(id, begin, time.Now())
 	if err != nil {
 		return nil, e, err
 	}
 	// Reuse the cluster's last monotonic timestamp for the entry, because only a leader may advance that clock.
-	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, [][]byte{command})
-	pending := fsm.Expect(h.ID)
+	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, commands)
+	pending := fsm.Expect(id)
 	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
 		return nil, e, storage.E(op, storage.KindInternal, err)
 	}

@@ -12,7 +12,7 @@ func (t *tx) number(a *Account) {
 	if a.Number != 0 {
 		return
 	}
-	a.Number = t.nextNumber(singleAccountNumber)
+	a.Number = t.nextPublicNumber(singleAccountNumber)
 	t.Set(accountNumberKey(a.Number), []byte(a.ID))
 }
 

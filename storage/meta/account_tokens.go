@@ -85,7 +85,7 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 		t.administers(h)
 	}
 	t.keyFree(k)
-	k.Number = t.nextNumber(singleTokenNumber)
+	k.Number = t.nextPublicNumber(singleTokenNumber)
 	t.number(&a)
 	if admin && t.level() >= LevelBuckets {
 		a.Admin = true

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -107,7 +108,7 @@ func (t *tx) record(a Activity) {
 	if t.level() < LevelDates {
 		return
 	}
-	a.Number, a.Date = t.nextNumber(singleActivityNumber), t.now.Date
+	a.Number, a.Date = t.nextPublicNumber(singleActivityNumber), t.now.Date
 	a.Slot = t.nextNumber(singleActivityNumber+"-"+a.Kind) % ActivityMax
 	a.Subject, a.Text = shortened(a.Subject), shortened(a.Text)
 	activities.put(t, a)
@@ -205,7 +206,7 @@ func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, m
 			return true
 		})
 	})
-	slices.SortFunc(page, func(a, b Activity) int { return int(b.Number - a.Number) })
+	slices.SortFunc(page, func(a, b Activity) int { return cmp.Compare(b.Number, a.Number) })
 	if more = len(page) > limit; more {
 		page = page[:limit]
 	}

@@ -218,7 +218,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	old := t.content(b, n, versioned)
 	content, known := t.admitContent(c.CID, c.Receipts)
 	t.roomFor(a, c.CID, old)
-	b.Revision++
+	b.Revision = successor(t, b.Revision)
 	b.Versions = n
 	t.setContent(&b, n, c.CID, false, class, content, known, old)
 	u := BinUpdate{Bin: b}
@@ -277,7 +277,7 @@ func (t *tx) changeBin(h Header, id string, match *Match, by func(*Bin)) Bin {
 	b := t.bin(h, id)
 	match.check(b)
 	by(&b)
-	b.Revision++
+	b.Revision = successor(t, b.Revision)
 	bins.put(t, b)
 	return b
 }

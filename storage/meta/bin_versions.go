@@ -121,7 +121,7 @@ func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
 		t.preserve(&b)
 	}
 	t.leaveVersions(b)
-	b.Revision++
+	b.Revision = successor(t, b.Revision)
 	b.Clearings++
 	b.Versions = 0
 	res.Bin = b

@@ -263,7 +263,7 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 // standing collects the facts that decide whether the node `self` may erase its copy of cid. It fills in those that
 // come from the clock, the settings and the placement rings; [blobRecord.stand] adds the rest.
 func (s *state) standing(self storage.NodeID, cid storage.CID) storage.Standing {
-	st := storage.Standing{Now: s.now.Running, Grace: s.settings.graceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epochTime}
+	st := storage.Standing{Now: s.now.Running, Grace: s.settings.graceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epoch.Time}
 	if s.ring == nil {
 		return st
 	}

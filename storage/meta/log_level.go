@@ -57,8 +57,11 @@ const (
 	// configurations and events.
 	LevelDates Level = 3
 
+	// Level4 is the feature level of version 1.1.0. It adds [FenceEpoch] and [ResumeEvents].
+	Level4 Level = 4
+
 	// LevelNewest is the highest feature level that this program supports.
-	LevelNewest = LevelDates
+	LevelNewest = Level4
 )
 
 // RaiseLevel raises the cluster's feature level. Members lists the nodes that have reported support for the new level;

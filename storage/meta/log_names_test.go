@@ -32,6 +32,7 @@ func TestStoredCommandNames(t *testing.T) {
 		121: "ResealS3Key", 122: "UpdateBucket", 123: "ExpireObjects", 124: "SetBucketText", 125: "UpdateObject",
 		126: "UpdateLink", 145: "SetEventTarget", 146: "RemoveEventTarget", 147: "PassEvents", 150: "RecordActivity",
 		151: "ObserveCluster", 175: "AdmitIdentity", 176: "BarIdentity",
+		32: "FenceEpoch", 148: "ResumeEvents",
 	}
 	for typ, s := range specs {
 		var got storedOp

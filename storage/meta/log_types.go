@@ -36,6 +36,7 @@ var specs = index(
 	define(26, "DropCondemned", (*tx).dropCondemned),
 	define(30, "NewEpoch", (*tx).newEpoch),
 	define(31, "RaiseLevel", (*tx).raiseLevel),
+	define(32, "FenceEpoch", (*tx).fenceEpoch).from(Level4),
 
 	define(40, "CreatePaste", (*tx).createPaste),
 	define(41, "DeletePaste", (*tx).deletePaste),
@@ -104,6 +105,7 @@ var specs = index(
 	define(145, "SetEventTarget", (*tx).setEventTarget).from(LevelDates),
 	define(146, "RemoveEventTarget", (*tx).removeEventTarget).from(LevelDates),
 	define(147, "PassEvents", (*tx).passEvents).from(LevelDates),
+	define(148, "ResumeEvents", (*tx).resumeEvents).from(Level4),
 
 	define(150, "RecordActivity", (*tx).recordActivity).from(LevelDates),
 	define(151, "ObserveCluster", (*tx).observeCluster).from(LevelDates),

@@ -50,7 +50,7 @@ func (t *tx) editNote(h Header, c EditNote) Note {
 		revisionChanged(was)
 		return Note{}
 	}
-	n := c.edit(was)
+	n := c.edit(t, was)
 	n.check()
 	if n.Expires != was.Expires {
 		t.endAhead(n.Expires)
@@ -64,14 +64,14 @@ func (t *tx) editNote(h Header, c EditNote) Note {
 }
 
 // edit returns the note with the edit applied.
-func (c EditNote) edit(n Note) Note {
+func (c EditNote) edit(t *tx, n Note) Note {
 	patch(&n.Title, c.Title)
 	patch(&n.Language, c.Language)
 	patch(&n.Privacy, c.Privacy)
 	patch(&n.Expires, c.Expires)
 	if c.Password != nil && *c.Password != n.Password {
 		n.Password = *c.Password
-		n.PasswordRevision++
+		n.PasswordRevision = successor(t, n.PasswordRevision)
 	}
 	if c.Content != nil {
 		n.CID, n.Sealed = c.Content.CID, c.Content.Sealed

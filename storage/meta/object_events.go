@@ -3,6 +3,7 @@ package meta
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -31,6 +32,8 @@ type EventTarget struct {
 	Passed  EventPlace `cbor:"6,keyasint,omitzero"`  // all events up to here are removed
 	Lost    int64      `cbor:"7,keyasint,omitempty"` // events that were removed before the target accepted them, ever
 	Told    int64      `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the target
+	// Paused is set by a restore, until [ResumeEvents]. Events are queued for a paused target, but not posted.
+	Paused bool `cbor:"9,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
@@ -69,7 +72,13 @@ type Event struct {
 	ContentType string      `cbor:"8,keyasint,omitempty"` // empty if it is longer than eventTypeMax
 	Date        int64       `cbor:"9,keyasint"`
 	Running     int64       `cbor:"10,keyasint"` // the cluster's running time, from which the event's age is measured
+	// Offset is [Epoch].EventOffset at the time of the change. It is stored so that an event that was queued before a
+	// restore keeps its sequencer, by which the receiver recognizes a duplicate.
+	Offset uint64 `cbor:"11,keyasint,omitempty"`
 }
+
+// Sequencer returns 24 hexadecimal digits that increase with each event, also across restores and recoveries.
+func (e Event) Sequencer() string { return fmt.Sprintf("%016X%08X", e.Offset+e.Place.Index, e.Place.N) }
 
 // EventRule selects which changes to a bucket's objects are posted to a webhook ([EventTarget]).
 type EventRule struct {
@@ -124,6 +133,9 @@ type PassEvents struct {
 	Told    int64      `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the target
 }
 
+// ResumeEvents resumes the delivery to all targets that a restore has paused. Applying it returns their names.
+type ResumeEvents struct{}
+
 // IsEventTargetName reports whether name is a valid name for an [EventTarget]: 1 to 64 characters from a-z, A-Z,
 // 0-9, hyphen and underscore.
 func IsEventTargetName(name string) bool {
@@ -171,6 +183,20 @@ func (t *tx) removeEventTarget(_ Header, c RemoveEventTarget) none {
 	return none{}
 }
 
+func (t *tx) resumeEvents(Header, ResumeEvents) []string { return t.setPaused(false) }
+
+// setPaused pauses or resumes all targets, and returns the names of those that it has changed.
+func (t *tx) setPaused(paused bool) (changed []string) {
+	for _, v := range eventTargetsIn(t) {
+		if v.Paused != paused {
+			v.Paused = paused
+			eventTargets.put(t, v)
+			changed = append(changed, v.Name)
+		}
+	}
+	return changed
+}
+
 func (t *tx) passEvents(_ Header, c PassEvents) none {
 	v, ok := eventTargets.Get(t, c.Target)
 	if !ok || v.Number != c.Number { // removed by now
@@ -216,7 +242,10 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 		if v.Waiting >= EventsMax {
 			v.Lost += t.dropEvents(&v, EventPlace{Index: t.index})
 		}
-		e := Event{Change: c, Bucket: b.Name, Account: b.Account, Key: o.Key, Version: b.VersionID(o), Date: t.now.Date, Running: t.now.Running}
+		e := Event{
+			Change: c, Bucket: b.Name, Account: b.Account, Key: o.Key, Version: b.VersionID(o),
+			Date: t.now.Date, Running: t.now.Running, Offset: t.cache.epoch.EventOffset,
+		}
 		if !c.removes() {
 			e.Size, e.ETag = o.Size, o.ETag
 			if len(o.Header.ContentType) <= eventTypeMax {
@@ -244,13 +273,16 @@ func (t *tx) checkEventRules(rules []EventRule) {
 
 // EventTargets returns all webhooks for S3 events, sorted by name.
 func (f *FSM) EventTargets() (all []EventTarget, err error) {
-	err = f.view("EventTargets", func(r table.Reader) {
-		table.Scan(r, []byte{tableTargets}, func(k, v []byte) bool {
-			all = append(all, table.Decode[EventTarget](k, v))
-			return true
-		})
-	})
+	err = f.view("EventTargets", func(r table.Reader) { all = eventTargetsIn(r) })
 	return all, err
+}
+
+func eventTargetsIn(r table.Reader) (all []EventTarget) {
+	table.Scan(r, []byte{tableTargets}, func(k, v []byte) bool {
+		all = append(all, table.Decode[EventTarget](k, v))
+		return true
+	})
+	return all
 }
 
 // EventTarget returns the webhook with this name, and up to limit of its undelivered events, oldest first.

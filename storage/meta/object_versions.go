@@ -166,7 +166,7 @@ func (t *tx) newVersion(b Bucket, current, o *Object) (replaced *Object) {
 	if b.Versioning == VersionsNever {
 		return current
 	}
-	o.Sequence, o.Null = b.Sequence+1, b.Versioning == VersionsSuspended
+	o.Sequence, o.Null = successor(t, b.Sequence), b.Versioning == VersionsSuspended
 	if !o.Null {
 		return nil
 	}

@@ -36,6 +36,11 @@ type Epoch struct {
 	// FormerClusters lists the ids of the clusters from which this metadata was restored, newest first. They are needed
 	// to decrypt secrets that were encrypted under those ids.
 	FormerClusters []string `cbor:"6,keyasint,omitempty" json:"-"`
+
+	// Floor and EventOffset are set by [FenceEpoch], and are 0 until then. Every number that clients get in this epoch
+	// is greater than Floor. EventOffset is added to the log index in the sequencer of each new [Event].
+	Floor       int64  `cbor:"7,keyasint,omitempty" json:"-"`
+	EventOffset uint64 `cbor:"8,keyasint,omitempty" json:"-"`
 }
 
 const singleEpoch = "epoch"
@@ -62,7 +67,10 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	table.Put(t, nodeKey(c.Node.ID), c.Node)
 	table.Put(t, single(singleRing), c.Ring)
 	was, _ := table.Get[Epoch](t, single(singleEpoch))
-	e := Epoch{Number: was.Number + 1, Index: t.index, Time: t.now.Running, Node: c.Node.ID, Reason: c.Reason, FormerClusters: was.FormerClusters}
+	e := Epoch{
+		Number: was.Number + 1, Index: t.index, Time: t.now.Running, Node: c.Node.ID, Reason: c.Reason,
+		FormerClusters: was.FormerClusters, Floor: was.Floor, EventOffset: was.EventOffset,
+	}
 	if c.Former != "" {
 		e.FormerClusters = append([]string{c.Former}, was.FormerClusters[:min(len(was.FormerClusters), formersMax-1)]...)
 	}

@@ -20,7 +20,7 @@ type cached struct {
 	counters   *counters
 
 	graceSince int64 // running time when the deletion grace last changed
-	epochTime  int64 // running time when the present epoch began; 0: it is the first one
+	epoch      Epoch // zero in the first epoch
 }
 
 // reload replaces the cache after one of the cached records was written.
@@ -38,8 +38,7 @@ func cachedIn(r table.Reader, was *counters, index uint64) *cached {
 	c.settings, c.whole = completed(settings, ok)
 	c.level, _ = table.Get[Level](r, single(singleLevel))
 	c.graceSince, _ = table.Get[int64](r, single(singleGraceSince))
-	epoch, _ := table.Get[Epoch](r, single(singleEpoch))
-	c.epochTime = epoch.Time
+	c.epoch, _ = table.Get[Epoch](r, single(singleEpoch))
 	c.ringStatus, _ = table.Get[ringStatus](r, single(singleRingStatus))
 	table.Scan(r, []byte{tableNodes}, func(k, v []byte) bool {
 		n := table.Decode[Node](k, v)

@@ -1,0 +1,103 @@
+package meta
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// restored returns a new cluster that begins an epoch from a snapshot of w at the time `now`, as a restore does.
+// With an empty `former` it does what a recovery does.
+func (w *world) restored(t *testing.T, former string, now time.Time) *world {
+	t.Helper()
+	c := &world{t: t, f: newWorld(t).f, now: w.now, log: slices.Clone(w.log), ids: w.ids}
+	if err := restore(c.f, snapshotOf(t, w.f)); err != nil {
+		t.Fatal(err)
+	}
+	ring, _ := w.f.Ring()
+	commands, err := EpochCommands(c.nextID(), NewEpoch{Node: testNode("n1", 1), Ring: testRing(ring.Version+1, 1, "n1"), Former: former}, now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.f.Apply(c.append(commands...)); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// issue makes the cluster give out one number of each kind that clients see. Each is returned in a form that sorts.
+func (w *world) issue(bin string) map[string]string {
+	w.t.Helper()
+	id := fmt.Sprint("id", w.ids)
+	written := valueOf[ObjectWritten](w.t, w.must(PutObject{Bucket: "one", Key: "a", CID: sized(1, 1), ETag: "e"}))
+	_, events := w.target("a")
+	account := valueOf[Account](w.t, w.must(CreateAccount{ID: id, Email: id + "@example.org", Numbered: true, BalanceCents: 1, EntryID: id}))
+	token := valueOf[Key](w.t, w.must(CreateToken{ID: id, Account: id, Name: id, Hash: secret(byte(w.ids)), Scopes: []string{TokenRead}}))
+	renamed := valueOf[Bin](w.t, w.must(RenameBin{ID: bin, Name: id}))
+	activity, _, err := w.f.Activities(0, 1, w.now)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	padded := func(n int64) string { return fmt.Sprintf("%020d", n) }
+	return map[string]string{
+		"version id": written.Version, "sequencer": events[len(events)-1].Sequencer(), "account number": padded(account.Number),
+		"token number": padded(token.Number), "bin revision": padded(int64(renamed.Revision)), "activity number": padded(activity[0].Number),
+	}
+}
+
+// TestNumbersGrowAcrossRestores restores one backup of cluster level 3 twice, and then a backup of the first copy.
+// Each time, every number must be greater than all that were given out before.
+func TestNumbersGrowAcrossRestores(t *testing.T) {
+	t.Parallel()
+	w := newEvents(t)
+	w.eventRules(EventRule{Target: "a", Created: true})
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
+	bin := valueOf[Bin](t, w.must(CreateBin{Account: "ann", Random: RandomID{1}, CID: sized(5, 'x')})).ID
+	first := w.issue(bin)
+	now := time.UnixMilli(w.now)
+	once, twice := w.restored(t, "former", now.Add(time.Second)), w.restored(t, "former", now.Add(2*time.Second))
+	last := first
+	for _, c := range []*world{w, once, twice, once.restored(t, "", now.Add(3*time.Second))} {
+		for range 3 {
+			next := c.issue(bin)
+			for kind, number := range next {
+				if number <= last[kind] {
+					t.Errorf("%s %s follows %s", kind, number, last[kind])
+				}
+			}
+			last = next
+		}
+		o, err := c.f.Object("one", "a", first["version id"], c.now)
+		equal(t, "the first version is found", []any{o.Found, err}, []any{true, error(nil)})
+		_, events := c.target("a")
+		equal(t, "sequencer of the event that was queued before", events[0].Sequencer(), first["sequencer"])
+		c.sound(t)
+	}
+}
+
+// TestUpgradeKeepsNumbers checks that raising the level neither moves a number nor pauses a target.
+func TestUpgradeKeepsNumbers(t *testing.T) {
+	t.Parallel()
+	w := newEvents(t)
+	w.eventRules(EventRule{Target: "a", Created: true})
+	w.must(w.raise(Level4))
+	w.must(w.object("a", 1))
+	target, events := w.target("a")
+	equal(t, "paused", target.Paused, false)
+	equal(t, "sequencer", events[0].Sequencer(), fmt.Sprintf("%016X00000000", w.f.AppliedIndex()))
+}
+
+// TestRestorePausesTargets checks that a restore pauses the targets until the operator resumes them, and that a
+// recovery does not.
+func TestRestorePausesTargets(t *testing.T) {
+	t.Parallel()
+	w, now := newEvents(t), time.UnixMilli(testStart)
+	equal(t, "paused by a recovery", w.restored(t, "", now).must(ResumeEvents{}), []string(nil))
+	c := w.restored(t, "former", now)
+	c.must(SetEventTarget{Name: "a", URL: "https://example.org/changed"})
+	c.must(SetEventTarget{Name: "new", URL: "https://example.org/new"})
+	c = c.restored(t, "", now)
+	equal(t, "paused by a restore", c.must(ResumeEvents{}), []string{"a", "b"})
+	equal(t, "paused after resuming", c.must(ResumeEvents{}), []string(nil))
+}
