@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/storage/table"
 )
 
@@ -99,7 +97,7 @@ func mergedIDs(r table.Reader, prefixes [][]byte, l BinList) (ids []string) {
 
 // idList iterates over one list of bins.
 type idList struct {
-	it        *pebble.Iterator
+	it        *table.Iterator
 	prefix    int // length of the part of each key before the id
 	ascending bool
 	ok        bool

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/storage/table"
 )
 
@@ -45,7 +43,7 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 }
 
 // fill reads the page with an iterator over the names that begin with l.Prefix.
-func (p *ObjectPage) fill(it *pebble.Iterator, l ObjectList) {
+func (p *ObjectPage) fill(it *table.Iterator, l ObjectList) {
 	rows := slices.Clip(objectsOf(p.Bucket.Number)) // so that appending makes a copy
 	from := rows.raw([]byte(l.Prefix))
 	if l.After != "" {

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/storage"
 	"ringbin/storage/table"
 )
@@ -330,7 +328,7 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 // versionWalk goes through the rows of tableObjects and tableVersions together.
 type versionWalk struct {
 	bucket Bucket
-	its    [2]*pebble.Iterator
+	its    [2]*table.Iterator
 	last   string // name of the last version
 }
 

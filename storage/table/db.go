@@ -81,7 +81,8 @@ type DB struct {
 	// The lock `life` keeps db open. Users of db hold it for reading; Restore and Close hold it for writing.
 	life sync.RWMutex
 	db   *pebble.DB
-	name string // name of the database's folder in dir
+	name string    // name of the database's folder in dir
+	gaps *gapCache // of db
 
 	snapshots openSnapshots
 
@@ -149,6 +150,7 @@ func (d *DB) openDB(name string) (*pebble.DB, error) {
 
 // load checks a newly opened database, builds its derived index, and initializes the in-memory state from it.
 func (d *DB) load() error {
+	d.gaps = &gapCache{minSteps: gapSteps}
 	r := Of(d.db)
 	if err := d.opts.Readable(r); err != nil {
 		return err
@@ -186,20 +188,24 @@ func (d *DB) Hold() (release func()) {
 // returns that error. The reads are not isolated: log entries can be applied between two of them.
 func (d *DB) View(look func(Reader)) error {
 	defer d.Hold()()
-	return Try(func() { look(Of(d.db)) })
+	return Try(func() { look(view{Reader: d.db, cache: d.gaps}) })
 }
 
 // ViewAtOnce is like View, but all reads see the same state.
 func (d *DB) ViewAtOnce(look func(Reader)) error {
 	defer d.Hold()()
-	snap := d.db.NewSnapshot()
-	return errors.Join(Try(func() { look(Of(snap)) }), snap.Close())
+	var snap *pebble.Snapshot
+	known := d.gaps.during(func() { snap = d.db.NewSnapshot() })
+	return errors.Join(Try(func() { look(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
 }
 
 // Begin starts a batch of changes. The caller must keep the database open with [DB.Hold] until the batch is closed.
 func (d *DB) Begin() *Tx {
 	h := d.hashes
-	return &Tx{db: d.db, b: d.db.NewBatch(), hashes: &h, memtables: &d.memtables, derived: d.opts.Derived, known: map[string]*row{}, room: []former{}}
+	return &Tx{
+		db: d.db, b: d.db.NewBatch(), hashes: &h, memtables: &d.memtables, derived: d.opts.Derived,
+		gaps: batchGaps{cache: d.gaps, all: d.gaps.load()}, known: map[string]*row{}, room: []former{},
+	}
 }
 
 // Checkpoint records the hash of the state after the entry at index, and returns it.
@@ -218,11 +224,18 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 	}
 	err = errors.Join(t.b.Set(appliedKey, at.bytes(), nil), t.b.Set(hashesKey, t.hashes.bytes(), nil), d.opts.Derived.complete(t.b, at))
 	if err == nil {
+		err = Try(func() {
+			t.gaps.follow(t.b.Reader())
+			d.gaps.admit(t.b.Reader())
+		})
+	}
+	if err == nil {
 		err = t.b.Commit(pebble.NoSync)
 	}
 	if err != nil {
 		return hash, fmt.Errorf("commit: %w", err)
 	}
+	d.gaps.committed(t.gaps.found)
 	d.memtables.committed(at.Index)
 	d.hashes = *t.hashes
 	return d.hashes.combine(), nil
@@ -240,10 +253,11 @@ func (d *DB) Verify(ctx context.Context) (same bool, err error) {
 
 // Rehash recomputes the hash of every table from its rows. It returns the number of rows in each table, and the
 // tables whose stored hash differs. It calls `stop` for each row, and aborts if that returns an error.
+// It reads every entry of the database, and relies on no recorded gap.
 func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 	rows = map[byte]int64{}
 	var kept, found hashes
-	ScanRange(r, nil, nil, func(k, v []byte) bool {
+	ScanRange(Of(r.rows()), nil, nil, func(k, v []byte) bool {
 		Ensure(stop())
 		rows[k[0]]++
 		if k[0] != Local {
@@ -280,3 +294,10 @@ func (d *DB) Close() error {
 
 // Pebble returns the current Pebble database, for tests that change it directly.
 func (d *DB) Pebble() *pebble.DB { return d.db }
+
+// Steps returns the total of [Iterator] seeks and steps, including those over tombstones, in views and batches. Tests
+// use it to measure work independently of the machine's speed.
+func (d *DB) Steps() uint64 {
+	defer d.Hold()()
+	return d.gaps.steps.Load()
+}

@@ -10,14 +10,35 @@ import (
 type Reader interface {
 	value(key []byte) (v []byte, found bool)
 	rows() pebble.Reader
+	open(*Iterator)
 	tx() *Tx // nil unless the Reader is a Tx
 }
 
 // view is the Reader of a database or a snapshot.
-type view struct{ pebble.Reader }
+type view struct {
+	pebble.Reader
+
+	cache *gapCache  // nil: iterators read every entry
+	fixed *knownGaps // the gaps of a snapshot; nil for a database, whose state changes
+}
 
 // Of returns a Reader for a Pebble database or snapshot.
-func Of(r pebble.Reader) Reader { return view{r} }
+func Of(r pebble.Reader) Reader { return view{Reader: r} }
+
+func (v view) open(i *Iterator) {
+	var known knownGaps
+	switch {
+	case v.cache == nil:
+		i.openOn(v.Reader)
+		return
+	case v.fixed != nil:
+		i.openOn(v.Reader)
+		known = *v.fixed
+	default:
+		known = v.cache.during(func() { i.openOn(v.Reader) })
+	}
+	i.cache, i.gaps, i.record = v.cache, known.gaps, func(g gap) { v.cache.add(g, known.visible) }
+}
 
 func (v view) rows() pebble.Reader { return v.Reader }
 
@@ -81,16 +102,6 @@ func ScanRange(r Reader, from, to []byte, each func(key, value []byte) bool) {
 		ok = it.Next()
 	}
 }
-
-// Iterate returns an iterator over the keys in the range [from, to). The caller must [Close] it.
-func Iterate(r Reader, from, to []byte) *pebble.Iterator {
-	it, err := r.rows().NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
-	readable(err)
-	return it
-}
-
-// Close closes an iterator. If one of its reads has failed, Close aborts with [ErrDamaged]; see [Try].
-func Close(it *pebble.Iterator) { readable(it.Close()) }
 
 // Keys returns up to limit keys of a range.
 func Keys(r Reader, from, to []byte, limit int) (keys [][]byte) {

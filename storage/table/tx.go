@@ -24,10 +24,12 @@ type Tx struct {
 	hashes    *hashes          // hashes of the tables, including the rows that are in b
 	memtables *memtableFilter  // shared with the DB
 	derived   *Derived
+	gaps      batchGaps
 
 	known map[string]*row
 	dirty []*row   // changed since the last write
 	undo  []former // undo log of the running command; nil between commands
+	read  int      // number of entries of the undo log that Tx.write has completed
 	slab  []row
 	room  []former        // backing array that the undo log reuses
 	names strings.Builder // shared allocation for the keys of several rows
@@ -70,7 +72,7 @@ func (t *Tx) tx() *Tx { return t }
 // Attempt runs one command, the function `do`. If [Ensure] aborts it, Attempt rolls back its writes
 // and returns the error.
 func (t *Tx) Attempt(do func()) error {
-	t.undo = t.room[:0]
+	t.undo, t.read = t.room[:0], 0
 	err := Try(do)
 	if err != nil && !storage.BugEnabled(storage.BugChargeFirst) {
 		for _, f := range slices.Backward(t.undo) {
@@ -82,7 +84,7 @@ func (t *Tx) Attempt(do func()) error {
 			f.row.now, f.row.record, f.row.encoded = f.now, f.record, f.encoded
 		}
 	}
-	t.room, t.undo = t.undo, nil
+	t.room, t.undo, t.read = t.undo, nil, 0
 	return err
 }
 
@@ -273,10 +275,10 @@ func Put[T any](tx interface{ tx() *Tx }, key []byte, v T) {
 // write writes all changed rows to the database batch and updates the hashes
 // of their tables.
 func (t *Tx) write() {
-	for i, f := range t.undo { // empty, unless a command scans rows after it has written some
-		if f.unread {
+	for ; t.read < len(t.undo); t.read++ { // only if a command scans rows after it has written some
+		if f := &t.undo[t.read]; f.unread {
 			t.load(f.row)
-			t.undo[i].now, t.undo[i].unread = f.row.was, false
+			f.now, f.unread = f.row.was, false
 		}
 	}
 	slices.SortFunc(t.dirty, func(a, b *row) int { return strings.Compare(a.key, b.key) })
@@ -331,14 +333,22 @@ func (t *Tx) rows() pebble.Reader {
 	return t.b
 }
 
+func (t *Tx) open(i *Iterator) {
+	i.openOn(t.rows())
+	t.gaps.follow(t.b.Reader())
+	checked := t.gaps.checked
+	i.cache, i.gaps, i.record = t.gaps.cache, t.gaps.all, func(g gap) { t.gaps.add(g, checked) }
+}
+
 // first returns the first row at or after the key `from`, in the same table. It skips rows that
 // this batch has removed, and returns a nil key if no row is left. Rows that the batch has written
 // are included only if the argument `fresh` is true, which is slower.
 func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
 	it := t.iter()
 	if fresh {
-		it = Iterate(t, from[:1], nil)
-		defer Close(it)
+		withBatch := Iterate(t, from[:1], nil)
+		defer Close(withBatch)
+		it = withBatch.it
 	}
 	for ok := it.SeekGE(from); ok && it.Key()[0] == from[0]; ok = it.Next() {
 		if r := t.known[string(it.Key())]; r != nil && r.now == nil && (r.written || r.loaded) {
