@@ -182,8 +182,8 @@ func (t *tx) keyFree(k Key) {
 }
 
 func (t *tx) activeKeys(account, api string) (active int64) {
-	for _, k := range keys.Listed(t, keysOf(account, api)) {
-		if k.Revoked == 0 && (k.Expires == 0 || k.Expires > t.now.Date) {
+	for _, k := range liveKeys(t, account, api, t.now.Date) {
+		if k.Revoked == 0 {
 			active++
 		}
 	}

@@ -100,7 +100,7 @@ func (t *tx) newBinKey(k Key, random RandomID) (Key, binAccount) {
 func (t *tx) setMasterKey(h Header, c SetMasterKey) Key {
 	ownAccount(h, c.Account)
 	k, has := t.newBinKey(Key{Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: []string{ScopeMaster}, CreatedWith: t.creator(h)}, c.Random)
-	for _, old := range binKeys(t, c.Account) {
+	for _, old := range liveKeys(t, c.Account, APIJSONBin, 0) {
 		if old.master() {
 			keys.remove(t, old.ID)
 		}
@@ -117,7 +117,7 @@ func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 		Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: c.Scopes, Sealed: c.Sealed, CreatedWith: t.creator(h),
 	}, c.Random)
 	limit := cmp.Or(t.cache.settings.JSONBin.AccessKeysMax, AccessKeysMax)
-	if int64(len(accessKeys(binKeys(t, c.Account)))) >= limit {
+	if int64(len(accessKeys(liveKeys(t, c.Account, APIJSONBin, 0)))) >= limit {
 		refuse(storage.KindForbidden, "access_key_limit", map[string]any{"limit": limit})
 	}
 	keys.put(t, k)

@@ -16,10 +16,10 @@ import (
 //	key    the record's table, account, creation time (newest first), id
 //	value  expiry, size, views or clicks, checksum of the CID or link target (to detect takedowns), file name
 
-// lists declares the local index that is used to list pastes, notes and short links.
+// lists declares the local index that is used to list pastes, notes and short links, and by [liveKeys].
 var lists = &table.Derived{
-	What: "the index for lists of pastes, notes and short links", Format: 2, // format 2 added notes
-	Tables: []byte{tablePastes, tableNotes, tableLinks}, Row: listRow,
+	What: "the index for lists of pastes, notes, short links and keys", Format: 3, // format 2 added notes, 3 added keys
+	Tables: []byte{tablePastes, tableNotes, tableLinks, tableKeys}, Row: listRow,
 }
 
 // listedBytes is the size of a value in the index that lists pastes, notes and links, not counting the file name.
@@ -40,10 +40,12 @@ func listKey(letter byte, account string) keyBuilder {
 	return append(make(keyBuilder, 0, 128), table.DerivedPrefix...).byte(letter).str(account)
 }
 
-// listRow returns the row of the index for a record of tablePastes, tableNotes or tableLinks. The key is
+// listRow returns the row of the index for a record of one of the tables in lists.Tables. The key is
 // nil for records that are in no list: pastes without an owner, and notes without content.
 func listRow(letter byte, record []byte) (k, v []byte) {
 	switch letter {
+	case tableKeys:
+		return liveKeyRow(table.Decode[Key](nil, record)), nil
 	case tableLinks:
 		l := table.Decode[Link](nil, record)
 		k = listKey(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
@@ -144,7 +146,7 @@ func takedownTags(r table.Reader) map[uint64]*bool {
 	return tags
 }
 
-// lists checks that the local list index matches the records of pastes, notes and short links.
+// lists checks that the local list index matches the records.
 func (c *check) lists() {
 	if !lists.Complete(c.r) {
 		return // the node will build it

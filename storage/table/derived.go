@@ -9,7 +9,7 @@ import (
 )
 
 // Derived declares an index that each node computes from the records. Its rows are in the table [Local], under the key
-// prefix [DerivedPrefix]. No other node depends on it, so it is neither in snapshots nor in the hash of the state.
+// prefix [DerivedPrefix]. It follows from the records alone, so it is neither in snapshots nor in the hash of the state.
 //
 // The row whose key is exactly DerivedPrefix stores the index's format and the log position up to
 // which it is complete. If that position is not the last applied entry, the node rebuilds the
@@ -19,6 +19,7 @@ type Derived struct {
 	Format byte   // version of the rows' encoding; change it when the encoding changes
 	Tables []byte // the tables whose records are indexed
 	// Row returns the index row for a record of a table. The key is nil if the record is not indexed.
+	// A change of a record may add or remove its row, but must not give the row another key.
 	Row func(table byte, record []byte) (key, value []byte)
 }
 

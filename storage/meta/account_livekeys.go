@@ -1,0 +1,32 @@
+package meta
+
+import (
+	"cmp"
+
+	"ringbin/storage/table"
+)
+
+// Revoked and expired keys are kept for ever, so an account can accumulate any number of them. The commands that
+// count or replace an account's keys must not read all those. They use rows of the local index instead:
+//
+//	key    tableKeys, account, API, expiry, id
+//	value  empty
+
+// liveKeyRow returns the key of k's row in the local index, or nil if k is revoked. A revoked master key keeps its row,
+// because the next master key replaces it.
+func liveKeyRow(k Key) []byte {
+	if k.Revoked != 0 && !k.master() {
+		return nil
+	}
+	return listKey(tableKeys, k.Account).str(k.API).time(cmp.Or(k.Expires, never)).str(k.ID)
+}
+
+// liveKeys returns the keys of an account for one API that have a row in the local index and expire after `now`.
+func liveKeys(r table.Reader, account, api string, now int64) (live []Key) {
+	prefix := listKey(tableKeys, account).str(api)
+	table.ScanRange(r, prefix.time(now+1), table.Past(prefix), func(row, _ []byte) bool {
+		live = append(live, keys.Must(r, string(row[len(prefix)+8:len(row)-1])))
+		return true
+	})
+	return live
+}
