@@ -5,22 +5,9 @@ import (
 	"time"
 
 	"ringbin/node/propose"
-	"ringbin/node/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
-
-// Batch sizes for marking dead content for erasure on all nodes, and for deleting its records later.
-const (
-	condemnBatch = 200 // CIDs that one command names
-	dropBatch    = 500 // records that one command deletes
-)
-
-// sweepPause returns how long the leader waits between two searches for expired records and erasable content.
-func (d *leaderDuties) sweepPause() time.Duration {
-	grace := time.Duration(d.n.fsm.Settings().DeletionGraceSeconds) * time.Second
-	return min(sweepEvery, grace/10)
-}
 
 // idleTick is the longest time without a log entry. The cluster's replicated clock advances only with log
 // entries, so an idle leader commits an empty command at least this often.
@@ -36,43 +23,6 @@ func (d *leaderDuties) advanceTime(ctx context.Context) error {
 		return nil
 	}
 	return d.n.state.Run(ctx, meta.Tick{})
-}
-
-// condemn marks content for erasure on all nodes, in batches of condemnBatch CIDs. It selects content that has been
-// unreferenced or taken down for the whole deletion grace period. The selection uses this node's estimate of the
-// cluster's clock, so the FSM checks each CID again against the timestamp of the log entry.
-func (d *leaderDuties) condemn(ctx context.Context) error {
-	for {
-		cids, err := d.n.fsm.CondemnDue(d.n.running(), condemnBatch)
-		if err != nil {
-			return err
-		}
-		if len(cids) == 0 {
-			break
-		}
-		r, err := state.Submit[meta.CondemnResult](ctx, d.n.state, state.Nobody{}, meta.Condemn{CIDs: cids})
-		if err != nil {
-			return err
-		}
-		if r.Condemned+r.Dropped == 0 {
-			break // nothing was due yet at the log entry's running time, which was a little earlier
-		}
-	}
-	return d.forget(ctx)
-}
-
-// forget deletes the records of content that was marked for erasure long ago.
-func (d *leaderDuties) forget(ctx context.Context) error {
-	for {
-		due, err := d.n.fsm.DropDue(d.n.running())
-		if err != nil || !due {
-			return err
-		}
-		r, err := state.Submit[meta.DropResult](ctx, d.n.state, state.Nobody{}, meta.DropCondemned{Limit: dropBatch})
-		if err != nil || r.Dropped == 0 {
-			return err
-		}
-	}
 }
 
 // runCollect garbage-collects the blobs on this node until ctx ends. It first waits until the node has applied

@@ -9,25 +9,21 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/layout"
-	"ringbin/node/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
 // Intervals and limits of the background tasks that only the leader runs.
 const (
-	leaderDutiesEvery = time.Second     // the duties run this often even if nothing has changed in the metadata, for example to remove expired records
-	sweepEvery        = 5 * time.Second // between two removals of expired records; a tenth of the deletion grace period if that is less
-	sweepLimit        = 500             // references that one command removes
-	expiryPages       = 50              // pages searched for expired objects per sweep, so that other duties get a turn
-	reportsEvery      = time.Minute     // between searches for abuse reports of items that no longer exist
-	caughtUpWithin    = 256             // a member that lacks at most this many committed entries counts as caught up
+	leaderDutiesEvery = time.Second // the duties run this often even if nothing has changed in the metadata
+	caughtUpWithin    = 256         // a member that lacks at most this many committed entries counts as caught up
 )
 
 // leaderDuties runs the tasks that only the leader does. It begins its term by committing a Tick,
-// an empty command, to catch up with all that earlier leaders committed. It proposes rings, makes
-// members voters, and removes expired records. Every duty is idempotent and runs again whenever
-// something changes, so a new leader continues where the old one stopped.
+// an empty command, to catch up with all that earlier leaders committed. It proposes rings, and promotes
+// and removes members. Every duty is idempotent and runs again whenever something changes, so a new
+// leader continues where the old one stopped. Work that grows with the users' data belongs to the
+// [janitor], so that it cannot delay these duties.
 type leaderDuties struct {
 	n      *Node
 	logger *slog.Logger
@@ -36,11 +32,9 @@ type leaderDuties struct {
 	tickTerm uint64     // the term whose Tick this node's FSM has applied
 	ticked   chan struct{}
 
-	levels   time.Time         // when the members were last asked which feature level they support; used only by run
-	founding time.Time         // when this leader first wanted to store a new cluster's settings; used only by run
-	expiry   meta.ExpirySearch // used only by run
-	reports  time.Time         // when abuse reports of items that no longer exist were last searched for; used only by run
-	observed time.Time         // when this node last reported what it sees of the cluster; used only by run
+	levels   time.Time // when the members were last asked which feature level they support; used only by run
+	founding time.Time // when this leader first wanted to store a new cluster's settings; used only by run
+	observed time.Time // when this node last reported what it sees of the cluster; used only by run
 	// orders maps dead members to the nodes that replace them. It has only the
 	// replacements that an operator requested from this leader.
 	orders map[storage.NodeID]storage.NodeID
@@ -86,18 +80,13 @@ func (d *leaderDuties) run(ctx context.Context, raft *cluster.Raft) {
 	defer stopChanges()
 	timer := time.NewTicker(leaderDutiesEvery)
 	defer timer.Stop()
-	lastSweep := time.Time{}
+	var cleaning sync.WaitGroup
+	defer cleaning.Wait()
+	cleaning.Go(func() { (&janitor{n: d.n, raft: raft}).run(ctx) })
 	for {
 		d.n.times() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
 			d.runOnce(ctx, raft)
-			if time.Since(lastSweep) >= d.sweepPause() {
-				lastSweep = time.Now()
-				d.warn("removing expired records failed", d.sweep(ctx))
-				d.warn("expiring objects failed", d.expireObjects(ctx))
-				d.warn("marking dead content for erasure failed", d.condemn(ctx))
-				d.warn("dropping settled abuse reports failed", d.dropReports(ctx))
-			}
 		}
 		select {
 		case <-ctx.Done():
@@ -248,49 +237,6 @@ func (d *leaderDuties) addVoters(ctx context.Context, raft *cluster.Raft, going 
 		voters++
 	}
 	return nil
-}
-
-// sweep removes expired records from the metadata, in commands of limited size.
-func (d *leaderDuties) sweep(ctx context.Context) error {
-	for d.n.fsm.SweepDue(d.n.times().Settled) && !storage.BugEnabled(storage.BugExpiredServed) {
-		r, err := state.Submit[meta.SweepResult](ctx, d.n.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
-		if err != nil || !r.More {
-			return err
-		}
-	}
-	return nil
-}
-
-// expireObjects deletes the objects that have expired under their bucket's lifecycle rules.
-func (d *leaderDuties) expireObjects(ctx context.Context) error {
-	for range expiryPages {
-		c, due, err := d.n.fsm.ExpiredObjects(&d.expiry, d.n.times().Settled)
-		if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
-			return err
-		}
-		if c.Empty() {
-			continue
-		}
-		if err := d.n.state.Run(ctx, c); err != nil {
-			d.expiry = meta.ExpirySearch{} // restart the search, whose cursor is already past these objects
-			return err
-		}
-	}
-	return nil
-}
-
-// dropReports drops the abuse reports of items that were taken down, were deleted or
-// have expired. The operator has nothing left to decide about them.
-func (d *leaderDuties) dropReports(ctx context.Context) error {
-	if time.Since(d.reports) < reportsEvery {
-		return nil
-	}
-	d.reports = time.Now()
-	gone, err := d.n.fsm.GoneReports(d.n.times().Settled)
-	if err != nil || len(gone) == 0 {
-		return err
-	}
-	return d.n.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
 }
 
 // fitsRing reports whether the pending hash ring `next` is still valid for the current members `now`. It is

@@ -45,11 +45,6 @@ const (
 	OldKeptMax   = 100  // [ExpiryRule].OldKept
 )
 
-const (
-	searchRowsMax = 10_000   // rows that one page of a search reads
-	expireTextMax = 48 << 10 // bytes of names in one ExpireObjects, which is shorter than [CommandMax]
-)
-
 // ExpireObjects deletes the listed objects and ends the listed uploads if they have expired. It
 // skips those that have not. Applying it returns nothing.
 type ExpireObjects struct {
@@ -130,13 +125,15 @@ func (t *tx) visible(b Bucket, o *Object) *Object {
 	return o
 }
 
-// oldExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked
-// version does not expire until its lock ends.
-func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
+// oldExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked version does
+// not expire until its lock ends. `locate` returns the place of o, and is called at most once.
+func (b Bucket) oldExpired(o Object, now int64, locate func() versionPlace) bool {
 	if o.Traits.Lock.keeps(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
 	}
 	over := func(days, since int64) bool { return days > 0 && midnightAfter(since+days*dayMillis) <= now }
+	var place versionPlace
+	located := false
 	for _, rule := range b.Rules {
 		if rule.Disabled || !strings.HasPrefix(o.Key, rule.Prefix) {
 			continue
@@ -145,14 +142,17 @@ func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
 		if !over(rule.OldDays, o.Modified) && (!o.Marker || !rule.Markers && !over(rule.Days, o.Modified)) {
 			continue
 		}
+		if !located {
+			place, located = locate(), true
+		}
 		age, days := o.Modified, rule.OldDays
-		switch next, newer, last := b.placeOf(r, o, int(rule.OldKept)); {
-		case next != nil: // o became an old version when next was written
-			age = next.Modified
-			if newer < int(rule.OldKept) {
+		switch {
+		case place.next != nil: // o became an old version when next was written
+			age = place.next.Modified
+			if place.newer < rule.OldKept {
 				continue
 			}
-		case !last: // a marker that hides versions
+		case !place.alone: // a marker that hides versions
 			continue
 		case rule.Markers:
 			return true
@@ -166,28 +166,43 @@ func (b Bucket) oldExpired(r table.Reader, o Object, now int64) bool {
 	return false
 }
 
-// placeOf locates o among the versions of its name. `next` is the next newer version, or nil if o is the newest.
-// `newer` counts the old versions that are newer than o, up to limit. `last` is true if o is the oldest.
-func (b Bucket) placeOf(r table.Reader, o Object, limit int) (next *Object, newer int, last bool) {
+// versionPlace is the position of a row of tableVersions among the versions of its name.
+type versionPlace struct {
+	next  *Object // the next newer version; nil if the row is the newest, which only a marker can be
+	newer int64   // old versions that are newer; counting may stop once it satisfies every rule's OldKept
+	alone bool    // the name has no other version
+}
+
+// behind returns the place of the row that follows o, whose place is p.
+func (p versionPlace) behind(o *Object) versionPlace {
+	if p.next == nil { // o is the marker that hides the name, and not an old version
+		return versionPlace{next: o}
+	}
+	return versionPlace{next: o, newer: p.newer + 1}
+}
+
+// placeOf locates o among the versions of its name. It reads at most [OldKeptMax] rows.
+func (b Bucket) placeOf(r table.Reader, o Object) (p versionPlace) {
+	limit := int64(1)
+	for _, rule := range b.Rules {
+		limit = max(limit, rule.OldKept)
+	}
 	of := oldVersionsOf(b.Number).str(o.Key)
 	it := table.Iterate(r, of, table.Past(of))
 	defer table.Close(it)
 	own := versionKey(b.Number, o.Key, o.Sequence)
-	last = !it.SeekGE(table.Past(own))
 	current := currentVersion(r, b, o.Key)
-	for ok := it.SeekLT(own); ok && (next == nil || newer < limit); ok = it.Prev() {
-		if next == nil {
-			next = oldVersion(it.Key(), it.Value())
-		}
-		newer++
+	if !it.SeekLT(own) {
+		return versionPlace{next: current, alone: current == nil && !it.SeekGE(table.Past(own))}
 	}
-	if current == nil && newer > 0 && !it.Valid() {
-		newer-- // the newest row is the marker that hides the name, and not an old version
+	p.next = oldVersion(it.Key(), it.Value())
+	for ok := true; ok && p.newer < limit; ok = it.Prev() {
+		p.newer++
 	}
-	if next == nil {
-		next = current
+	if current == nil && !it.Valid() {
+		p.newer-- // the newest row is the marker that hides the name, and not an old version
 	}
-	return next, newer, last
+	return p
 }
 
 func searchKey(at int64, bucket string) []byte { return key(tableExpirySearch).time(at).str(bucket) }
@@ -211,7 +226,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	for _, v := range c.Versions {
 		o, ok := table.Get[Object](t, versionKey(b.Number, v.Key, v.Sequence))
 		o.Key = v.Key
-		if ok && b.oldExpired(t, o, t.now.Settled) {
+		if ok && b.oldExpired(o, t.now.Settled, func() versionPlace { return b.placeOf(t, o) }) {
 			t.eraseVersion(&b, o)
 		}
 	}
@@ -227,123 +242,6 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	}
 	buckets.put(t, b)
 	return none{}
-}
-
-// ExpirySearch is the progress of a search for expired objects in a bucket. The zero
-// value begins a search.
-type ExpirySearch struct {
-	bucket        string
-	number        int64
-	search, began int64
-	after         string
-	old           string // the last row of tableVersions that was read; empty while the search is among the objects
-}
-
-// ExpiredObjects scans the next page of a bucket and returns a command that deletes the objects which have expired at
-// `now`, in Unix milliseconds. An empty command need not be proposed. Each call advances the cursor s to the next page
-// or bucket. `due` is false if no bucket needs a scan.
-func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due bool, err error) {
-	err = f.viewAtOnce("ExpiredObjects", func(r table.Reader) {
-		if s.bucket == "" {
-			keys := table.Keys(r, []byte{tableExpirySearch}, key(tableExpirySearch).time(now+1), 1)
-			if len(keys) == 0 {
-				return
-			}
-			s.bucket = string(keys[0][1+8 : len(keys[0])-1])
-		}
-		due = true
-		b, ok := buckets.Get(r, s.bucket)
-		if s.began == 0 {
-			s.number, s.search, s.began = b.Number, b.Search, now
-		}
-		if !ok || b.Number != s.number || b.Search != s.search { // deleted, or new rules: begin again
-			*s = ExpirySearch{}
-			return
-		}
-		c = s.page(r, b, now)
-	})
-	return c, due, err
-}
-
-// page scans the next page of a bucket for expired objects and uploads, and advances s. It returns the
-// command that removes them.
-func (s *ExpirySearch) page(r table.Reader, b Bucket, now int64) ExpireObjects {
-	c, text := ExpireObjects{Bucket: b.Name}, 0
-	full := func() bool {
-		return len(c.Keys)+len(c.Uploads)+len(c.Versions) == deletionsMax || text > expireTextMax-ObjectKeyMax
-	}
-	if s.old != "" {
-		s.oldPage(r, b, now, &c, &text, full)
-		return c
-	}
-	if s.after == "" {
-		table.Scan(r, key(tableUploadsOf).u64(uint64(b.Number)), func(k, _ []byte) bool {
-			u, ok := table.Get[Upload](r, uploadKey(uploadOfRow(k)))
-			damagedIf(!ok, "list of an upload that is not there")
-			if u.Ends > now && b.uploadExpired(u, now) {
-				c.Uploads = append(c.Uploads, u.ID)
-				text += len(u.ID)
-			}
-			return !full()
-		})
-		if full() {
-			return c // the next call rescans the uploads; by then c has removed these
-		}
-	}
-	names := objectsOf(b.Number)
-	from, rows, more := []byte(names), 0, false
-	if s.after != "" {
-		from = table.Past(objectsOf(b.Number).str(s.after))
-	}
-	table.ScanRange(r, from, table.Past(names), func(k, v []byte) bool {
-		if more = rows == searchRowsMax || full(); more {
-			return false
-		}
-		rows++
-		o := Object{Key: string(k[len(names) : len(k)-1])}
-		if err := table.Unmarshal(v, &o); err != nil {
-			table.Damaged("key %x: %w", k, err)
-		}
-		if s.after = o.Key; b.expired(o, now) {
-			c.Keys = append(c.Keys, o.Key)
-			text += len(o.Key)
-		}
-		return true
-	})
-	switch {
-	case more:
-	case b.Versions > 0:
-		s.old = string(oldVersionsOf(b.Number))
-	default:
-		s.end(&c)
-	}
-	return c
-}
-
-// end marks c as the last command of this scan for expired objects, and resets s for the next scan.
-func (s *ExpirySearch) end(c *ExpireObjects) {
-	c.Search, c.Began = s.search, s.began
-	*s = ExpirySearch{}
-}
-
-// oldPage scans the next page of old versions and delete markers, adds the expired ones to c, and advances s.
-func (s *ExpirySearch) oldPage(r table.Reader, b Bucket, now int64, c *ExpireObjects, text *int, full func() bool) {
-	rows, more := 0, false
-	table.ScanRange(r, []byte(s.old+"\x00"), table.Past(oldVersionsOf(b.Number)), func(k, v []byte) bool {
-		if more = rows == searchRowsMax || full(); more {
-			return false
-		}
-		rows++
-		s.old = string(k)
-		if o := oldVersion(k, v); b.oldExpired(r, *o, now) {
-			c.Versions = append(c.Versions, OldVersion{Key: o.Key, Sequence: o.Sequence})
-			*text += len(o.Key)
-		}
-		return true
-	})
-	if !more {
-		s.end(c)
-	}
 }
 
 // Empty reports whether the command would change nothing.

@@ -110,10 +110,9 @@ func TestSearchInPages(t *testing.T) {
 	if err != nil || len(first.Keys) == 0 || len(first.Keys) == all || first.Search != 0 {
 		t.Fatalf("%d keys, last %t, %v", len(first.Keys), first.Search != 0, err)
 	}
-	w.must(first)
 	w.must(UpdateBucket{Name: "one", Rules: daily(1, "1")})
-	if c, due, err := w.f.ExpiredObjects(&s, w.now); err != nil || !due || !c.Empty() || s != (ExpirySearch{}) {
-		t.Errorf("after new rules: %+v, %t, %v", c, due, err)
+	if c, due, err := w.f.ExpiredObjects(&s, w.now); err != nil || !due || len(c.Keys) == 0 || c.Keys[0] != "100"+long {
+		t.Errorf("after new rules: %.5q, %t, %v", c.Keys, due, err)
 	}
 	w.expire()
 	for _, name := range listAll(t, w.f, ObjectList{Bucket: "one", Limit: 1000}) {

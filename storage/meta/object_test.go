@@ -160,22 +160,12 @@ func TestListSeeksBehindPrefix(t *testing.T) {
 		}
 	}
 	w.poke(func(x *tx) { table.Put(x, b.objectKey("e"), Object{}) })
-	names := objectsOf(b.Number)
-	it, err := w.f.db.Pebble().NewIter(&pebble.IterOptions{LowerBound: names, UpperBound: table.Past(names)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := ObjectPage{Bucket: b}
-	if err := table.Try(func() { page.fill(it, ObjectList{Delimiter: "/", Limit: 10}) }); err != nil || len(page.Prefixes) != 4 || len(page.Objects) != 1 {
-		t.Errorf("%+v, %v", page, err)
-	}
-	stats := it.Stats()
-	if steps := stats.ForwardSeekCount[pebble.InterfaceCall] + stats.ForwardStepCount[pebble.InterfaceCall]; steps > 6 {
-		t.Errorf("%d steps for five entries", steps)
-	}
-	if err := it.Close(); err != nil {
-		t.Error(err)
-	}
+	w.costsAtMost(6, func() {
+		page, err := w.f.Objects(ObjectList{Bucket: "one", Delimiter: "/", Limit: 10})
+		if err != nil || len(page.Prefixes) != 4 || len(page.Objects) != 1 {
+			t.Errorf("%+v, %v", page, err)
+		}
+	})
 }
 
 // TestLists compares lists of random names, page by page, with a sorted slice.

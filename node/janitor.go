@@ -1,0 +1,130 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/duty"
+	"ringbin/node/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Intervals and batch sizes of the janitor.
+const (
+	sweepEvery   = 5 * time.Second // between two looks for work; a tenth of the deletion grace period if that is less
+	reportsEvery = time.Minute     // between searches for abuse reports of items that no longer exist
+	sweepLimit   = 500             // expired records that one command removes
+	condemnBatch = 200             // CIDs that one command marks for erasure
+	dropBatch    = 500             // records of erased content that one command deletes
+)
+
+// janitor runs on the leader and removes what has expired or was deleted. Users decide how much of that there is, so
+// the janitor has a goroutine of its own. Its tasks take turns, and each turn proposes at most one command of limited
+// size. A backlog in one task therefore delays neither the other tasks nor the clients' writes.
+type janitor struct {
+	n    *Node
+	raft *cluster.Raft
+
+	looked  time.Time // when it last looked for work
+	reports time.Time // when it last searched the abuse reports
+	expiry  meta.ExpirySearch
+}
+
+// run does the janitor's tasks until ctx ends, whenever this node is the leader.
+func (j *janitor) run(ctx context.Context) {
+	duty.Repeat(ctx, leaderDutiesEvery, j.n.fsm.Watch, func(ctx context.Context) {
+		grace := time.Duration(j.n.fsm.Settings().DeletionGraceSeconds) * time.Second
+		more := time.Since(j.looked) >= min(sweepEvery, grace/10)
+		for more && ctx.Err() == nil && j.raft.IsLeader() {
+			j.looked = time.Now()
+			more = j.giveTurns(ctx)
+		}
+	})
+}
+
+// giveTurns gives each task one turn, and reports whether any may have more to do.
+func (j *janitor) giveTurns(ctx context.Context) (more bool) {
+	for _, task := range []struct {
+		failure string
+		turn    func(context.Context) (more bool, err error)
+	}{
+		{"removing expired records failed", j.sweep},
+		{"expiring objects failed", j.expireObjects},
+		{"marking dead content for erasure failed", j.condemn},
+		{"dropping the records of erased content failed", j.dropCondemned},
+		{"dropping settled abuse reports failed", j.dropReports},
+	} {
+		again, err := task.turn(ctx)
+		j.n.leaderDuties.warn(task.failure, err)
+		more = more || again && err == nil
+	}
+	return more
+}
+
+// sweep removes expired records from the metadata.
+func (j *janitor) sweep(ctx context.Context) (more bool, err error) {
+	if !j.n.fsm.SweepDue(j.n.times().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
+		return false, nil
+	}
+	r, err := state.Submit[meta.SweepResult](ctx, j.n.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
+	return r.More, err
+}
+
+// expireObjects searches one page of a bucket, and deletes what its lifecycle rules have expired.
+func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
+	began := time.Now()
+	c, due, err := j.n.fsm.ExpiredObjects(&j.expiry, j.n.times().Settled)
+	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
+		return false, err
+	}
+	if c.Empty() {
+		// Each change of a bucket's rules restarts its search. Resting limits that to half a core.
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Since(began)):
+		}
+		return true, nil
+	}
+	if err = j.n.state.Run(ctx, c); err != nil {
+		j.expiry.Restart(c.Bucket) // the scan is already past these objects
+	}
+	return true, err
+}
+
+// condemn marks content for erasure on all nodes. It selects content that has been unreferenced or taken down for the
+// whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks each
+// CID again against the timestamp of the log entry, and may find that none is due yet.
+func (j *janitor) condemn(ctx context.Context) (more bool, err error) {
+	cids, err := j.n.fsm.CondemnDue(j.n.running(), condemnBatch)
+	if err != nil || len(cids) == 0 {
+		return false, err
+	}
+	r, err := state.Submit[meta.CondemnResult](ctx, j.n.state, state.Nobody{}, meta.Condemn{CIDs: cids})
+	return r.Condemned+r.Dropped > 0, err
+}
+
+// dropCondemned deletes the records of content that was marked for erasure long ago.
+func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
+	due, err := j.n.fsm.DropDue(j.n.running())
+	if err != nil || !due {
+		return false, err
+	}
+	r, err := state.Submit[meta.DropResult](ctx, j.n.state, state.Nobody{}, meta.DropCondemned{Limit: dropBatch})
+	return r.More, err
+}
+
+// dropReports drops the abuse reports of items that were taken down, were deleted or have expired, because the
+// operator has nothing left to decide about them.
+func (j *janitor) dropReports(ctx context.Context) (more bool, err error) {
+	if time.Since(j.reports) < reportsEvery {
+		return false, nil
+	}
+	j.reports = time.Now()
+	gone, err := j.n.fsm.GoneReports(j.n.times().Settled)
+	if err != nil || len(gone) == 0 {
+		return false, err
+	}
+	return false, j.n.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
+}
