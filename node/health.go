@@ -170,6 +170,8 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, n.date())...)
 	}
 	reasons = append(reasons, n.backups.reasons(time.Now())...)
+	paused := n.pausedTargets()
+	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
 	if h.upgradeLate() {
 		behind := behindLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
