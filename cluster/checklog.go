@@ -59,6 +59,14 @@ type logCheck struct {
 	check   func([]byte) error
 	problem func(string)
 	sum     LogSummary
+	newest  position // of the newest intact snapshot
+}
+
+// recordSnapshot records an intact snapshot.
+func (c *logCheck) recordSnapshot(at position) {
+	if at.index > c.newest.index {
+		c.newest, c.sum.Snapshot = at, at.index
+	}
 }
 
 var errTooMany = errors.New("too many problems")
@@ -110,7 +118,7 @@ func (c *logCheck) pebble() error {
 			continue
 		}
 		_ = from.Close() // an error does not matter after reading
-		c.sum.Snapshot = max(c.sum.Snapshot, s.Index)
+		c.recordSnapshot(position{s.Index, s.Term})
 	}
 	log, err := openPebbleLog(vfs.Default, c.dir, slog.New(slog.DiscardHandler), nil, true)
 	if err != nil {
@@ -145,7 +153,7 @@ func (c *logCheck) entries(disk raftDisk) (err error) {
 		c.report("its term: %v", err)
 	}
 	bad, term := 0, uint64(0)
-	c.sum.First, c.sum.Last, err = readEntries(disk, c.check, func(e *raft.Log, fault error) error {
+	c.sum.First, c.sum.Last, err = readEntries(disk, c.newest, c.check, func(e *raft.Log, fault error) error {
 		term = max(term, e.Term)
 		if e.Type == raft.LogCommand {
 			c.sum.Commands++
@@ -188,20 +196,21 @@ func (c *logCheck) snapshots() {
 		if strings.HasSuffix(dir, ".tmp") {
 			continue // the snapshot is unfinished
 		}
-		index, err := checkSnapshotDir(dir)
+		at, err := checkSnapshotDir(dir)
 		if err != nil {
 			c.report("snapshot %s: %v", filepath.Base(dir), err)
 			continue
 		}
-		c.sum.Snapshot = max(c.sum.Snapshot, index)
+		c.recordSnapshot(at)
 	}
 }
 
 // checkSnapshotDir compares a snapshot with the checksum in its meta.json, and
-// returns its log index.
-func checkSnapshotDir(dir string) (index uint64, err error) {
+// returns the position of its last entry.
+func checkSnapshotDir(dir string) (position, error) {
 	var m struct {
 		Index uint64
+		Term  uint64
 		Size  int64
 		CRC   []byte
 	}
@@ -210,11 +219,11 @@ func checkSnapshotDir(dir string) (index uint64, err error) {
 		err = json.Unmarshal(b, &m)
 	}
 	if err != nil {
-		return 0, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
+		return position{}, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
 	}
 	f, err := os.Open(filepath.Join(dir, "state.bin"))
 	if err != nil {
-		return 0, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
+		return position{}, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
 	}
 	defer func() { _ = f.Close() }() // an error does not matter after reading
 	h := crc64.New(crc64.MakeTable(crc64.ECMA))
@@ -223,7 +232,7 @@ func checkSnapshotDir(dir string) (index uint64, err error) {
 		err = fmt.Errorf("%d bytes fail their checksum", n)
 	}
 	if err != nil {
-		return 0, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
+		return position{}, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
 	}
-	return m.Index, nil
+	return position{m.Index, m.Term}, nil
 }

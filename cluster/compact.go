@@ -41,6 +41,14 @@ func (l newLog) due(threshold uint64) bool {
 		(l.bytes+snapshotCheap >= l.snapshot || l.bytes >= snapshotLogMax || l.entries >= snapshotDelayMax*threshold)
 }
 
+// trailing returns how many entries of this average size fit into snapshotLogMax.
+func (l newLog) trailing() uint64 {
+	if l.entries == 0 {
+		return trailingLogs
+	}
+	return snapshotLogMax / max(uint64(max(l.bytes, 0))/l.entries, 1)
+}
+
 // newLog measures the part of the log that follows the last snapshot.
 func (r *Raft) newLog() (l newLog) {
 	last, snapshot := r.raft.LastIndex(), uint64(0)
@@ -72,13 +80,19 @@ func (r *Raft) compact() {
 	}
 }
 
-// Snapshot takes a snapshot now. Raft then drops old log entries.
+// Snapshot takes a snapshot now and deletes old log entries. Raft keeps trailingLogs entries whatever their size,
+// which can be gigabytes, so Snapshot keeps fewer if they are large.
 func (r *Raft) Snapshot(ctx context.Context) error {
-	stored := r.log.disk.stored.Load()
+	const op = "cluster.Snapshot"
+	stored, keep := r.log.disk.stored.Load(), r.newLog().trailing()
 	err := r.futures.wait(ctx, func() raft.Future { return r.raft.Snapshot() })
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-		return storage.E("cluster.Snapshot", storage.KindInternal, err)
+		return storage.E(op, storage.KindInternal, err)
 	}
 	r.inSnapshot.Store(stored)
-	return nil
+	snapshot, err := r.log.newestSnapshot()
+	if err == nil && snapshot.index > keep {
+		err = r.log.deleteThrough(snapshot.index - keep)
+	}
+	return storage.Wrap(op, storage.KindInternal, err)
 }

@@ -36,6 +36,32 @@ func TestSnapshotDue(t *testing.T) {
 	}
 }
 
+// TestTrailingEntriesAreLimitedBySize checks that the entries kept before a snapshot do not make a start slow.
+func TestTrailingEntriesAreLimitedBySize(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tt := newTailTest(t)
+		defer tt.end()
+		tt.trailing = trailingLogs
+		node := tt.nodes[0]
+		tt.restart(node)
+		for _, c := range []struct {
+			entryBytes int64
+			min, max   uint64
+		}{{1 << 10, 40, 50}, {snapshotLogMax / 10, 10, 12}} {
+			tt.apply(tt.leader(nil), 40, "command")
+			tt.checkAgreement()
+			node.raft.log.disk.stored.Add(40 * c.entryBytes) // counted, to spare the test from writing a gigabyte
+			if err := node.raft.Snapshot(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if n := node.raft.LogEntries(); n < c.min || n > c.max {
+				t.Errorf("%d entries of %d bytes were kept, want %d to %d", n, c.entryBytes, c.min, c.max)
+			}
+		}
+	})
+}
+
 // TestLargeSnapshotsAreRare checks that a node with much metadata takes a snapshot
 // only after many entries, also after a restart.
 func TestLargeSnapshotsAreRare(t *testing.T) {
@@ -49,8 +75,11 @@ func TestLargeSnapshotsAreRare(t *testing.T) {
 		tt.fill(2 * snapshotCheap)
 		taken := func() uint64 {
 			time.Sleep(10 * time.Minute)
-			snapshot, _ := node.raft.logEnds()
-			return snapshot
+			snapshot, err := node.raft.log.newestSnapshot()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return snapshot.index
 		}
 		first := taken()
 		if first == 0 {

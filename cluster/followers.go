@@ -58,14 +58,13 @@ type followers struct {
 	watch    func() (ticks <-chan struct{}, stop func())
 	lag      func(id storage.NodeID, sent *raft.AppendEntriesRequest) // delays the next append; see [Raft.lag]
 	contacts *contacts
-
-	handling sync.RWMutex // held for reading while a heartbeat of the leader is handled
-	ended    bool         // no more heartbeats are handled; protected by handling
+	inbound  *inbound
 }
 
 func newFollowers(r *Raft, log hclog.Logger) *followers {
 	f := &followers{sends: r.sends, watch: r.Watch, lag: r.lag, contacts: newContacts()}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
 	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, began: f.contacts.record, ended: r.electEarly}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -166,25 +165,13 @@ func (*leaderStream) Close() error { return nil }
 // abort cancels f's context, which ends all requests and retries that are waiting for other nodes.
 func (f *followers) abort() { f.cancel() }
 
-// SetHeartbeatHandler implements raft.Transport. It wraps the handler so that endHeartbeats can wait for it.
-// Raft runs the handler in the connection's goroutine, and Raft's Shutdown does not wait for that goroutine.
+// SetHeartbeatHandler implements raft.Transport.
 func (f *followers) SetHeartbeatHandler(handle func(raft.RPC)) {
-	f.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		f.handling.RLock()
-		defer f.handling.RUnlock()
-		if !f.ended {
-			handle(rpc)
-		}
-	})
+	f.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) { f.inbound.handleHeartbeat(rpc, handle) })
 }
 
-// endHeartbeats refuses further heartbeats, and returns once none is being handled. A heartbeat may
-// write a new term into Raft's database, so the database must be closed only after this call.
-func (f *followers) endHeartbeats() {
-	f.handling.Lock()
-	defer f.handling.Unlock()
-	f.ended = true
-}
+// Consumer implements raft.Transport.
+func (f *followers) Consumer() <-chan raft.RPC { return f.inbound.mainLoop }
 
 // Close implements raft.WithClose.
 func (f *followers) Close() error {
@@ -333,10 +320,14 @@ type contacts struct {
 	lastContact map[storage.NodeID]time.Time
 	awaited     map[storage.NodeID]chan struct{} // closed at the next contact
 	lastIndex   map[storage.NodeID]uint64        // the last log index that a node has acknowledged
+	offered     map[storage.NodeID]uint64        // the end of the log when leadership was last offered to a node
 }
 
 func newContacts() *contacts {
-	return &contacts{lastContact: map[storage.NodeID]time.Time{}, awaited: map[storage.NodeID]chan struct{}{}, lastIndex: map[storage.NodeID]uint64{}}
+	return &contacts{
+		lastContact: map[storage.NodeID]time.Time{}, awaited: map[storage.NodeID]chan struct{}{},
+		lastIndex: map[storage.NodeID]uint64{}, offered: map[storage.NodeID]uint64{},
+	}
 }
 
 // recordIndex records that a node has just acknowledged the log up to index.
@@ -347,16 +338,25 @@ func (c *contacts) recordIndex(id storage.NodeID, index uint64) {
 }
 
 // latest returns the node with the highest acknowledged log index, among the given nodes that were
-// in contact at time t or later. It returns "" if there is no such node.
+// in contact at time t or later and have caught up since the last offer of leadership. It returns ""
+// if there is no such node.
 func (c *contacts) latest(nodes []storage.NodeID, t time.Time) (best storage.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range nodes {
-		if newest, ok := c.lastContact[id]; ok && !newest.Before(t) && (best == "" || c.lastIndex[id] > c.lastIndex[best]) {
+		newest, ok := c.lastContact[id]
+		if ok && !newest.Before(t) && c.lastIndex[id] >= c.offered[id] && (best == "" || c.lastIndex[id] > c.lastIndex[best]) {
 			best = id
 		}
 	}
 	return best
+}
+
+// recordOffer records that leadership was offered to a node when the log ended at index.
+func (c *contacts) recordOffer(id storage.NodeID, index uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.offered[id] = index
 }
 
 // record records contact with a node, and wakes the goroutines that wait for it.

@@ -271,7 +271,7 @@ func TestAppendsInParts(t *testing.T) {
 				go func() {
 					for request := 0; ; request++ {
 						select {
-						case rpc := <-node.Consumer():
+						case rpc := <-node.NetworkTransport.Consumer():
 							req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 							if !ok || req.PrevLogEntry != next-1 || len(req.Entries) != 1 || req.Entries[0].Index != next {
 								t.Errorf("request %d follows %d with %d entries", request, req.PrevLogEntry, len(req.Entries))

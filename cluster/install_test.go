@@ -8,8 +8,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,17 +122,23 @@ type tailTest struct {
 	net   *pipes
 	nodes []*tailNode
 
-	threshold uint64 // entries between snapshots; 0: the tests take all snapshots themselves
+	kind      LogKind // "": the default kind
+	threshold uint64  // entries between snapshots; 0: the tests take all snapshots themselves
+	trailing  uint64  // entries kept before a snapshot; 0: tailTrailing
 }
 
 type tailNode struct {
 	id    storage.NodeID
 	fs    vfs.FS
+	dir   string
 	fsm   *listFSM
 	mux   *Mux
 	raft  *Raft
 	stuck chan error
 
+	multiplier int // of Raft's timeouts
+
+	logFull atomic.Bool   // its log can't delete entries, like bbolt on a full disk
 	logMax  atomic.Uint64 // its log refuses entries after this index; 0: none
 	logHeld atomic.Bool   // its log does not finish a write
 }
@@ -151,14 +160,39 @@ func (l faultyLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
-// IsMonotonic implements raft.MonotonicLogStore, as the log behind it does.
-func (faultyLog) IsMonotonic() bool { return true }
+// DeleteRange implements raft.LogStore.
+func (l faultyLog) DeleteRange(first, last uint64) error {
+	if l.node.logFull.Load() {
+		return syscall.ENOSPC
+	}
+	return l.LogStore.DeleteRange(first, last)
+}
 
 const tailTrailing = 8
 
 func newTailTest(t *testing.T) *tailTest {
 	t.Helper()
-	tt := &tailTest{t: t, trust: mustTrust(t, secretLine(1)), net: &pipes{
+	return newTailTestOn(t, LogBolt)
+}
+
+// onBothLogs runs a test in virtual time, once with each kind of log.
+func onBothLogs(t *testing.T, test func(t *testing.T, tt *tailTest)) {
+	t.Helper()
+	for _, kind := range []LogKind{LogBolt, LogPebble} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				tt := newTailTestOn(t, kind)
+				defer tt.end()
+				test(t, tt)
+			})
+		})
+	}
+}
+
+func newTailTestOn(t *testing.T, kind LogKind) *tailTest {
+	t.Helper()
+	tt := &tailTest{t: t, kind: kind, trust: mustTrust(t, secretLine(1)), net: &pipes{
 		listeners: map[string]*bubbleListener{}, conns: map[net.Conn][2]string{}, cut: map[string]bool{},
 	}}
 	var ids []storage.NodeID
@@ -168,7 +202,7 @@ func newTailTest(t *testing.T) *tailTest {
 		tt.start(node)
 	}
 	for _, node := range tt.nodes {
-		if err := node.raft.Bootstrap(ids); err != nil {
+		if err := node.raft.Bootstrap(ids); err != nil && storage.KindOf(err) != storage.KindConflict {
 			t.Fatal(err)
 		}
 	}
@@ -177,7 +211,7 @@ func newTailTest(t *testing.T) *tailTest {
 
 // blank returns a new node that was not started yet.
 func (tt *tailTest) blank() *tailNode {
-	node := &tailNode{id: nodeID(len(tt.nodes)), fs: vfs.NewMem(), fsm: newListFSM(), stuck: make(chan error, 1)}
+	node := &tailNode{id: nodeID(len(tt.nodes)), fs: vfs.NewMem(), dir: tt.t.TempDir(), fsm: newListFSM(), stuck: make(chan error, 1)}
 	tt.nodes = append(tt.nodes, node)
 	return node
 }
@@ -200,16 +234,16 @@ func (tt *tailTest) start(node *tailNode) {
 	logger := slog.New(slog.DiscardHandler)
 	node.mux = NewMux(tt.net.listen(string(node.id)), identity, logger)
 	_, index, _ := node.fsm.state()
-	log, err := OpenLog(LogOptions{FS: node.fs, Dir: "raft", Kind: LogPebble, Logger: logger})
+	log, err := OpenLog(LogOptions{FS: node.fs, Dir: node.dir, Kind: tt.kind, Logger: logger})
 	if err != nil {
 		tt.t.Fatal(err)
 	}
 	log.entries = faultyLog{log.entries, node}
 	node.raft, err = OpenRaft(Options{
 		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity,
-		Listener: node.mux.Raft(), Dial: from{tt.net, string(node.id)}, Logger: logger,
+		Listener: node.mux.Raft(), Dial: from{tt.net, string(node.id)}, Logger: logger, Multiplier: node.multiplier,
 		Resolve: func(id storage.NodeID) (string, bool) { return string(id), true },
-		Tuning:  Tuning{TrailingLogs: tailTrailing, SnapshotThreshold: cmp.Or(tt.threshold, 1<<20)},
+		Tuning:  Tuning{TrailingLogs: cmp.Or(tt.trailing, tailTrailing), SnapshotThreshold: cmp.Or(tt.threshold, 1<<20)},
 		OnStuck: func(err error) {
 			select {
 			case node.stuck <- err:
@@ -233,6 +267,12 @@ func (tt *tailTest) stop(node *tailNode) {
 	if err := node.mux.Close(); err != nil {
 		tt.t.Error(err)
 	}
+}
+
+func (tt *tailTest) restart(node *tailNode) {
+	tt.t.Helper()
+	tt.stop(node)
+	tt.start(node)
 }
 
 // end stops all nodes, then waits for the timeouts of everything that can't be
@@ -316,6 +356,21 @@ func (tt *tailTest) caughtUp(node, leader *tailNode, within time.Duration) bool 
 	return false
 }
 
+// checkAgreement commits one more command, and checks that all nodes have then applied the same commands.
+func (tt *tailTest) checkAgreement() {
+	tt.t.Helper()
+	leader := tt.leader(nil)
+	tt.apply(leader, 1, "last")
+	want, _, _ := leader.fsm.state()
+	for _, node := range tt.nodes {
+		if !tt.caughtUp(node, leader, time.Minute) {
+			tt.t.Errorf("%s did not catch up", node.id)
+		} else if got, _, _ := node.fsm.state(); !slices.Equal(got, want) {
+			tt.t.Errorf("the nodes have applied different commands: %.30q on %s, %.30q on the leader", got, node.id, want)
+		}
+	}
+}
+
 // TestLogOfRestartingNodes checks that nodes compact their logs although none of them runs until
 // Raft looks at the length of its log.
 func TestLogOfRestartingNodes(t *testing.T) {
@@ -345,48 +400,31 @@ func TestLogOfRestartingNodes(t *testing.T) {
 	})
 }
 
-// TestShortDeadTail checks that a node recovers by itself if its uncommitted
-// tail is no longer than what is kept behind a snapshot.
-func TestShortDeadTail(t *testing.T) {
+// TestDeadTail checks that a former leader catches up through a snapshot whether its uncommitted entries end before,
+// at or after the snapshot's index. None of them may be applied or stay in its log, and it must restart afterwards.
+func TestDeadTail(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		tt := newTailTest(t)
-		old, leader := tt.deadTail(tailTrailing - 2)
-		if !tt.caughtUp(old, leader, time.Minute) {
-			t.Error("the former leader did not catch up")
-		}
-		select {
-		case err := <-old.stuck:
-			t.Errorf("the former leader was called stuck: %v", err)
-		default:
-		}
-		tt.end()
-	})
-}
-
-// TestLongDeadTail checks that a node with a longer tail is reported as stuck,
-// and that a restart helps.
-func TestLongDeadTail(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		tt := newTailTest(t)
-		old, leader := tt.deadTail(100)
-		select {
-		case err := <-old.stuck:
-			t.Log(err)
-		case <-time.After(10 * time.Minute):
-			t.Errorf("nobody was told; caught up: %v", tt.caughtUp(old, leader, time.Second))
-		}
-		tt.stop(old)
-		tt.start(old)
-		// The Pebble log dropped all its entries when the snapshot was
-		// installed (IsMonotonic). Only the running Raft still had the tail in
-		// memory.
-		if !tt.caughtUp(old, leader, time.Minute) {
-			t.Error("a restart did not help")
-		}
-		tt.end()
-	})
+	for _, dead := range []int{tailTrailing - 2, 30, 31, 32, 100} {
+		t.Run(strconv.Itoa(dead), func(t *testing.T) {
+			t.Parallel()
+			onBothLogs(t, func(t *testing.T, tt *tailTest) {
+				t.Helper()
+				old, leader := tt.deadTail(dead)
+				tt.apply(leader, 1, "later")
+				if !tt.caughtUp(old, leader, time.Minute) {
+					t.Fatal("the former leader did not catch up")
+				}
+				for i := uint64(1); i <= old.raft.raft.LastIndex(); i++ {
+					var e raft.Log
+					if old.raft.log.disk.GetLog(i, &e) == nil && bytes.HasPrefix(e.Data, []byte("dead")) {
+						t.Errorf("entry %d was never committed and is still in the log", i)
+					}
+				}
+				tt.restart(old)
+				tt.checkAgreement()
+			})
+		})
+	}
 }
 
 // TestInFlightMax checks that a leader without followers takes inFlightMax entries and refuses

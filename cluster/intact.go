@@ -73,13 +73,13 @@ var voteKeys = []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"}
 // verifyStores reads this node's term and vote, and its Raft log from start to end. It returns an
 // error if an entry is missing, unreadable or out of order. It also returns an error if the callback
 // `intact` rejects the data of a command. If `intact` is nil, commands are not checked. It returns
-// the total size in bytes of the entries that follow the log index in the argument `snapshot`.
-func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot uint64, intact func([]byte) error) (stored int64, err error) {
+// the total size in bytes of the entries that follow the snapshot.
+func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot position, intact func([]byte) error) (stored int64, err error) {
 	if err := errors.Join(voteFaults(stable)...); err != nil {
 		return 0, err
 	}
-	_, _, err = readEntries(logs, intact, func(e *raft.Log, fault error) error {
-		if e.Index > snapshot {
+	_, _, err = readEntries(logs, snapshot, intact, func(e *raft.Log, fault error) error {
+		if e.Index > snapshot.index {
 			stored += int64(len(e.Data))
 		}
 		return fault
@@ -97,15 +97,13 @@ func voteFaults(stable raft.StableStore) (faults []error) {
 	return faults
 }
 
-// readEntries reads a Raft log from start to end, and returns the first and the last index. It passes every entry to
-// the callback `each`, along with the entry's fault, if any. An entry is faulty if it is unreadable or out of order, or
-// if the callback `intact` rejects its command. Reading stops when `each` returns an error.
-func readEntries(logs raft.LogStore, intact func([]byte) error, each func(e *raft.Log, fault error) error) (first, last uint64, err error) {
-	if first, err = logs.FirstIndex(); err != nil {
-		return 0, 0, fmt.Errorf("first index: %w", err)
-	}
-	if last, err = logs.LastIndex(); err != nil {
-		return 0, 0, fmt.Errorf("last index: %w", err)
+// readEntries reads a Raft log from start to end, and returns the first and the last index. It skips entries that the
+// snapshot has made obsolete, and passes every other one to the callback `each`, along with the entry's fault, if any.
+// An entry is faulty if it is unreadable or out of order, or if the callback `intact` rejects its command. Reading stops
+// when `each` returns an error.
+func readEntries(logs raft.LogStore, snapshot position, intact func([]byte) error, each func(e *raft.Log, fault error) error) (first, last uint64, err error) {
+	if first, last, err = logRange(logs, snapshot); err != nil {
+		return 0, 0, err
 	}
 	term := uint64(0)
 	for i := first; i > 0 && i <= last; i++ {

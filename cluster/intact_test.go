@@ -65,13 +65,13 @@ func TestLogIsVerified(t *testing.T) {
 		"empty":          {nil, true},
 		"rotten":         {[]*raft.Log{entry(5, 1, "a"), entry(6, 1, "rotten")}, false},
 		"one is missing": {[]*raft.Log{entry(5, 1, "a"), entry(7, 1, "c")}, false},
-		"terms go back":  {[]*raft.Log{entry(5, 2, "a"), entry(6, 1, "b")}, false},
+		"terms go back":  {[]*raft.Log{entry(6, 2, "a"), entry(7, 1, "b")}, false},
 	} {
 		store := raft.NewInmemStore()
 		if err := store.StoreLogs(c.logs); err != nil {
 			t.Fatal(err)
 		}
-		stored, err := verifyStores(store, checkedStable{store}, 5, intact)
+		stored, err := verifyStores(store, checkedStable{store}, position{5, 1}, intact)
 		if (err == nil) != c.ok {
 			t.Errorf("%s: %v", name, err)
 		}

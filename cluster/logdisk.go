@@ -35,12 +35,6 @@ func (m *measuredDisk) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// IsMonotonic implements raft.MonotonicLogStore.
-func (m *measuredDisk) IsMonotonic() bool {
-	log, ok := m.raftDisk.(raft.MonotonicLogStore)
-	return ok && log.IsMonotonic()
-}
-
 // logFailingMax is how long writes to the Raft log may fail before requests stop waiting for them.
 // This gives a node with a full disk time to delete its ballast file (reserved space).
 const logFailingMax = 2 * time.Second

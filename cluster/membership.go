@@ -107,12 +107,15 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	})
 	to := r.transport.contacts.latest(voters, time.Now().Add(-r.stretch(heartbeatTimeout)))
 	if to == "" {
-		return notLeader(op, errors.New("no other voter answers"))
+		return notLeader(op, errors.New("no other voter responds and accepts log entries"))
 	}
 	// Raft's transfer waits for the goroutine that sends entries to the new leader, so that goroutine must not
 	// be stuck in retries. While r.transfers is above 0, a failed append returns at once and is not retried.
 	r.transfers.Add(1)
 	defer r.transfers.Add(-1)
+	// A transfer that times out leaves a request in the queue of that goroutine. A second transfer would block on the
+	// full queue, and Raft would reject all entries until the voter recovers (hashicorp/raft issue 696).
+	defer func() { r.transport.contacts.recordOffer(to, r.raft.LastIndex()) }()
 	r.watchers.Tick()
 	r.hurryVoters()
 	return r.change(ctx, op, func() raft.Future {

@@ -94,23 +94,19 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	return end, nil
 }
 
-// end returns the end of the log, and the index of the first entry. That index is 0 if the log has
-// no entries.
+// end returns the end of the log, and the index of the first entry that is not obsolete. That index is
+// 0 if the log has no such entries.
 func (l *OfflineLog) end() (end LogEnd, first uint64, err error) {
-	first, err = l.log.disk.FirstIndex()
-	if err != nil {
-		return end, 0, fmt.Errorf("first index: %w", err)
-	}
-	last, err := l.log.disk.LastIndex()
-	if err != nil {
-		return end, 0, fmt.Errorf("last index: %w", err)
-	}
 	snaps, err := l.log.snapshots.List()
 	if err != nil {
 		return end, 0, fmt.Errorf("list snapshots: %w", err)
 	}
 	if len(snaps) > 0 {
 		end = LogEnd{Index: snaps[0].Index, Term: snaps[0].Term, Members: servers(snaps[0].Configuration)}
+	}
+	first, last, err := logRange(l.log.disk, position{end.Index, end.Term})
+	if err != nil {
+		return end, 0, err
 	}
 	switch {
 	case last == 0 && len(snaps) == 0:

@@ -52,9 +52,8 @@ type pebbleLog struct {
 }
 
 var (
-	_ raft.LogStore          = (*pebbleLog)(nil)
-	_ raft.StableStore       = (*pebbleLog)(nil)
-	_ raft.MonotonicLogStore = (*pebbleLog)(nil)
+	_ raft.LogStore    = (*pebbleLog)(nil)
+	_ raft.StableStore = (*pebbleLog)(nil)
 )
 
 // openPebbleLog opens the log in dir. It creates a missing one unless readOnly is set. When a write
@@ -103,10 +102,6 @@ func (p *pebbleLog) checkVersion() error {
 	}
 	return nil
 }
-
-// IsMonotonic tells Raft to drop all older entries once it has installed a
-// snapshot, instead of leaving a gap.
-func (*pebbleLog) IsMonotonic() bool { return true }
 
 func (p *pebbleLog) lock() (unlock func()) {
 	p.writeLock <- struct{}{}

@@ -30,9 +30,8 @@ const (
 	commitTimeout = 250 * time.Millisecond
 	poolMax       = 3 // idle connections to each member
 
-	// trailingLogs is how many entries from before a snapshot Raft keeps in the log. It is far
-	// above inFlightMax, because a follower with more than trailingLogs uncommitted entries may
-	// never catch up (invariant I19).
+	// trailingLogs is how many entries from before a snapshot Raft keeps in the log, so that a
+	// follower that was away briefly needs no snapshot.
 	trailingLogs     = 10240
 	appendEntriesMax = 128 // entries that Raft reads from its log for one append
 	logCacheEntries  = 128
@@ -63,7 +62,7 @@ type Options struct {
 	// are dropped. It may be nil.
 	IsRemoved func(storage.NodeID) bool
 	OnRemoved func()      // called when the cluster has removed this node
-	OnStuck   func(error) // called when this node can never catch up with the leader
+	OnStuck   func(error) // called when Raft can make no progress until the node restarts; may be nil
 }
 
 // Tuning lets tests take snapshots early. Zero values mean the defaults.
@@ -93,7 +92,8 @@ type Raft struct {
 	announcements announcements
 	lags          *lags
 	electing      atomic.Bool
-	transfers     atomic.Int32              // calls of TransferLeadership in progress
+	transfers     atomic.Int32 // calls of TransferLeadership in progress
+	transferWatch transferWatch
 	verified      atomic.Pointer[time.Time] // when the last successful check by verifyLeadership began
 	observer      *raft.Observer
 	watchers      watch.List
@@ -110,21 +110,25 @@ type Raft struct {
 // error is KindCorrupt if a snapshot is damaged.
 func OpenRaft(o Options) (*Raft, error) {
 	const op = "cluster.OpenRaft"
-	r := &Raft{opts: o, log: o.Log, lags: newLags(), opened: make(chan struct{})}
+	if o.OnStuck == nil {
+		o.OnStuck = func(error) {}
+	}
+	r := &Raft{opts: o, log: o.Log, lags: newLags(), opened: make(chan struct{}), transferWatch: transferWatch{stuck: o.OnStuck}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.log.Close()))
 	}
 	hlog := newHCLog(o.Logger, "raft")
 	r.transport = newFollowers(r, hlog)
-	fsm := &installWatch{BatchingFSM: o.FSM, newest: r.logEnds, stuck: o.OnStuck}
-	rf, err := raft.NewRaft(r.config(hlog), fsm, r.log.entries, r.log.stable, r.log.snapshots, r.transport)
+	entries := &truncationWatch{LogStore: r.log.entries, stuck: o.OnStuck}
+	rf, err := raft.NewRaft(r.config(hlog), installer{o.FSM, r.log}, entries, r.log.stable, r.log.snapshots, r.transport)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, r.transport.Close(), r.log.Close()))
 	}
 	r.raft = rf
 	close(r.opened)
 	r.observe()
+	r.wg.Go(func() { r.transport.inbound.forward(r.transport.NetworkTransport.Consumer()) })
 	r.wg.Go(r.verifyLeadership)
 	r.wg.Go(r.watchLeader)
 	r.wg.Go(r.electAtStart)
@@ -152,15 +156,6 @@ func (r *Raft) config(hlog hclog.Logger) *raft.Config {
 	return c
 }
 
-// logEnds returns the indexes of the newest snapshot and of the last log entry.
-func (r *Raft) logEnds() (snapshot, log uint64) {
-	<-r.opened
-	if list, err := r.log.snapshots.List(); err == nil && len(list) > 0 {
-		snapshot = list[0].Index
-	}
-	return snapshot, r.raft.LastIndex()
-}
-
 func (r *Raft) stretch(d time.Duration) time.Duration { return r.opts.stretch(d) }
 
 func (o Options) stretch(d time.Duration) time.Duration {
@@ -185,6 +180,7 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 		f = r.raft.Apply(data, applyTimeout(ctx))
 		return inFlightEntry{f, &r.inFlight}
 	})
+	r.transferWatch.observe(r.Term(), err)
 	if err != nil {
 		return 0, outcome("cluster.Apply", err)
 	}
@@ -295,7 +291,7 @@ func (r *Raft) Close() error {
 		err = errors.Join(err, r.transport.Close())
 		r.transport.CloseStreams()
 		r.wg.Wait()
-		r.transport.endHeartbeats()
+		r.transport.inbound.close()
 		r.logInUse.Lock()
 		r.logClosed = true
 		r.logInUse.Unlock()

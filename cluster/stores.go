@@ -111,13 +111,16 @@ func OpenLog(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	var snapshot uint64
-	if list, err := l.snapshots.List(); err == nil && len(list) > 0 { // OpenRaft reports the error
-		snapshot = list[0].Index
+	snapshot, err := l.newestSnapshot()
+	if err != nil {
+		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
 	}
 	stored, err := verifyStores(l.disk, l.stable, snapshot, o.CheckCommand)
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
+	}
+	if err := l.deleteObsolete(); err != nil {
+		return nil, storage.E(op, storage.KindInternal, errors.Join(err, l.Close()))
 	}
 	l.disk.stored.Store(stored)
 	return l, nil

@@ -1,53 +1,70 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
-	"io"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// stuckInstalls is how many times a node must install the same snapshot, without applying an entry
-// in between, to count as stuck.
-const stuckInstalls = 5
+// hashicorp/raft has two states in memory that it never leaves by itself. This file detects them and calls
+// Options.OnStuck, because a restart resolves both.
 
-// installWatch detects that this node, as a follower, installs snapshots in an endless loop. That
-// happens if the node's Raft log ends in more uncommitted entries than Raft drops when it installs
-// a snapshot. So the leader's next entries never match, and the leader sends its snapshot again.
-// [inFlightMax] and trailingLogs together prevent this (invariant I19). If it happens nevertheless,
-// installWatch reports it.
-//
-// Raft calls all methods from one goroutine.
-type installWatch struct {
-	raft.BatchingFSM
-	newest func() (snapshot, log uint64) // indexes of the newest snapshot and of the log's end
-	stuck  func(error)
-
-	index    uint64
-	installs int // installs of the snapshot at index since an entry was last applied
+// truncationWatch detects a follower that has deleted the conflicting end of its log and then failed to store the
+// leader's entries in its place, for example on a full disk. Raft still counts the deleted entries, and rejects every
+// later append because it can't read them.
+type truncationWatch struct {
+	raft.LogStore
+	stuck     func(error)
+	truncated atomic.Uint64 // first index of the last deletion; 0 once entries were stored after it
 }
 
-// ApplyBatch implements raft.BatchingFSM.
-func (w *installWatch) ApplyBatch(logs []*raft.Log) []any {
-	w.installs = 0
-	return w.BatchingFSM.ApplyBatch(logs)
-}
-
-// Restore implements raft.FSM.
-func (w *installWatch) Restore(from io.ReadCloser) error {
-	if err := w.BatchingFSM.Restore(from); err != nil {
-		return err //nolint:wrapcheck // Raft logs the error
+// DeleteRange implements raft.LogStore.
+func (w *truncationWatch) DeleteRange(first, last uint64) error {
+	if err := w.LogStore.DeleteRange(first, last); err != nil {
+		return err //nolint:wrapcheck // raft compares errors
 	}
-	index, end := w.newest()
-	if index != w.index {
-		w.index, w.installs = index, 0
-	}
-	if end <= index {
-		w.installs = 0 // no uncommitted entries: only the reply to the leader was lost
-		return nil
-	}
-	if w.installs++; w.installs == stuckInstalls && w.stuck != nil {
-		w.stuck(fmt.Errorf("the snapshot at index %d was installed %d times, and the log's dead tail to index %d stays", index, stuckInstalls, end))
-	}
+	w.truncated.Store(first)
 	return nil
+}
+
+// StoreLogs implements raft.LogStore.
+func (w *truncationWatch) StoreLogs(logs []*raft.Log) error {
+	err := w.LogStore.StoreLogs(logs)
+	if first := w.truncated.Swap(0); err != nil && first == logs[0].Index {
+		w.stuck(fmt.Errorf("replacing the uncommitted log entries from index %d failed: %w", first, err))
+	}
+	return err //nolint:wrapcheck // raft compares errors
+}
+
+// transferMax is how long a leader may reject entries because of a leadership transfer. A transfer normally takes two
+// election timeouts at most.
+const transferMax = time.Minute
+
+// transferWatch detects a leadership transfer that never finishes (hashicorp/raft issue 696). The leader keeps its
+// role and rejects every entry. [Raft.TransferLeadership] makes this unlikely, but can't rule it out.
+type transferWatch struct {
+	stuck func(error)
+
+	mu    sync.Mutex // protects the fields below
+	term  uint64     // of the entries that were rejected; 0 if the last entry was not
+	since time.Time
+}
+
+// observe records the result of proposing an entry in the given term.
+func (w *transferWatch) observe(term uint64, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case !errors.Is(err, raft.ErrLeadershipTransferInProgress):
+		w.term = 0
+	case w.term != term:
+		w.term, w.since = term, time.Now()
+	case time.Since(w.since) > transferMax:
+		w.term = 0
+		w.stuck(fmt.Errorf("a leadership transfer has blocked all writes for more than %v", transferMax))
+	}
 }

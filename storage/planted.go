@@ -25,4 +25,6 @@ const (
 	BugMatchEarly      Bug = "match-early"          // only the node that gets a conditional write checks the condition
 	BugPartAsWhole     Bug = "part-as-whole"        // a partly sent Raft append counts as complete
 	BugRulesUnlock     Bug = "rules-unlock"         // a bucket's lifecycle rules delete locked versions
+	BugLogGap          Bug = "log-gap"              // entries from before an installed snapshot stay, and the gap counts as damage
+	BugSplitCommit     Bug = "split-commit"         // the first part of an append commits entries that a later part replaces
 )

@@ -1,0 +1,91 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"ringbin/storage"
+)
+
+// inbound passes the requests of other nodes to Raft. It corrects the places where hashicorp/raft, as the receiver of
+// an append, differs from the Raft paper. Because the receiver corrects them, they hold for leaders of any version.
+type inbound struct {
+	r        *Raft
+	ctx      context.Context //nolint:containedctx // cancelled once Raft's main loop takes no more requests
+	mainLoop chan raft.RPC
+
+	handling sync.RWMutex // held for reading while a heartbeat is handled outside the main loop
+	closed   bool         // protected by handling
+}
+
+// forward passes requests to Raft's main loop until the transport closes.
+func (in *inbound) forward(requests <-chan raft.RPC) {
+	for {
+		select {
+		case rpc := <-requests:
+			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+				limitCommit(a)
+				in.skipCompacted(a)
+			}
+			in.enqueue(rpc)
+		case <-in.ctx.Done():
+			return
+		}
+	}
+}
+
+func (in *inbound) enqueue(rpc raft.RPC) {
+	select {
+	case in.mainLoop <- rpc:
+	case <-in.ctx.Done():
+	}
+}
+
+// limitCommit lowers the commit index of an append to its last entry, as figure 2 of the Raft paper requires. Raft
+// would commit up to the end of the follower's log, where an entry may remain that a later append replaces.
+func limitCommit(a *raft.AppendEntriesRequest) {
+	if !storage.BugEnabled(storage.BugSplitCommit) {
+		a.LeaderCommitIndex = min(a.LeaderCommitIndex, a.PrevLogEntry+uint64(len(a.Entries)))
+	}
+}
+
+// skipCompacted makes an append acceptable whose previous entry this node has only in a snapshot. Raft would reject
+// it, and the leader would send the same snapshot again and again. Applied entries are committed, so they match those
+// of every leader whose term Raft accepts, and need no comparison.
+func (in *inbound) skipCompacted(a *raft.AppendEntriesRequest) {
+	applied := in.r.raft.AppliedIndex()
+	if a.PrevLogEntry == 0 || a.PrevLogEntry > applied {
+		return
+	}
+	if err := in.r.log.entries.GetLog(a.PrevLogEntry, new(raft.Log)); errors.Is(err, raft.ErrLogNotFound) {
+		a.Entries = a.Entries[min(applied-a.PrevLogEntry, uint64(len(a.Entries))):]
+		a.PrevLogEntry, a.PrevLogTerm = 0, 0
+	}
+}
+
+// handleHeartbeat calls Raft's handler in the connection's goroutine, so that a follower responds even while its main
+// loop waits for the disk. A heartbeat that changes the term or the role goes to the main loop instead. Otherwise a
+// deposed leader could append an entry under its successor's term, and apply it (hashicorp/raft issue 695).
+func (in *inbound) handleHeartbeat(rpc raft.RPC, handle func(raft.RPC)) {
+	<-in.r.opened
+	if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && (a.Term > in.r.Term() || in.r.raft.State() != raft.Follower) {
+		in.enqueue(rpc)
+		return
+	}
+	in.handling.RLock()
+	defer in.handling.RUnlock()
+	if !in.closed {
+		handle(rpc)
+	}
+}
+
+// close ignores further heartbeats, and returns once none is being handled. Raft's Shutdown does not wait for the
+// handler, which may use the log, so the log must be closed only after this call.
+func (in *inbound) close() {
+	in.handling.Lock()
+	defer in.handling.Unlock()
+	in.closed = true
+}
