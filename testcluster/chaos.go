@@ -270,6 +270,7 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 		c.refill(o, rep)
 	}
 	rep.Audit = w.Audit()
+	c.restartAndFsck(true)
 	if c.tb.Failed() {
 		c.tb.Logf("the history is kept in %s", w.History.Save(c.tb))
 	}

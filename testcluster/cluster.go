@@ -68,6 +68,7 @@ type Cluster struct {
 	nodes []*member
 
 	copying atomic.Int64 // nanoseconds spent on copying disks for simulated power losses
+	faulted atomic.Bool  // there may have been a fault since the last restart of all nodes
 }
 
 // member is one node: its configuration, and the running node, which is nil while it is down.
@@ -93,6 +94,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	} else {
 		leaks.Watch(tb) // synctest reports leaked goroutines itself
 	}
+	c.faulted.Store(opts.Disks || c.Sim() != nil) // simulated disks exist for their faults
 	if c.log == nil {
 		c.log = logFile(tb)
 	}
@@ -269,6 +271,7 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	if n == nil {
 		return
 	}
+	c.faulted.Store(true)
 	if disk := c.nodes[i].disk; disk != nil && disk.Stalled() {
 		c.environment.down(i, powerLost)
 		disk.Release()

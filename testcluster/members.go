@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/testcluster/wait"
 )
@@ -130,7 +131,9 @@ func (c *Cluster) LoseDisk(i int) {
 	}
 	if sim := c.Sim(); sim != nil {
 		sim.machine(i).mem = vfs.NewCrashableMem()
-		return
+		if c.nodes[i].cfg.RaftLog != cluster.LogBolt {
+			return
+		}
 	}
 	if err := os.RemoveAll(c.nodes[i].cfg.DataDir); err != nil {
 		c.tb.Fatal(err)

@@ -5,6 +5,7 @@ import "ringbin/testcluster/links"
 // Partition drops all traffic from one node to another. The opposite direction still works. A test
 // that cuts both directions calls Partition twice.
 func (c *Cluster) Partition(from, to int) {
+	c.faulted.Store(true)
 	c.environment.set(from, to, links.Cuts{Streams: true, Gossip: true})
 }
 
@@ -53,6 +54,7 @@ func (c *Cluster) CutStreams(i int) { c.cutOf(i, links.Cuts{Streams: true}) }
 func (c *Cluster) CutGossip(i int) { c.cutOf(i, links.Cuts{Gossip: true}) }
 
 func (c *Cluster) cutOf(i int, cut links.Cuts) {
+	c.faulted.Store(true)
 	for j := range c.nodes {
 		if j != i {
 			c.environment.set(i, j, cut)

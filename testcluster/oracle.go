@@ -7,7 +7,8 @@ import "context"
 func (c *Cluster) ForgetAccount(key string) { c.clients.Journal.ForgetAccount(key) }
 
 // Check runs the checks that also run at the end of the test. It heals the network, restarts the
-// nodes that are down, and checks the cluster's invariants.
+// nodes that are down, and checks the cluster's invariants. If the test has stopped a node, cut a
+// link or used simulated disks, Check first stops all nodes, runs fsck on each, and starts them again.
 func (c *Cluster) Check() {
 	c.tb.Helper()
 	c.Heal()
@@ -16,6 +17,10 @@ func (c *Cluster) Check() {
 	}
 	c.WaitReady()
 	c.WaitConverged()
+	if c.faulted.Load() {
+		c.restartAndFsck(false) // tests damage blobs on purpose; checkContent reads those that must have survived
+		c.WaitConverged()
+	}
 	c.checkContent()
 	c.checkLedger()
 }

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +25,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/datadir"
 	"ringbin/testcluster/links"
 	"ringbin/testcluster/simnet"
 )
@@ -97,6 +100,7 @@ type Sim struct {
 	rng      *rand.Rand
 	machines map[int]*machine
 	raft     cluster.Tuning
+	log      cluster.LogKind
 }
 
 // machine is the simulated computer of one node.
@@ -130,7 +134,7 @@ func newSim(tb testing.TB, seed uint64) *Sim {
 	n := simnet.New(rand.New(rand.NewPCG(seed, 1)))
 	return &Sim{
 		tb: tb, seed: seed, started: time.Now(), net: n, clients: n.Start(simnet.ClientMachine), history: newSimHistory(),
-		rng: rand.New(rand.NewPCG(seed, 2)), machines: map[int]*machine{},
+		rng: rand.New(rand.NewPCG(seed, 2)), machines: map[int]*machine{}, log: cluster.LogPebble,
 	}
 }
 
@@ -147,6 +151,15 @@ func (s *Sim) Tune(t cluster.Tuning) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.raft = t
+}
+
+// UseLog sets the kind of Raft log for clusters that start after the call. The default is [cluster.LogPebble], which
+// is on the simulated disk. [cluster.LogBolt], production's default, works only on real files, so slow disks and power
+// losses do not affect it.
+func (s *Sim) UseLog(kind cluster.LogKind) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.log = kind
 }
 
 // Note records a fault that the test injected by itself, so that it appears in the simulation's event log and report.
@@ -214,7 +227,12 @@ func (s *Sim) configure(i int, c *node.Config) {
 	at := func(port string) string { return net.JoinHostPort(simnet.IP(i), port) }
 	c.DataDir = "/data"
 	c.HTTP, c.RPC, c.Gossip, c.Admin = at("8080"), at("8081"), at("8082"), at("8083")
-	c.RaftLog = cluster.LogPebble
+	s.mu.Lock()
+	c.RaftLog = s.log
+	s.mu.Unlock()
+	if c.RaftLog == cluster.LogBolt {
+		c.DataDir = s.tb.TempDir()
+	}
 	c.FreeFloorBytes, c.NoLibraryMetrics = simFloorBytes, true
 	m := s.machine(i)
 	c.Clock = func() time.Time { return time.Now().Add(time.Duration(m.clock.Load())) }
@@ -240,10 +258,20 @@ func (s *Sim) beforeOpen(i int, c *node.Config) {
 	m := s.machine(i)
 	m.host = s.net.Start(i)
 	m.updateFree()
+	if log := filepath.Join(c.DataDir, datadir.Raft); c.RaftLog == cluster.LogBolt && exists(log) {
+		if err := m.mem.MkdirAll(log, 0o700); err != nil { // the node looks for its log on the simulated disk
+			s.tb.Error(err)
+		}
+	}
 	c.Network, c.FS = m.host, m.disk()
 	s.mu.Lock()
 	c.Raft = s.raft
 	s.mu.Unlock()
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // down crashes node i. It copies the node's disk at this moment, and the node restarts from that

@@ -163,6 +163,7 @@ func simRun(t *testing.T, seed uint64, more func(done int) bool) int64 {
 	}
 	rng := rand.New(rand.NewPCG(seed, 10))
 	testcluster.SimOf(t).Tune(simTuning)
+	testcluster.SimOf(t).UseLog(logKinds[seed%2])
 	c := testcluster.Start(t, n, testcluster.Options{})
 	_, key := c.Account(10_000_000)
 	l := startSimLoad(t, c, key, seed)
@@ -434,11 +435,19 @@ func (l *simLoad) stop(t *testing.T) {
 }
 
 // TestSimSnapshots isolates a leader that has uncommitted entries. The other nodes go on until they
-// have replaced the entries that they share with it by a snapshot. The old leader's uncommitted
-// entries are fewer than Raft keeps behind a snapshot (invariant I19), so it catches up.
+// have replaced the entries that they share with it by a snapshot. The old leader must catch up, and
+// restart afterwards.
 func TestSimSnapshots(t *testing.T) {
+	for _, kind := range logKinds {
+		t.Run(string(kind), func(t *testing.T) { simSnapshots(t, kind) })
+	}
+}
+
+func simSnapshots(t *testing.T, kind cluster.LogKind) {
+	t.Helper()
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
+		testcluster.SimOf(t).UseLog(kind)
 		testcluster.SimOf(t).Tune(cluster.Tuning{SnapshotThreshold: 20, SnapshotInterval: time.Second, TrailingLogs: 10})
 		installed := &logLines{text: "Installed remote snapshot"}
 		c := testcluster.Start(t, 3, testcluster.Options{Log: installed})

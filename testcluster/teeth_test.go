@@ -60,6 +60,8 @@ var teeth = []tooth{
 	{storage.BugMatchEarly, "", "TestOneConditionalWriteWins", `writer \d got "", and writer \d succeeded`, formCluster},
 	{storage.BugPartAsWhole, "cluster", "TestPartIsNotTheWhole", `is acknowledged, and the only other node has entries to`, formRaft},
 	{storage.BugRulesUnlock, "storage/meta", "TestRulesSpareLocks", `a rule has deleted a locked version`, formFSM},
+	{storage.BugLogGap, "", "TestLifecycle", `raft log: entry \d+: log not found`, formCluster},
+	{storage.BugSplitCommit, "cluster", "TestSplitAppendCommitsOnlyItsEntries", `have applied different commands`, formRaft},
 }
 
 // TestTeeth enables each bug and checks that a test catches it. The same test
