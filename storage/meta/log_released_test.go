@@ -26,8 +26,8 @@ import (
 )
 
 // keptMax is the largest number of entries in a log that keepLog writes. Tests of limits have longer logs,
-// which repeat one command.
-const keptMax = 400
+// which repeat one command. The log of TestCommandsInAnyOrder must fit.
+const keptMax = 1000
 
 // keepLog writes the log of a test into the folder that RINGBIN_LOGS names. After each entry comes the
 // beginning of the state hash. "make fixtures" runs the tests of a release with this variable, and packs
@@ -198,6 +198,10 @@ func (k known) addFields(path string, v reflect.Value) {
 	case v.IsZero() || v.Type() == reflect.TypeFor[storage.CID]():
 	case v.Kind() == reflect.Pointer:
 		k.addFields(path, v.Elem())
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct:
+		for i := range v.Len() {
+			k.addFields(path+"[0]", v.Index(i)) // as laterFields names them
+		}
 	case v.Kind() == reflect.Struct:
 		for i := range v.NumField() {
 			if f := v.Field(i); !f.IsZero() {
@@ -266,6 +270,9 @@ func TestCommandsInAnyOrder(t *testing.T) {
 			}
 		}
 		rng.Shuffle(len(commands), func(i, j int) { commands[i], commands[j] = commands[j], commands[i] })
+	}
+	if len(w.log) > keptMax {
+		t.Errorf("the log has %d entries, so the fixtures of the next release would lack it: raise keptMax", len(w.log))
 	}
 	if err := w.f.Check(t.Context(), func(problem string) { t.Error(problem) }); err != nil {
 		t.Fatal(err)
