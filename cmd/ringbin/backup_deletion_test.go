@@ -108,7 +108,7 @@ func (c *busyCluster) front(add func() (remove func()), times int, released bool
 // cluster has no record of it that still looks readable.
 func TestDeletionDuringBackup(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	const always = -1
-	for name, test := range map[string]struct { //nolint:paralleltest // as above
+	for name, test := range map[string]struct {
 		add      func(*busyCluster) func()
 		times    int
 		released bool

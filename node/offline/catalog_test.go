@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -182,5 +183,20 @@ func TestChooseWithoutListing(t *testing.T) {
 		if m, _, err := a.choose(t.Context(), s); err != nil || m.Index != index {
 			t.Errorf("%+v: index %d: %v", s, m.Index, err)
 		}
+	}
+}
+
+// lagging is a directory whose listings are empty.
+type lagging struct{ *directory }
+
+func (lagging) list(context.Context, string, func(string, int64) error) error { return nil }
+
+// TestUnlistedManifestFailsTheRun checks that a run does not report a backup that a restore would not find.
+func TestUnlistedManifestFailsTheRun(t *testing.T) {
+	t.Parallel()
+	a := &archive{files: lagging{newDirectory(t.TempDir())}, logger: slog.New(slog.DiscardHandler)}
+	b := &backup{archive: a, o: BackupOptions{Source: sourceAt(t, 10, 0)}}
+	if err := b.hold(t.Context(), adding, t.TempDir(), b.run); storage.KindOf(err) != storage.KindUnavailable {
+		t.Errorf("%+v: %v", b.report, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -271,11 +272,21 @@ func (b *backup) publish(ctx context.Context) (err error) {
 	if err := b.writeJSON(ctx, manifestName(m.Name), m); err != nil {
 		return err
 	}
-	c, err := b.readCatalog(ctx)
+	c, err := b.rereadCatalog(ctx)
 	if err != nil {
 		return err
 	}
 	return b.writeHead(ctx, c)
+}
+
+// rereadCatalog reads the catalog after this run has written its manifest. It fails if the catalog lacks that
+// manifest, because a restore would miss the backup and pruning would remove its files.
+func (b *backup) rereadCatalog(ctx context.Context) (catalog, error) {
+	c, err := b.readCatalog(ctx)
+	if err == nil && !slices.ContainsFunc(c, func(l ListedBackup) bool { return l.Name == b.report.Name && l.err == nil }) {
+		err = &storage.Error{Op: "node.rereadCatalog", Kind: storage.KindUnavailable, Text: b.address + " does not list or return the manifest that was just written: try again"}
+	}
+	return c, err
 }
 
 // writeHead copies the manifest of the newest complete backup to manifest.json, where the schedule and released

@@ -17,7 +17,7 @@ const keepSlack = 4
 // prune removes the backups that have expired, and then all files that no other backup needs. It removes
 // manifests first, so that an interruption leaves no backup with missing files.
 func (b *backup) prune(ctx context.Context) error {
-	c, err := b.readCatalog(ctx) // another process may have finished a backup after this one
+	c, err := b.rereadCatalog(ctx) // another process may have finished a backup after this one
 	if err != nil {
 		return err
 	}
