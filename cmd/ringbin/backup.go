@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -329,6 +330,10 @@ they were.` + aboutPlaces,
 			printSkipped(w, r.Skipped)
 			for _, cid := range r.Lost {
 				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
+			}
+			if len(r.PausedTargets) > 0 {
+				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
+					strings.Join(r.PausedTargets, ", "))
 			}
 		})
 	}

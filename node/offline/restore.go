@@ -44,6 +44,8 @@ type RestoreReport struct {
 	BlobBytes int64          `json:"blob_bytes"`
 	Lost      []storage.CID  `json:"lost"`
 	Skipped   []string       `json:"skipped,omitempty"` // as in [VerifyReport]
+	// PausedTargets are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
+	PausedTargets []string `json:"paused_targets"`
 }
 
 // restoring is the suffix of a data directory that is being filled.
@@ -78,7 +80,7 @@ type restore struct {
 
 	o      RestoreOptions
 	dir    string
-	level  meta.Level // of the backup's cluster
+	level  meta.Level // of the new cluster
 	report RestoreReport
 	mu     sync.Mutex // protects report while blobs are read
 }
@@ -99,11 +101,10 @@ func (r *restore) run(ctx context.Context) error {
 	if err := errors.Join(os.RemoveAll(r.dir), storage.MkdirAllDurably(vfs.Default, r.dir)); err != nil {
 		return errors.Join(storage.E(op, storage.KindInternal, err), fsm.Close())
 	}
-	r.level = fsm.Level()
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 	r.report = RestoreReport{
 		Node: self.ID, Cluster: cluster.IDOf([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
-		Skipped: v.Skipped,
+		Skipped: v.Skipped, PausedTargets: []string{},
 	}
 	err = r.fill(ctx, fsm, self)
 	if err = errors.Join(err, fsm.Close()); err != nil {
@@ -130,7 +131,16 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 	if err != nil {
 		return err
 	}
-	r.report.Epoch = epoch.Number
+	r.level, r.report.Epoch = fsm.Level(), epoch.Number // a new epoch raises the level
+	targets, err := fsm.EventTargets()
+	if err != nil {
+		return err
+	}
+	for _, t := range targets {
+		if t.Paused {
+			r.report.PausedTargets = append(r.report.PausedTargets, t.Name)
+		}
+	}
 	state, err := fsm.Snapshot()
 	if err != nil {
 		return storage.E(op, storage.KindInternal, err)
