@@ -227,13 +227,17 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 		if err := r.survey(ctx, window); err != nil {
 			return err
 		}
+		// The owners may have erased a blob because of a deletion that this node has not applied yet.
+		if r.o.CatchUp != nil && slices.ContainsFunc(window, (*missingCopy).lost) {
+			if err := r.o.CatchUp(ctx); err != nil {
+				return err
+			}
+		}
 		for _, l := range window {
 			if !r.moves(version) {
 				return errRingChanged
 			}
-			if l.lost() {
-				r.o.Logger.Error("lost: the ring changes without this blob", "blob", l.cid)
-			} else if err := r.pullOf(ctx, l.cid, l.good); err != nil {
+			if err := r.fetchUnlessLost(ctx, l); err != nil {
 				errs = append(errs, err)
 				continue
 			}
@@ -241,6 +245,17 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// fetchUnlessLost fetches a missing copy. If no node has one, it reports the blob as lost, unless it was deleted.
+func (r *Replicator) fetchUnlessLost(ctx context.Context, l *missingCopy) error {
+	if !l.lost() {
+		return r.pullOf(ctx, l.cid, l.good)
+	}
+	if r.referenced(l.cid) {
+		r.o.Logger.Error("lost: the ring changes without this blob", "blob", l.cid)
+	}
+	return nil
 }
 
 // errRingChanged stops the fetching of blobs for a ring change that is no longer in progress.

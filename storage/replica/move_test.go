@@ -1,9 +1,13 @@
 package replica
 
 import (
+	"bytes"
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -152,6 +156,31 @@ func TestLostHoldsUpNothing(t *testing.T) {
 		synctest.Wait()
 		if got := s.count(); got != storage.Partitions {
 			t.Errorf("%d partitions are whole", got)
+		}
+	})
+}
+
+// TestDeletedDuringMoveIsNotLost: the owners have erased a blob that this node's metadata still lists,
+// as happens when a paste is burned. Only the blob that is still referenced is reported as lost.
+func TestDeletedDuringMoveIsNotLost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 4)
+		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
+		s := c.moves()
+		deleted, lost := c.keep(content(1, 1000)), c.keep(content(2, 1000))
+		var log bytes.Buffer
+		c.r.o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+		var current atomic.Bool
+		c.r.o.CatchUp = func(context.Context) error { current.Store(true); return nil }
+		c.r.o.Standings = func(cids []storage.CID) ([]storage.Standing, error) {
+			return []storage.Standing{{Referenced: !current.Load() || cids[0] == lost}}, nil
+		}
+		if err := c.r.move(t.Context()); err != nil || s.count() != storage.Partitions {
+			t.Errorf("%d partitions are whole: %v", s.count(), err)
+		}
+		if text := log.String(); strings.Contains(text, deleted.LogValue().String()) || !strings.Contains(text, lost.LogValue().String()) {
+			t.Errorf("want only %s reported as lost:\n%s", lost.LogValue(), text)
 		}
 	})
 }
