@@ -48,6 +48,9 @@ func (n *Node) settleName() {
 		return replaced[m.ID] == n.self() // this node replaces it, so its name is free soon
 	})
 	if n.cfg.Name != "" {
+		if _, listed := n.fsm.Node(n.self()); !listed {
+			return // this node is catching up, and may not have applied yet whom it replaces
+		}
 		same := membersNamed(others, n.cfg.Name)
 		if len(same) > 0 && !n.namesake {
 			n.logger.Warn("another member has this node's name: commands need their ids, and nobody takes their places by name", "name", n.cfg.Name, "other", string(same[0].ID))
