@@ -90,6 +90,9 @@ func (p *Cluster) Supervise(i int, every time.Duration) (stop func() (restarts i
 // Dir returns a node's data directory.
 func (p *Cluster) Dir(i int) string { return p.procs[i].dir }
 
+// LogPath returns the path of a node's log file.
+func (p *Cluster) LogPath(i int) string { return p.procs[i].log }
+
 // LogText returns a node's log so far.
 func (p *Cluster) LogText(i int) string {
 	b, err := os.ReadFile(p.procs[i].log)
@@ -160,7 +163,7 @@ func (p *Cluster) WaitFor(what string, ok func() bool) {
 
 // Reasons returns the problems that a node's /healthz lists, as a map from reason code to count.
 func (p *Cluster) Reasons(i int) (map[string]int64, error) {
-	b, err := p.adminGet(i, "/healthz")
+	b, err := p.AdminGet(i, "/healthz")
 	if err != nil {
 		return nil, err
 	}
@@ -175,9 +178,9 @@ func (p *Cluster) Reasons(i int) (map[string]int64, error) {
 	return reasons, nil
 }
 
-// adminGet returns the body of an answer from a node's admin port, whatever its
+// AdminGet returns the body of an answer from a node's admin port, whatever its
 // status.
-func (p *Cluster) adminGet(i int, path string) ([]byte, error) {
+func (p *Cluster) AdminGet(i int, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), client.RequestTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.procs[i].admin+path, nil)

@@ -5,6 +5,7 @@ package processes
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/leaks"
@@ -74,10 +76,16 @@ type Options struct {
 // Build compiles ringbin and returns the path of the program.
 func Build(tb testing.TB) string {
 	tb.Helper()
+	return BuildWith(tb)
+}
+
+// BuildWith is [Build] with additional flags for the go command.
+func BuildWith(tb testing.TB, flags ...string) string {
+	tb.Helper()
 	bin := filepath.Join(tb.TempDir(), "ringbin")
 	// Unlike "go build", "go run" keeps the linked program in the build cache. With "-exec cp", it
 	// copies the program to bin instead of running it.
-	cmd := exec.CommandContext(tb.Context(), "go", "run", "-exec", "cp", "ringbin/cmd/ringbin", bin)
+	cmd := exec.CommandContext(tb.Context(), "go", slices.Concat([]string{"run"}, flags, []string{"-exec", "cp", "ringbin/cmd/ringbin", bin})...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		tb.Fatalf("build: %v\n%s", err, out)
 	}
@@ -181,6 +189,9 @@ func (*Cluster) Transport() http.RoundTripper { return &http.Transport{DisableKe
 // Client returns a client of one node.
 func (p *Cluster) Client(i int, key string) *client.Client { return p.clients.Client(i, key) }
 
+// Clients returns the factory of the cluster's clients.
+func (p *Cluster) Clients() *client.Factory { return p.clients }
+
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
 // starts with node number `first`, and moves to the next node after each try. It gives up at once
 // after a 4xx other than 409 and 429.
@@ -203,7 +214,7 @@ func (p *Cluster) Start(i int) {
 	// Only Kill and Stop may end the process, so its context must never end.
 	cmd := exec.CommandContext(context.Background(), proc.args[0], proc.args[1:]...)
 	cmd.Stderr = log
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + p.dir, "TMPDIR=" + p.dir}, proc.env...) // without the RINGBIN_* variables of the developer
+	cmd.Env = append(p.environment(), proc.env...)
 	if err := cmd.Start(); err != nil {
 		p.tb.Fatal(err)
 	}
@@ -354,18 +365,71 @@ func (p *Cluster) Token(perMinute int64, scopes ...string) string {
 // Acked returns the distinct CIDs of acknowledged uploads that have not expired.
 func (p *Cluster) Acked() []storage.CID { return p.clients.Journal.Readable(time.Now()) }
 
-// Check starts the nodes that are down and waits until all nodes have converged. Then it checks
-// the acknowledged content and the balances. Every upload must have been retried until its
-// outcome was known, because balances are compared exactly.
+// Check starts the nodes that are down and waits until all nodes have converged. It stops all nodes,
+// runs fsck on their directories and starts them again, because some damage shows only at a start.
+// Then it checks the acknowledged content and the balances. Every upload must have been retried until
+// its outcome was known, because balances are compared exactly.
 func (p *Cluster) Check() {
+	p.tb.Helper()
+	p.converge()
+	p.StopAndFsck()
+	p.converge()
+	p.checkContent()
+	p.checkBalances()
+}
+
+// StopAndFsck stops all nodes and runs [Cluster.Fsck] on each data directory. It returns the reports by node.
+func (p *Cluster) StopAndFsck() []offline.FsckReport {
+	p.tb.Helper()
+	for i := range p.procs {
+		p.Stop(i)
+	}
+	reports := make([]offline.FsckReport, len(p.procs))
+	for i := range p.procs {
+		reports[i] = p.Fsck(i)
+	}
+	return reports
+}
+
+// Fsck runs "ringbin fsck" on the directory of a stopped node. The test fails if it finds a problem.
+func (p *Cluster) Fsck(i int) (report offline.FsckReport) {
+	p.tb.Helper()
+	out, err := p.Run(i, "fsck", "--data-dir", p.procs[i].dir, "--output", "json")
+	if err == nil {
+		err = json.Unmarshal(out, &report)
+	}
+	if err != nil {
+		p.tb.Errorf("fsck of node %d: %v\n%s", i, err, out)
+	}
+	return report
+}
+
+// Run runs the program of node i with other arguments and returns its standard output.
+func (p *Cluster) Run(i int, args ...string) ([]byte, error) {
+	proc := p.procs[i]
+	cmd := exec.CommandContext(p.tb.Context(), proc.args[proc.bin], args...)
+	var stderr bytes.Buffer
+	cmd.Env, cmd.Stderr = p.environment(), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return out, fmt.Errorf("%w: %s", err, &stderr)
+	}
+	return out, nil
+}
+
+// environment returns the environment of all processes. It lacks the developer's RINGBIN_* variables.
+func (p *Cluster) environment() []string {
+	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + p.dir, "TMPDIR=" + p.dir}
+}
+
+// converge starts the nodes that are down and waits until all nodes have converged.
+func (p *Cluster) converge() {
 	p.tb.Helper()
 	for i := range p.procs {
 		p.Start(i)
 	}
 	p.WaitReady()
 	wait.Until(p.tb, convergeWait, "convergence", p.unconverged)
-	p.checkContent()
-	p.checkBalances()
 }
 
 // unconverged returns the reason why the nodes have not converged yet, or "".
@@ -393,7 +457,7 @@ func (p *Cluster) unconverged() string {
 // settled reports whether node i has finished checking that it stores its copies of all uploads
 // that it knows of. Until then, the node's status may report too few missing copies.
 func (p *Cluster) settled(i int) bool {
-	b, err := p.adminGet(i, "/metrics")
+	b, err := p.AdminGet(i, "/metrics")
 	return err == nil && bytes.Contains(b, []byte("\nringbin_replica_unsettled 0\n"))
 }
 
