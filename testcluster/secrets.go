@@ -3,10 +3,8 @@ package testcluster
 import (
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -36,17 +34,7 @@ func (c *Cluster) checkSecrets() {
 			}
 		}
 	}
-	err := filepath.WalkDir(c.dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		b, err := os.ReadFile(path)
-		found(path, b)
-		return err
-	})
-	if err != nil {
-		c.tb.Errorf("files: %v", err)
-	}
+	c.clients.Secrets.SearchFiles(c.tb, c.dir)
 	for _, path := range []string{c.logPath, c.clients.Journal.Path()} {
 		if path == "" {
 			continue

@@ -72,6 +72,8 @@ type Client struct {
 	// HangUp, if above 0, makes the client cancel a request this long after it has sent the last
 	// byte. The outcome is then unknown.
 	HangUp time.Duration
+	// NoRedirects makes the client return a redirect instead of following it.
+	NoRedirects bool
 	// Transport sends the requests. It opens a connection for each of them, unless
 	// the caller replaces it.
 	Transport http.RoundTripper
@@ -126,7 +128,11 @@ func (cl *Client) Do(method, path string, header map[string]string, body io.Read
 		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD") // as clients over HTTPS do
 		req = signer.SignV4(*req, cl.KeyID, cl.Key, "", s3.Region)
 	}
-	resp, err := (&http.Client{Transport: cl.Transport}).Do(req)
+	sender := &http.Client{Transport: cl.Transport}
+	if cl.NoRedirects {
+		sender.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	}
+	resp, err := sender.Do(req)
 	if err != nil {
 		return Answer{}, err
 	}

@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	"ringbin/cluster"
+	"ringbin/node/disk"
 )
 
 // Secrets are the values that must never appear in plain text in a log line, a metric, a file or a
@@ -61,6 +65,25 @@ func (s *Secrets) In(b []byte) []string {
 		}
 	}
 	return names
+}
+
+// SearchFiles fails the test if a file below dir contains a secret. It skips ballast files, which
+// are large and have no content.
+func (s *Secrets) SearchFiles(tb testing.TB, dir string) {
+	tb.Helper()
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || e.Name() == disk.BallastFile {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		for _, name := range s.In(b) {
+			tb.Errorf("I20: %s shows the %s", path, name)
+		}
+		return err
+	})
+	if err != nil {
+		tb.Errorf("files: %v", err)
+	}
 }
 
 // watchedMax is the largest body, in bytes, that is searched for secrets. Longer

@@ -46,8 +46,8 @@ func markOf(text string) []byte {
 }
 
 // createBurn sends the request that creates a burn-after-read paste.
-func createBurn(c *client.Client, text string) (client.Answer, error) {
-	b, err := json.Marshal(map[string]any{"content": text, "language": "plaintext", "burn_after_read": 1})
+func createBurn(c *client.Client, text, expiry string) (client.Answer, error) {
+	b, err := json.Marshal(map[string]any{"content": text, "language": "plaintext", "burn_after_read": 1, "expiry": expiry})
 	if err != nil {
 		return client.Answer{}, err
 	}
@@ -70,7 +70,7 @@ func burnOf(a client.Answer, token, text string) (*OpenBurn, error) {
 // The client's token needs the write scope.
 func NewBurn(c *client.Client, size int) (*OpenBurn, error) {
 	text := newBurnText(size)
-	a, err := createBurn(c, text)
+	a, err := createBurn(c, text, "never")
 	if err != nil {
 		return nil, err
 	}

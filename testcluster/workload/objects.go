@@ -37,6 +37,20 @@ type Bucket struct {
 	Name          string
 	KeyID, Secret string
 	Objects       map[string]StoredObject // by name
+
+	used time.Time // the cluster's date at the client's last operation
+}
+
+// forgetRetries makes all names writable again if the client has been idle for an hour of the cluster's
+// time, because a command that has not taken effect expires long before that.
+func (b *Bucket) forgetRetries(now time.Time) {
+	if now.Sub(b.used) > time.Hour {
+		for name, o := range b.Objects {
+			o.Repeated = false
+			b.Objects[name] = o
+		}
+	}
+	b.used = now
 }
 
 // StoredObject is the object that a client expects under a name in its bucket. The zero value means no object.
@@ -44,7 +58,7 @@ type StoredObject struct {
 	CID  storage.CID // of the whole content
 	ETag string      // in quotes; "": there is no object
 	// Repeated means that the client retried a write of this object, so an earlier try may still take effect at
-	// any time. The client never writes this name again, because that delayed try could overwrite the newer data.
+	// any time. The client stops writing this name, because that delayed try could overwrite the newer data.
 	Repeated bool
 }
 
@@ -58,6 +72,7 @@ func (cl *worker) useBucket() error {
 		return cl.newBucket()
 	}
 	b := cl.me.bucket
+	b.forgetRetries(cl.w.now())
 	name := fmt.Sprintf("%c/%d", 'a'+rune(cl.r.IntN(bucketFolders)), cl.r.IntN(folderNames))
 	switch n := cl.r.IntN(20); {
 	case n < 2:
@@ -74,14 +89,23 @@ func (cl *worker) useBucket() error {
 	return cl.putObject(b, name)
 }
 
-func (cl *worker) newBucket() error {
+// makeBucket creates a bucket, and a key for it.
+func (cl *worker) makeBucket() (*Bucket, error) {
 	k, err := cl.makeKey(cl.w.factory.OperatorToken(), "/api/admin/accounts/"+cl.me.id+"/apikeys", `{"name":"test","api":"s3"}`)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b := &Bucket{Name: "b-" + strings.ToLower(cryptorand.Text()), KeyID: k.ID, Secret: k.Key, Objects: map[string]StoredObject{}}
 	if a, _, err := cl.send(b, http.MethodPut, "", nil, nil); err != nil || a.Status != http.StatusOK && !bytes.Contains(a.Body, []byte("BucketAlreadyOwnedByYou")) {
-		return fmt.Errorf("make a bucket: %w %d %s", err, a.Status, a.Body)
+		return nil, fmt.Errorf("make a bucket: %w %d %s", err, a.Status, a.Body)
+	}
+	return b, nil
+}
+
+func (cl *worker) newBucket() error {
+	b, err := cl.makeBucket()
+	if err != nil {
+		return err
 	}
 	cl.w.mu.Lock()
 	defer cl.w.mu.Unlock()
@@ -229,8 +253,8 @@ func (cl *worker) race(b *Bucket, name string) error {
 
 // check runs the function `look` with a client of a random node. If the node does not answer, the check passes.
 func (cl *worker) check(b *Bucket, look func(*client.Client) error) error {
-	i := cl.r.IntN(cl.w.cluster.Len())
-	if cl.w.cluster.Running(i) == nil {
+	i := cl.r.IntN(cl.w.nodes.Len())
+	if !cl.w.nodes.Up(i) {
 		time.Sleep(time.Millisecond) // a pause between two tries, as in untilFinal
 		return nil
 	}

@@ -24,8 +24,9 @@ type worker struct {
 	r  *rand.Rand
 	me *customer // the account in use
 
-	key  keyState // used only by keepKeys
-	late bool     // an earlier try of the last request got no answer, and may still take effect
+	key     keyState // used only by keepKeys
+	patient bool     // the client never hangs up on purpose
+	late    bool     // an earlier try of the last request got no answer, and may still take effect
 }
 
 func (cl *worker) run(turn func(*worker) error) error {
@@ -44,7 +45,18 @@ func (cl *worker) run(turn func(*worker) error) error {
 			cl.w.mu.Unlock()
 			return err
 		}
+		time.Sleep(cl.w.turnPause)
 	}
+}
+
+// client returns a client of node i, or of the next node that is up if the profile skips nodes that are down.
+func (w *Clients) client(i int, key string) *client.Client {
+	for range w.nodes.Len() {
+		if w.skipsDown && !w.nodes.Up(i) {
+			i = (i + 1) % w.nodes.Len()
+		}
+	}
+	return w.factory.Client(i, key)
 }
 
 // ErrNoAnswer means that no node gave a final answer. A client that retries returns it after 90
@@ -58,13 +70,13 @@ func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answ
 	unsure := -1 // the last node that left the outcome unknown
 	until := time.Now().Add(giveUpAfter)
 	for try := 0; time.Now().Before(until); try++ {
-		i := cl.r.IntN(cl.w.cluster.Len())
-		if cl.w.cluster.Running(i) == nil && try < cl.w.cluster.Len() {
+		i := cl.r.IntN(cl.w.nodes.Len())
+		if !cl.w.nodes.Up(i) && (try < cl.w.nodes.Len() || cl.w.skipsDown) {
 			continue // load balancers usually skip nodes that are down, too
 		}
 		c := cl.w.factory.Client(i, key)
 		c.Patience = patience
-		if try == 0 && cl.r.Float64() < hangUpShare {
+		if try == 0 && !cl.patient && cl.r.Float64() < hangUpShare {
 			c.HangUp = drawn(cl.r, hangUpMax) + 1
 		}
 		a, err := ask(c)
@@ -106,7 +118,7 @@ func (cl *worker) account() error {
 	if cl.me != nil {
 		cl.me.mu.Lock()
 		cl.me.ops++
-		used := cl.me.ops > opsPerAccount
+		used := cl.me.ops > cl.w.opsPerAccount
 		cl.me.mu.Unlock()
 		if !used {
 			return nil
@@ -129,7 +141,7 @@ func (cl *worker) newAccount() error {
 		return fmt.Errorf("I8: make an account, asked again under one key: %d %s", a.Status, a.Body)
 	}
 	cl.w.History.Add(history.Operation{Object: history.AccountObject(made.ID), Client: cl.id, What: "open", Cents: openingCents, Call: call, Node: i})
-	k, err := cl.makeKey(cl.w.factory.OperatorToken(), "/api/admin/accounts/"+made.ID+"/apikeys", `{"name":"test"}`)
+	k, err := cl.makeKey(cl.w.factory.OperatorToken(), "/api/admin/accounts/"+made.ID+"/apikeys", fmt.Sprintf(`{"name":"test","expiresInDays":%d}`, longDays))
 	if err != nil {
 		return err
 	}
@@ -184,11 +196,11 @@ func (cl *worker) spend() error {
 	switch n := cl.r.IntN(10); {
 	case n < 7:
 		size := 65 + cl.r.IntN(2000)
-		if cl.r.IntN(largeEvery) == 0 && cl.w.fresh.Load() < freshBytesMax {
+		if cl.r.IntN(largeEvery) == 0 && cl.w.fresh.Load() < cl.w.freshBytesMax {
 			size = largeBytes + cl.r.IntN(1000)
 		}
 		cl.w.fresh.Add(int64(size))
-		return cl.upload(cl.bytes(size))
+		return cl.upload(cl.bytes(size), retentionDays)
 	case n < 9:
 		return cl.extend()
 	}
@@ -196,19 +208,19 @@ func (cl *worker) spend() error {
 }
 
 // upload uploads content and records what it cost.
-func (cl *worker) upload(content []byte) error {
+func (cl *worker) upload(content []byte, days int) error {
 	cid, idem, call := storage.SumCID(content), cryptorand.Text(), cl.w.History.Now()
 	charge := history.Operation{Object: history.AccountObject(cl.me.id), Client: cl.id, What: "charge", Call: call}
 	put := history.Operation{Object: history.ReferenceObject(cl.me.id, cid), Client: cl.id, What: "put", Call: call}
 	var u client.Upload
 	a, i, err := cl.untilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/content", map[string]string{
-			"X-Content-Hash": cid.String(), "X-Retention-Days": strconv.Itoa(retentionDays),
+			"X-Content-Hash": cid.String(), "X-Retention-Days": strconv.Itoa(days),
 			"Content-Type": "application/octet-stream", "Idempotency-Key": idem,
 		}, bytes.NewReader(content))
 	})
 	if err != nil {
-		charge.Unknown, put.Unknown, charge.Cents = true, true, cl.w.price(cid.Size(), retentionDays)
+		charge.Unknown, put.Unknown, charge.Cents = true, true, cl.w.price(cid.Size(), days)
 		cl.w.History.Add(charge)
 		cl.w.History.Add(put)
 		cl.abandon("upload", cid)
@@ -221,7 +233,7 @@ func (cl *worker) upload(content []byte) error {
 	cl.w.History.Add(charge)
 	cl.w.History.Add(put)
 	cl.me.mu.Lock()
-	cl.me.extends = append(cl.me.extends, cid)
+	cl.me.extends = append(cl.me.extends, expiring{cid, u.Expiration})
 	cl.me.mu.Unlock()
 	return cl.done(i, client.Acknowledged{
 		What: "upload", Account: cl.me.id, Idem: idem, CID: cid, Size: cid.Size(), Cents: u.CostCents, Expires: u.Expiration,
@@ -230,9 +242,7 @@ func (cl *worker) upload(content []byte) error {
 
 // done writes an acknowledged operation to the journal.
 func (cl *worker) done(node int, a client.Acknowledged) error {
-	if n := cl.w.cluster.Running(node); n != nil {
-		a.Index, _, _ = n.StateHash() // 0 if the node is closing
-	}
+	a.Index = cl.w.applied(node)
 	if err := cl.w.factory.Journal.Write(a); err != nil {
 		return err
 	}
@@ -241,9 +251,9 @@ func (cl *worker) done(node int, a client.Acknowledged) error {
 		cl.w.mu.Lock()
 		cl.w.last = a.CID
 		if len(cl.w.acked) < readableMax {
-			cl.w.acked = append(cl.w.acked, a.CID)
+			cl.w.acked = append(cl.w.acked, expiring{a.CID, a.Expires})
 		} else {
-			cl.w.acked[cl.r.IntN(readableMax)] = a.CID
+			cl.w.acked[cl.r.IntN(readableMax)] = expiring{a.CID, a.Expires}
 		}
 		cl.w.mu.Unlock()
 	}
@@ -260,9 +270,12 @@ func (cl *worker) abandon(what string, cid storage.CID) {
 func (cl *worker) extend() error {
 	cl.me.mu.Lock()
 	var cid storage.CID
+	for len(cl.me.extends) > 0 && !cl.w.live(cl.me.extends[0].expires) {
+		cl.me.extends = cl.me.extends[1:]
+	}
 	n := len(cl.me.extends)
 	if n > 0 {
-		cid, cl.me.extends = cl.me.extends[0], cl.me.extends[1:]
+		cid, cl.me.extends = cl.me.extends[0].cid, cl.me.extends[1:]
 	}
 	cl.me.mu.Unlock()
 	if n == 0 {
@@ -330,7 +343,7 @@ func (cl *worker) register() error {
 	}
 	content := cl.me.registers[cl.r.IntN(len(cl.me.registers))]
 	if cl.r.IntN(2) == 0 {
-		return cl.upload(content)
+		return cl.upload(content, longDays)
 	}
 	cid, idem := storage.SumCID(content), cryptorand.Text()
 	cl.w.mu.Lock()
@@ -432,7 +445,7 @@ func (cl *worker) burn() error {
 		cl.me.token = k.Key
 	}
 	text := newBurnText(20 + cl.r.IntN(2000)) // the shortest texts consist of only the unique prefix
-	a, _, err := cl.untilFinal(cl.me.token, func(c *client.Client) (client.Answer, error) { return createBurn(c, text) })
+	a, _, err := cl.untilFinal(cl.me.token, func(c *client.Client) (client.Answer, error) { return createBurn(c, text, cl.w.burnExpiry) })
 	if err != nil {
 		return fmt.Errorf("make a paste: %w", err)
 	}
@@ -441,7 +454,7 @@ func (cl *worker) burn() error {
 		return err
 	}
 	cl.w.ack()
-	race := BurnRace{Readers: burnReaders, HangUp: hangUpShare, Nodes: cl.w.cluster.Len(), Client: cl.w.factory.Client}
+	race := BurnRace{Readers: burnReaders, HangUp: hangUpShare, Nodes: cl.w.nodes.Len(), Client: cl.w.client}
 	err = errors.Join(race.Run(b, cl.r), b.Judge())
 	if n := cl.w.Burned.Add(1); n <= burnedKept {
 		cl.w.factory.Secrets.Add(fmt.Sprintf("text of burned paste %d", n), markOf(text))
@@ -466,12 +479,14 @@ func (cl *worker) look() error {
 		who = cl.w.accounts[n-1-cl.r.IntN(min(n, int(cl.w.started.Load())))]
 	}
 	if n := len(cl.w.acked); n > 0 {
-		cid = cl.w.acked[cl.r.IntN(n)]
+		if u := cl.w.acked[cl.r.IntN(n)]; cl.w.live(u.expires) {
+			cid = u.cid
+		}
 	}
 	gone := cl.w.deleted[cid]
 	cl.w.mu.Unlock()
-	i := cl.r.IntN(cl.w.cluster.Len())
-	if who == nil || cl.w.cluster.Running(i) == nil {
+	i := cl.r.IntN(cl.w.nodes.Len())
+	if who == nil || !cl.w.nodes.Up(i) {
 		time.Sleep(time.Millisecond) // a pause between two tries, as in untilFinal
 		return nil
 	}

@@ -38,11 +38,12 @@ const (
 	freshBytesMax       = 128 << 20             // total uploaded bytes after which all uploads are small
 	openingCents        = 100_000
 	retentionDays       = 30
-	refusalsKept        = 3   // newest unanswered tries per client, printed when a run is stuck
-	readableMax         = 512 // acknowledged contents from which readers choose
-	burnReaders         = 3   // concurrent readers of each burn-after-read paste
-	burnedKept          = 64  // burned pastes whose text the audit seeks in files, logs and metrics
-	bucketClients       = 2   // clients of S3
+	longDays            = 1800 // lifetime of keys and content that must not expire in a test
+	refusalsKept        = 3    // newest unanswered tries per client, printed when a run is stuck
+	readableMax         = 512  // acknowledged contents from which readers choose
+	burnReaders         = 3    // concurrent readers of each burn-after-read paste
+	burnedKept          = 64   // burned pastes whose text the audit seeks in files, logs and metrics
+	bucketClients       = 2    // clients of S3
 )
 
 // Clients is a group of simulated users. They upload content, extend its lifetime and delete it, deposit
@@ -53,9 +54,9 @@ type Clients struct {
 	History *history.History
 
 	tb      testing.TB
-	cluster Cluster
+	nodes   Nodes
 	factory *client.Factory
-	price   func(size int64, days int) int64
+	profile
 
 	stopping chan struct{}
 	group    errgroup.Group
@@ -74,13 +75,37 @@ type Clients struct {
 	reads    []time.Duration // times of successful reads of content, since start
 	broken   error           // errors of clients that ended before Stop
 	refusals [][]string      // by client: its newest tries without a final answer
-	acked    []storage.CID   // a sample of acknowledged uploads, for readers
+	acked    []expiring      // a sample of acknowledged uploads, for readers
 	last     storage.CID     // the newest acknowledged upload
 	accounts []*customer
 	buckets  []*Bucket
 	start    time.Time
 	deleted  map[storage.CID]bool // contents that a client tried to delete; the durability audit skips them
 }
+
+// profile has what differs between a load under faults ([Start]) and a steady load ([StartSteady]).
+type profile struct {
+	seed          uint64
+	now           func() time.Time // the cluster's date
+	price         func(size int64, days int) int64
+	applied       func(node int) uint64 // a node's applied log index; 0: not known
+	turnPause     time.Duration         // between two operations of a client
+	opsPerAccount int                   // after so many operations a client opens a new account
+	freshBytesMax int64                 // total uploaded bytes after which all uploads are small
+	// skipsDown keeps clients from ever trying a node that is down. A frozen process would carry out
+	// their requests when it resumes, possibly after the Idempotency-Key has expired.
+	skipsDown  bool
+	burnExpiry string // of burn-after-read pastes
+}
+
+// expiring is an acknowledged upload with its expiry.
+type expiring struct {
+	cid     storage.CID
+	expires time.Time
+}
+
+// live reports whether something with the given expiry must be readable for the rest of an operation.
+func (w *Clients) live(expires time.Time) bool { return expires.Sub(w.now()) > time.Hour }
 
 // customer is an account that a simulated user has opened, with its credentials and what the user has done with it.
 type customer struct {
@@ -89,10 +114,10 @@ type customer struct {
 	registers [][]byte
 	bucket    *Bucket // nil until it is used
 
-	mu        sync.Mutex    // protects the fields below
-	ops       int           // operations performed on this account
-	abandoned []Attempt     // operations that ended without an answer
-	extends   []storage.CID // uploads that were not extended yet
+	mu        sync.Mutex // protects the fields below
+	ops       int        // operations performed on this account
+	abandoned []Attempt  // operations that ended without an answer
+	extends   []expiring // uploads that were not extended yet
 }
 
 // Attempt is an operation whose outcome is not known.
@@ -100,6 +125,19 @@ type Attempt struct {
 	What string // upload, extend or deposit
 	CID  storage.CID
 }
+
+// Nodes are the nodes to which clients send requests.
+type Nodes interface {
+	// Len returns the number of nodes, including those that are down.
+	Len() int
+	// Up reports whether a load balancer would choose a node.
+	Up(i int) bool
+}
+
+// runningNodes are the Nodes of a cluster in this process.
+type runningNodes struct{ Cluster }
+
+func (c runningNodes) Up(i int) bool { return c.Running(i) != nil }
 
 // Cluster gives the workload access to the nodes of the cluster under test.
 type Cluster interface {
@@ -115,35 +153,50 @@ type Cluster interface {
 // the clients' random choices. All clients share one address, so the caller must turn off the rate limits.
 func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed uint64) *Clients {
 	tb.Helper()
-	w := &Clients{
-		History: history.New(), tb: tb, cluster: c, factory: factory,
-		stopping: make(chan struct{}), start: time.Now(), deleted: map[storage.CID]bool{},
-	}
+	p := profile{seed: seed, now: time.Now, opsPerAccount: opsPerAccount, freshBytesMax: freshBytesMax, burnExpiry: "never"}
 	for i := range c.Len() {
 		if n := c.Running(i); n != nil {
-			w.price = n.Service().Content.Quote
+			p.price = n.Service().Content.Quote
 		}
 	}
-	run := func(turn func(*worker) error) {
-		id := w.started.Add(1)
-		cl := &worker{w: w, id: int(id), r: rand.New(rand.NewPCG(seed, uint64(id)))}
-		w.group.Go(func() error { return cl.run(turn) })
+	p.applied = func(i int) (index uint64) {
+		if n := c.Running(i); n != nil {
+			index, _, _ = n.StateHash() // 0 if the node is closing
+		}
+		return index
 	}
+	w := newClients(tb, runningNodes{c}, factory, p)
 	for range spenders {
-		run((*worker).spend)
+		w.startClient((*worker).spend)
 	}
 	for range max(1, spenders/2) {
-		run((*worker).register)
+		w.startClient((*worker).register)
 	}
-	run((*worker).keepKeys)
-	run((*worker).burn)
+	w.startClient((*worker).keepKeys)
+	w.startClient((*worker).burn)
 	for range bucketClients {
-		run((*worker).useBucket)
+		w.startClient((*worker).useBucket)
 	}
 	for range 2 {
-		run((*worker).look)
+		w.startClient((*worker).look)
 	}
 	return w
+}
+
+func newClients(tb testing.TB, nodes Nodes, factory *client.Factory, p profile) *Clients {
+	tb.Helper()
+	return &Clients{
+		History: history.New(), tb: tb, nodes: nodes, factory: factory, profile: p,
+		stopping: make(chan struct{}), start: time.Now(), deleted: map[storage.CID]bool{},
+	}
+}
+
+// startClient starts a client that calls the function `turn` repeatedly until Stop.
+func (w *Clients) startClient(turn func(*worker) error) *worker {
+	id := w.started.Add(1)
+	cl := &worker{w: w, id: int(id), r: rand.New(rand.NewPCG(w.seed, uint64(id)))}
+	w.group.Go(func() error { return cl.run(turn) })
+	return cl
 }
 
 // Stop lets every client finish its current operation and returns the first

@@ -1,0 +1,294 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"ringbin/storage"
+	"ringbin/testcluster/client"
+	"ringbin/testcluster/wait"
+)
+
+// Limits of the audits' reads.
+const (
+	persistMax   = 30 * time.Second // longest time for which an audit retries one read
+	checksAtOnce = 8                // concurrent reads of content
+)
+
+// Audit is the result of the audits at the end of a run. Each violation also
+// fails the test.
+type Audit struct {
+	Journalled    int   `json:"journalled"`    // operations in the clients' journal
+	Blobs         int   `json:"blobs"`         // acknowledged and not deleted
+	Lost          int   `json:"lost"`          // of those blobs, unreadable through some node
+	LostWithout   int   `json:"lost_without"`  // of those blobs, unreadable while one node is stopped
+	Objects       int   `json:"objects"`       // in buckets of S3
+	ObjectsWrong  int   `json:"objects_wrong"` // listings and objects that differ from what the client expects
+	Entries       int   `json:"ledger_entries"`
+	DoubleCharges int   `json:"double_charges"`
+	LostCharges   int   `json:"lost_charges"` // acknowledged, but not in the ledger
+	Copies        int   `json:"copies"`
+	Garbage       int   `json:"garbage"`      // copies of content that nothing refers to
+	GarbageLate   int   `json:"garbage_late"` // garbage copies that should be erased by now
+	GarbageBytes  int64 `json:"garbage_bytes"`
+}
+
+// Auditor compares a cluster with what its clients saw succeed. It uses only the HTTP APIs, so it
+// works for nodes in this process and in others. No client may write during an audit.
+type Auditor struct {
+	Audit
+
+	w     *Clients
+	lines []client.Acknowledged
+}
+
+// NewAuditor reads the clients' journal and returns an Auditor for it.
+func NewAuditor(w *Clients) *Auditor {
+	w.tb.Helper()
+	lines, err := w.factory.Journal.Lines()
+	if err != nil {
+		w.tb.Fatalf("journal: %v", err)
+	}
+	return &Auditor{Audit: Audit{Journalled: len(lines)}, w: w, lines: lines}
+}
+
+// Durable returns the CIDs that must still be readable: their upload was acknowledged, they have
+// not expired, and no client tried to delete them.
+func (a *Auditor) Durable() []storage.CID {
+	deleted := a.w.Deleted()
+	seen := map[storage.CID]bool{}
+	var cids []storage.CID
+	for _, l := range a.lines {
+		if (l.What == "upload" || l.What == "extend") && a.w.live(l.Expires) && !deleted[l.CID] && !seen[l.CID] {
+			seen[l.CID] = true
+			cids = append(cids, l.CID)
+		}
+	}
+	return cids
+}
+
+// CheckBuckets checks on each running node that every S3 bucket holds what its client expects
+// (invariants I1, I4). It checks the listing and each object, and that deleted objects are gone. The
+// text `how` describes the situation in error messages.
+func (a *Auditor) CheckBuckets(how string) {
+	a.w.tb.Helper()
+	a.Objects = 0
+	var wrong atomic.Int64
+	var g errgroup.Group
+	g.SetLimit(checksAtOnce)
+	for _, b := range a.w.Buckets() {
+		looks := []func(*client.Client) error{b.CheckList}
+		for name, o := range b.Objects {
+			looks = append(looks, func(c *client.Client) error { return b.CheckObject(c, name) })
+			if o.ETag != "" {
+				a.Objects++
+			}
+		}
+		for i := range a.w.nodes.Len() {
+			if !a.w.nodes.Up(i) {
+				continue
+			}
+			for _, look := range looks {
+				g.Go(func() error {
+					err := answered(func() error { return look(b.Client(a.w.factory, i)) })
+					if err != nil {
+						wrong.Add(1)
+						err = fmt.Errorf("node %d%s: %w", i, how, err)
+					}
+					return err
+				})
+			}
+		}
+	}
+	if err := g.Wait(); err != nil {
+		a.w.tb.Error(err)
+	}
+	a.ObjectsWrong += int(wrong.Load())
+}
+
+// answered retries the function `ask` for up to 30 seconds while it fails with ErrNoAnswer. Any
+// other error is returned at once.
+func answered(ask func() error) (err error) {
+	_ = persist(func() error { // the outcome is in err
+		if err = ask(); errors.Is(err, ErrNoAnswer) {
+			return err
+		}
+		return nil
+	})
+	return err
+}
+
+// ReadAll reads content completely through each running node and checks its hash (invariants I1,
+// I2). It returns the number of CIDs that some node failed to serve.
+func (a *Auditor) ReadAll(cids []storage.CID, how string) (lost int) {
+	a.w.tb.Helper()
+	var g errgroup.Group
+	g.SetLimit(checksAtOnce)
+	bad := make([]bool, len(cids))
+	for i := range a.w.nodes.Len() {
+		if !a.w.nodes.Up(i) {
+			continue
+		}
+		for j, cid := range cids {
+			g.Go(func() error {
+				if err := persist(func() error { _, err := a.w.factory.Client(i, "").Get(cid); return err }); err != nil {
+					bad[j] = true // no race: g.Wait below ends one node's reads before the next node's start
+					return fmt.Errorf("I1: acknowledged %s through node %d%s: %w", cid, i, how, err)
+				}
+				return nil
+			})
+		}
+		if err := g.Wait(); err != nil {
+			a.w.tb.Error(err)
+		}
+	}
+	for _, b := range bad {
+		if b {
+			lost++
+		}
+	}
+	return lost
+}
+
+// persist retries the function `ask` until it succeeds, for up to 30 seconds, because an election may be running.
+func persist(ask func() error) error {
+	err := ask()
+	for until := time.Now().Add(persistMax); err != nil && time.Now().Before(until); err = ask() {
+		time.Sleep(wait.PollEvery)
+	}
+	return err
+}
+
+// entry is one ledger entry, as an account's history shows it.
+type entry struct {
+	ID     string
+	Type   string
+	Amount int64  `json:"amount_cents"`
+	After  int64  `json:"balance_after_cents"`
+	CID    string `json:"cid"`
+}
+
+// historyOf asks node i for all ledger entries of the account that owns the API key. The oldest comes first.
+func (w *Clients) historyOf(i int, key string) ([]entry, error) {
+	var all []entry
+	for cursor := ""; ; {
+		a, err := w.factory.Client(i, key).Do(http.MethodGet, "/api/balance/history?limit=100&cursor="+url.QueryEscape(cursor), nil, nil)
+		if err != nil {
+			return nil, err
+		}
+		var page struct {
+			Entries []entry
+			Next    *string `json:"next_cursor"`
+		}
+		if err := a.JSON(&page); err != nil || a.Status != http.StatusOK {
+			return nil, fmt.Errorf("history: %d %s", a.Status, a.Body)
+		}
+		all = append(all, page.Entries...)
+		if page.Next == nil {
+			slices.Reverse(all)
+			return all, nil
+		}
+		cursor = *page.Next
+	}
+}
+
+// entryOf maps an operation's name in the clients' journal to the type of the ledger entry that it creates.
+var entryOf = map[string]string{"upload": "upload_payment", "extend": "cid_extension", "deposit": "deposit"}
+
+// CheckLedger compares the ledger with the journal (invariants I5-I8). Each acknowledged operation
+// that cost something must have exactly one entry. An operation whose outcome the client never
+// learnt may have one entry. There must be no other entries, and all nodes must return the same
+// entries.
+func (a *Auditor) CheckLedger() {
+	a.w.tb.Helper()
+	byAccount := map[string][]client.Acknowledged{}
+	for _, l := range a.lines {
+		byAccount[l.Account] = append(byAccount[l.Account], l)
+	}
+	abandoned := a.w.Abandoned()
+	for id, key := range a.w.Accounts() {
+		var first []entry
+		for i := range a.w.nodes.Len() {
+			if !a.w.nodes.Up(i) {
+				continue
+			}
+			var entries []entry
+			err := persist(func() (err error) { entries, err = a.w.historyOf(i, key); return err })
+			switch {
+			case err != nil:
+				a.w.tb.Errorf("account %s through node %d: %v", id, i, err)
+			case first == nil:
+				first = entries
+				a.join(id, entries, byAccount[id], abandoned[id])
+			case !slices.Equal(first, entries):
+				a.w.tb.Errorf("I10: account %s has another history through node %d", id, i)
+			}
+		}
+	}
+}
+
+// bill is the map key for counting ledger entries: the entry's type and the CID that was paid for.
+type bill struct{ kind, cid string }
+
+// join compares one account's ledger entries with the operations that its client recorded.
+func (a *Auditor) join(id string, entries []entry, lines []client.Acknowledged, abandoned []Attempt) {
+	a.w.tb.Helper()
+	a.Entries += len(entries)
+	paid, deposits := map[bill]int{}, map[string]int64{}
+	balance := int64(0)
+	for i, e := range entries {
+		balance += e.Amount
+		if e.After != balance || balance < 0 {
+			a.w.tb.Errorf("I5, I6: account %s: entry %d, %s, leaves %d, and they add up to %d", id, i, e.ID, e.After, balance)
+		}
+		if e.Type == "deposit" {
+			deposits[e.ID] = e.Amount
+			continue
+		}
+		paid[bill{e.Type, e.CID}]++
+	}
+	owed, open := map[bill]int{}, map[bill]int{}
+	depositsOpen := 1 // the opening balance
+	for _, g := range abandoned {
+		if g.What == "deposit" {
+			depositsOpen++
+			continue
+		}
+		open[bill{entryOf[g.What], g.CID.String()}]++
+	}
+	for _, l := range lines {
+		switch {
+		case l.What == "deposit":
+			if deposits[l.Entry] != l.Cents {
+				a.LostCharges++
+				a.w.tb.Errorf("I8: account %s: deposit %s of %d cents is in the ledger with %d", id, l.Idem, l.Cents, deposits[l.Entry])
+			}
+			delete(deposits, l.Entry)
+		case l.Cents > 0:
+			owed[bill{entryOf[l.What], l.CID.String()}]++
+		}
+	}
+	if len(deposits) > depositsOpen {
+		a.DoubleCharges += len(deposits) - depositsOpen
+		a.w.tb.Errorf("I8: account %s: %d deposits that nobody made", id, len(deposits)-depositsOpen)
+	}
+	for b, n := range paid {
+		if most := owed[b] + open[b]; n > most {
+			a.DoubleCharges += n - most
+			a.w.tb.Errorf("I7, I8: account %s: %d times %s for %s, and %d acknowledged", id, n, b.kind, b.cid, owed[b])
+		}
+	}
+	for b, n := range owed {
+		if paid[b] < n {
+			a.LostCharges += n - paid[b]
+			a.w.tb.Errorf("I7: account %s: %d times %s for %s, and %d acknowledged", id, paid[b], b.kind, b.cid, n)
+		}
+	}
+}
