@@ -46,7 +46,7 @@ func (n *Node) times() clock.Times {
 		return clock.Record{}.Times(n.clock())
 	}
 	_, term := n.leads()
-	return t.After(n.clocks.counter.Now(t.Running, term, time.Now()) - t.Running)
+	return t.After(n.clocks.counter.Now(t.Running, term, n.cfg.Monotonic()) - t.Running)
 }
 
 // date returns the wall-clock time by which this node decides what has expired. Normally that is the node's own

@@ -92,6 +92,12 @@ type Config struct {
 	Network Network
 	Raft    cluster.Tuning
 	Clock   func() time.Time // wall clock for entries, expiry and other nodes; timers do not use it
+	// Monotonic is the clock that measures the cluster's running time; nil: time.Now. When it skips
+	// ahead together with Clock on all nodes, that time has passed for the cluster. Timers do not use it.
+	Monotonic func() time.Time
+	// MaintenanceEvery is the time between two audits of the metadata, and between two deletions of old
+	// entries from the request log; 0: a day and an hour.
+	MaintenanceEvery time.Duration
 	// NoLibraryMetrics leaves out the metrics of the Raft and memberlist libraries. Those metrics are
 	// global to the process, so the nodes of a simulated cluster would share them, and samples from
 	// simulated and real clocks would mix.
@@ -128,6 +134,9 @@ func (c Config) withDefaults() Config {
 	c.FS = cmp.Or(c.FS, vfs.Default)
 	if c.Clock == nil {
 		c.Clock = time.Now
+	}
+	if c.Monotonic == nil {
+		c.Monotonic = time.Now
 	}
 	if c.Network == nil {
 		c.Network = ports.System{}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -27,7 +28,7 @@ const auditEvery = 24 * time.Hour
 // runAudits audits this node's metadata daily until ctx ends. A failed audit stops
 // only this node, since the cause is its own disk or its own computation.
 func (n *Node) runAudits(ctx context.Context) {
-	timer := time.NewTicker(auditEvery)
+	timer := time.NewTicker(cmp.Or(n.cfg.MaintenanceEvery, auditEvery))
 	defer timer.Stop()
 	for {
 		select {

@@ -117,6 +117,9 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		if err := memory.set(); err != nil {
 			return err
 		}
+		if err := scaleDown(&cfg); err != nil {
+			return err
+		}
 		cfg.Version = programVersion()
 		if waits {
 			profileWaits()

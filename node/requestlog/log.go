@@ -1,6 +1,7 @@
 package requestlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -73,6 +74,8 @@ type requestLog struct {
 	ids    *apilog.IDs
 	now    func() int64 // Unix milliseconds
 	room   func() error // returns why the volume has no room for the log now, or nil
+
+	retireEvery time.Duration // 0: logRetireEvery
 
 	queue           chan apilog.Entry
 	stored, dropped atomic.Int64
@@ -225,11 +228,11 @@ func noRequestLog(op string) *storage.Error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_request_log"}
 }
 
-// runRetention deletes old entries once an hour until ctx ends. The callback `oldest` returns two
+// runRetention deletes old entries periodically until ctx ends. The callback `oldest` returns two
 // cutoffs: a time in Unix milliseconds for ordinary entries, and a day for entries about requests
 // on bins.
 func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, usageDay int64)) {
-	duty.Repeat(ctx, logRetireEvery, nil, func(ctx context.Context) {
+	duty.Repeat(ctx, cmp.Or(l.retireEvery, logRetireEvery), nil, func(ctx context.Context) {
 		log := l.current()
 		if log == nil {
 			return

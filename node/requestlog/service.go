@@ -6,6 +6,7 @@ package requestlog
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -31,6 +32,8 @@ type Options struct {
 	Log      apilog.Options
 	Room     func() error // returns why the volume has no room for the log now, or nil
 	Logger   *slog.Logger
+
+	RetireEvery time.Duration // between deletions of old entries; 0: an hour
 }
 
 // Service logs requests and searches the logs.
@@ -47,8 +50,10 @@ type Service struct {
 // New opens this node's log of API requests and returns a Service. If the log can't be
 // opened, the Service tries again later.
 func New(o Options) *Service {
+	log := openLog(o.FS, o.Dir, o.Self(), o.Log, o.State.Now, o.Room)
+	log.retireEvery = o.RetireEvery
 	return &Service{
 		state: o.State, accounts: o.Accounts, self: o.Self, peers: o.Peers, logger: o.Logger,
-		requestLog: openLog(o.FS, o.Dir, o.Self(), o.Log, o.State.Now, o.Room),
+		requestLog: log,
 	}
 }
