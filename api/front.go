@@ -79,7 +79,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		trapped := f.trap(recover(), sent, r, rec, id)
 		sent.Finish()
 		took := time.Since(start)
-		f.numbers.observe(r, rec, sent, took)
+		f.numbers.observe(r, rec, sent, start, took)
 		f.log(r, rec, sent, id, took)
 		if trapped {
 			panic(http.ErrAbortHandler)

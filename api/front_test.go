@@ -327,6 +327,7 @@ func TestAdminPort(t *testing.T) {
 	for _, want := range []string{
 		`ringbin_http_requests_total{dialect="hashbin",method="GET",route="/api/balance",status="401"} 1`,
 		"ringbin_http_requests_in_flight ", "ringbin_http_request_seconds_bucket", "ringbin_http_sent_bytes_total",
+		"ringbin_http_first_byte_seconds_bucket", "ringbin_ready 1", "ringbin_store_floor_bytes 0",
 		"\nraft_", "\nmemberlist_", // the libraries' own
 	} {
 		if !strings.Contains(a.body, want) {
@@ -360,6 +361,33 @@ func TestDocumentIsServed(t *testing.T) {
 	}
 }
 
+// TestFirstByteExcludesTransfer checks that a long download does not count as a slow response, and that a request that
+// never got a response does.
+func TestFirstByteExcludesTransfer(t *testing.T) {
+	t.Parallel()
+	for responds, want := range map[bool]time.Duration{true: time.Second, false: time.Hour} {
+		reg := prometheus.NewRegistry()
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
+		ctx, rec := web.WithRecord(r.Context())
+		sent := web.Track(httptest.NewRecorder(), r.WithContext(ctx))
+		if responds {
+			sent.WriteHeader(http.StatusOK)
+		}
+		newNumbers(reg).observe(r, rec, sent, sent.Began().Add(-time.Second), time.Hour)
+		families, err := reg.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		sums := map[string]float64{}
+		for _, f := range families {
+			sums[f.GetName()] = f.GetMetric()[0].GetHistogram().GetSampleSum()
+		}
+		if sums["ringbin_http_first_byte_seconds"] != want.Seconds() || sums["ringbin_http_request_seconds"] != time.Hour.Seconds() {
+			t.Errorf("responds: %t: the sums are %v, want %s until the first byte and an hour in all", responds, sums, want)
+		}
+	}
+}
+
 // A client's method is no label of its own.
 func TestMethodsAsLabels(t *testing.T) {
 	t.Parallel()
@@ -367,7 +395,7 @@ func TestMethodsAsLabels(t *testing.T) {
 	numbers := newNumbers(reg)
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(t.Context(), "SECRETMETHOD", "/", http.NoBody)
-	numbers.observe(r, &web.Record{Err: storage.E("x", storage.KindInternal, nil)}, web.Track(w, r), time.Second)
+	numbers.observe(r, &web.Record{Err: storage.E("x", storage.KindInternal, nil)}, web.Track(w, r), time.Now(), time.Second)
 	families, err := reg.Gather()
 	if err != nil {
 		t.Fatal(err)

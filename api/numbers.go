@@ -16,10 +16,12 @@ type numbers struct {
 	inFlight prometheus.Gauge
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
+	waited   *prometheus.HistogramVec
 	sent     *prometheus.CounterVec
 }
 
 func newNumbers(r *prometheus.Registry) *numbers {
+	buckets := prometheus.ExponentialBuckets(0.0005, 2, 18)
 	n := &numbers{
 		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: "ringbin", Name: "http_requests_in_flight", Help: "Requests being worked on.",
@@ -29,13 +31,17 @@ func newNumbers(r *prometheus.Registry) *numbers {
 		}, []string{"dialect", "route", "method", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: "ringbin", Name: "http_request_seconds", Help: "Time from a request's header to the end of its answer.",
-			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 18),
+			Buckets: buckets,
+		}, []string{"dialect", "route", "method"}),
+		waited: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Namespace: "ringbin", Name: "http_first_byte_seconds", Help: "Time from a request's header to the start of its response.",
+			Buckets: buckets,
 		}, []string{"dialect", "route", "method"}),
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "ringbin", Name: "http_sent_bytes_total", Help: "Bytes of answers' bodies.",
 		}, []string{"dialect"}),
 	}
-	r.MustRegister(n.inFlight, n.requests, n.seconds, n.sent)
+	r.MustRegister(n.inFlight, n.requests, n.seconds, n.waited, n.sent)
 	return n
 }
 
@@ -45,12 +51,17 @@ var methods = []string{
 	http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions,
 }
 
-func (n *numbers) observe(r *http.Request, rec *web.Record, sent *web.Response, took time.Duration) {
+func (n *numbers) observe(r *http.Request, rec *web.Record, sent *web.Response, start time.Time, took time.Duration) {
 	method := r.Method
 	if !slices.Contains(methods, method) {
 		method = "other"
 	}
 	n.requests.WithLabelValues(rec.Dialect, rec.Route, method, strconv.Itoa(sent.Status())).Inc()
 	n.seconds.WithLabelValues(rec.Dialect, rec.Route, method).Observe(took.Seconds())
+	waited := took // if there was no response, the client waited until the request ended
+	if began := sent.Began(); !began.IsZero() {
+		waited = began.Sub(start)
+	}
+	n.waited.WithLabelValues(rec.Dialect, rec.Route, method).Observe(waited.Seconds())
 	n.sent.WithLabelValues(rec.Dialect).Add(float64(sent.Bytes()))
 }

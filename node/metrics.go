@@ -66,18 +66,26 @@ func buildInfo(version string) prometheus.Collector {
 	}, func() float64 { return 1 })
 }
 
-// healthReasons is a collector with one metric for each reason that a health report can have.
+// healthReasons is a collector with one series for each reason that a health report can have, and one for readiness.
 type healthReasons struct{ health func() health.Health }
 
-var reasonDesc = prometheus.NewDesc("ringbin_health_reason", "1 while this node's health report has the reason.", []string{"code"}, nil)
+var (
+	reasonDesc = prometheus.NewDesc("ringbin_health_reason", "1 while this node's health report has the reason.", []string{"code"}, nil)
+	readyDesc  = prometheus.NewDesc("ringbin_ready", "1 while this node is ready for requests, as /readyz reports.", nil, nil)
+)
 
 // Describe implements prometheus.Collector.
-func (healthReasons) Describe(out chan<- *prometheus.Desc) { out <- reasonDesc }
+func (healthReasons) Describe(out chan<- *prometheus.Desc) {
+	out <- reasonDesc
+	out <- readyDesc
+}
 
 // Collect implements prometheus.Collector.
 func (r healthReasons) Collect(out chan<- prometheus.Metric) {
+	report := r.health()
+	out <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, float64(count(report.Ready)))
 	holds := map[string]bool{}
-	for _, reason := range r.health().Reasons {
+	for _, reason := range report.Reasons {
 		holds[reason.Code] = true
 	}
 	for _, code := range health.Codes() {
@@ -114,6 +122,7 @@ func (n *Node) storeMetrics(gauge gaugeFunc) {
 		}
 		return float64(free)
 	})
+	gauge("store_floor_bytes", "Minimum free space of the volume below the blobs. With less, the node refuses uploads.", func() float64 { return float64(n.store.FloorBytes()) })
 	for _, f := range []storage.Fate{storage.FateCondemned, storage.FateOrphan, storage.FateMoved} {
 		counter := func(name, help string, read func(replica.Erased) int64) {
 			n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{

@@ -55,7 +55,8 @@ type Response struct {
 	body   *Body // the request's; nil for none
 	pace   pace
 	status int
-	early  bool // the answer began while the client was still sending
+	began  time.Time // when the status was written
+	early  bool      // the answer began while the client was still sending
 }
 
 // Track wraps the request's body and the response, to enforce a minimum transfer rate on both. It replaces
@@ -97,6 +98,9 @@ func (*Body) Close() error { return nil }
 // Status returns the status that was sent, or 0 if none was.
 func (w *Response) Status() int { return w.status }
 
+// Began returns when the handler wrote the status, or the zero time if it has not.
+func (w *Response) Began() time.Time { return w.began }
+
 // Bytes returns how many bytes of the response's body were written.
 func (w *Response) Bytes() int64 { return w.pace.bytes }
 
@@ -104,7 +108,7 @@ func (w *Response) Bytes() int64 { return w.pace.bytes }
 // they have in common, such as "Connection: close" and X-Outcome.
 func (w *Response) WriteHeader(status int) {
 	if status >= http.StatusOK && w.status == 0 {
-		w.status = status
+		w.status, w.began = status, time.Now()
 		if w.body != nil && !w.body.done.Load() {
 			_ = w.ctl.SetReadDeadline(time.Now().Add(drainMax))
 			// In full-duplex mode, net/http sends the answer without first reading the rest of the

@@ -9,16 +9,31 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not answer."}
+      - alert: RingbinNodeNotReady
+        expr: ringbin_ready == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} is running but not ready, so a load balancer sends it no requests."}
       - alert: RingbinNoLeader
         expr: sum by (job) (ringbin_raft_is_leader) < 1
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.job }} has no leader, so nothing can be written."}
+      - alert: RingbinStateDiverged
+        expr: max by (job) (ringbin_health_reason{code="state_diverged"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The nodes of {{ $labels.job }} disagree about the replicated state, so all writes fail."}
       - alert: RingbinSecretDiffers
         expr: max by (job) (ringbin_health_reason{code="secret_differs"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Members of {{ $labels.job }} run with different cluster secrets."}
+      - alert: RingbinSecretsUnreadable
+        expr: max by (job) (ringbin_health_reason{code="secrets_unreadable"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The cluster secret of {{ $labels.job }} does not decrypt its stored secrets, such as S3 keys."}
       - alert: RingbinContentLost
         expr: sum by (job) (ringbin_replica_lost_blobs) > 0
         for: 10m
@@ -37,11 +52,17 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "The disks of {{ $labels.job }} are full, so uploads are refused."}
+      - alert: RingbinLogFull
+        expr: max by (job) (ringbin_health_reason{code="log_full"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "A disk of {{ $labels.job }} has no space for the Raft log."}
       - alert: RingbinDiskFullInFourDays
-        expr: predict_linear(ringbin_store_free_bytes[12h], 4 * 86400) < 0
+        # A node refuses uploads at its minimum free space, so free space never reaches 0.
+        expr: predict_linear(ringbin_store_free_bytes[12h], 4 * 86400) < ringbin_store_floor_bytes
         for: 1h
         labels: {severity: critical}
-        annotations: {summary: "At this pace the disk of {{ $labels.instance }} is full within four days."}
+        annotations: {summary: "At this pace the disk of {{ $labels.instance }} reaches its minimum free space within four days."}
 
   # Look at it the same week.
   - name: ringbin-warning
@@ -56,12 +77,13 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The scrub has found damaged copies on {{ $labels.instance }}."}
       - alert: RingbinSlow
+        # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-
           histogram_quantile(0.99, sum by (job, le)
-          (rate(ringbin_http_request_seconds_bucket{method="GET", route!~"/(livez|readyz|healthz)"}[10m]))) > 2
+          (rate(ringbin_http_first_byte_seconds_bucket{method="GET", route!~"/(livez|readyz|healthz)"}[10m]))) > 2
         for: 30m
         labels: {severity: warning}
-        annotations: {summary: "One in 100 reads of {{ $labels.job }} takes {{ $value | humanizeDuration }} or longer."}
+        annotations: {summary: "One in 100 reads of {{ $labels.job }} waits {{ $value | humanizeDuration }} or longer for its first byte."}
       - alert: RingbinNodeBehind
         expr: max by (job) (ringbin_raft_commit_index) - on (job) group_right () ringbin_fsm_applied_index > 10000
         for: 10m
@@ -83,10 +105,25 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "A certificate of {{ $labels.job }} needs attention: {{ $labels.code }}."}
       - alert: RingbinBackup
-        expr: max by (job, code) (ringbin_health_reason{code=~"backup_.*"}) > 0
+        expr: max by (job, code) (ringbin_health_reason{code=~"backup_(old|missed)"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} has no recent backup."}
+      - alert: RingbinBackupNotPruned
+        expr: max by (job) (ringbin_health_reason{code="backup_not_pruned"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Old backups of {{ $labels.job }} are not pruned, so the backup target keeps growing."}
+      - alert: RingbinEventsLost
+        # All nodes report the cluster's total, but a node that is catching up reports an older one.
+        expr: max by (job) (ringbin_events_lost) - min_over_time(max by (job) (ringbin_events_lost)[1d:]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} dropped {{ $value }} S3 events in the last day."}
+      - alert: RingbinEventsPaused
+        expr: max by (job) (ringbin_health_reason{code="events_paused"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} was restored from a backup and delivers no S3 events."}
       - alert: RingbinAbuseReports
         expr: max by (job) (ringbin_abuse_reports_open) > 0
         for: 1d

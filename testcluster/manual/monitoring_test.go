@@ -7,11 +7,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v4"
 
+	"ringbin/node/health"
 	"ringbin/testcluster/processes"
 )
 
@@ -70,11 +72,12 @@ func panels(t *testing.T) map[string]string {
 
 var (
 	metric     = regexp.MustCompile(`\bringbin_\w+`)
+	reasonCode = regexp.MustCompile(`code="(\w+)"`)
 	comparison = regexp.MustCompile(` (==|<|>) `)
 )
 
-// TestMonitoringNames needs no Prometheus. The files use only metrics that the program has, and each
-// alert has advice and a test.
+// TestMonitoringNames needs no Prometheus. The files use only metrics and health reasons that the
+// program has, and each alert has advice and a test.
 func TestMonitoringNames(t *testing.T) {
 	t.Parallel()
 	reference := string(read(t, "docs/reference/metrics.md"))
@@ -86,6 +89,11 @@ func TestMonitoringNames(t *testing.T) {
 			for _, m := range metric.FindAllString(expr, -1) {
 				if !strings.Contains(reference, "| `"+strings.TrimSuffix(m, "_bucket")+"` |") {
 					t.Errorf("%s: there is no metric %s", name, m)
+				}
+			}
+			for _, m := range reasonCode.FindAllStringSubmatch(expr, -1) {
+				if !slices.Contains(health.Codes(), m[1]) {
+					t.Errorf("%s: there is no health reason %s", name, m[1])
 				}
 			}
 		}
