@@ -18,6 +18,9 @@ FROM debian:trixie-slim
 RUN groupadd --gid 10001 ringbin \
  && useradd --uid 10001 --gid 10001 --no-create-home --home-dir /data --shell /usr/sbin/nologin ringbin \
  && install -d -m 0700 -o ringbin -g ringbin /data /secret
+# The slim image has no CA certificates. Backups to HTTPS stores, OpenID Connect, mail and
+# webhooks need them.
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /src/bin/ringbin /usr/local/bin/ringbin
 USER 10001:10001
 VOLUME /data

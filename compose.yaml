@@ -3,16 +3,13 @@
 
 x-image: &image
   image: ringbin:local
-  build:
-    context: .
-    args:
-      VERSION: ${VERSION:-}
   networks: [ring]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
 x-node: &node
   <<: *image
+  pull_policy: never # the service "secret" builds the image
   depends_on:
     secret:
       condition: service_completed_successfully
@@ -33,6 +30,11 @@ services:
   # must not count as made, hence the rename.
   secret:
     <<: *image
+    # Only this service builds the image, because concurrent builds of one tag can fail.
+    build:
+      context: .
+      args:
+        VERSION: ${VERSION:-}
     restart: "no"
     entrypoint: ["/bin/sh", "-euc"]
     command:

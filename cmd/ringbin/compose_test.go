@@ -30,17 +30,70 @@ type composeNode struct {
 	} `yaml:"healthcheck"`
 }
 
-// composeNodes returns the nodes of compose.yaml by their names.
-func composeNodes(t *testing.T) map[string]composeNode {
+// readSource returns a file by its path from the root of the repository.
+func readSource(t *testing.T, path string) []byte {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join("..", "..", "compose.yaml"))
+	b, err := os.ReadFile(filepath.Join("..", "..", path))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return b
+}
+
+// TestComposeBuildsOnce checks that one service builds the image, and that no other tries to pull it. Compose builds
+// services concurrently, and the second build of a tag can fail.
+func TestComposeBuildsOnce(t *testing.T) {
+	t.Parallel()
+	var file struct {
+		Services map[string]struct {
+			Image string
+			Build struct{ Context string }
+			Pull  string `yaml:"pull_policy"`
+		}
+	}
+	if err := yaml.Unmarshal(readSource(t, "compose.yaml"), &file); err != nil {
+		t.Fatal(err)
+	}
+	builder := file.Services["secret"]
+	if builder.Build.Context == "" {
+		t.Error("the service secret does not build the image")
+	}
+	delete(file.Services, "secret")
+	for name, s := range file.Services {
+		if s.Build.Context != "" || s.Image != builder.Image || s.Pull != "never" {
+			t.Errorf("%s is %+v, want the image %s without a build or a pull", name, s, builder.Image)
+		}
+	}
+}
+
+// TestDeploymentsHaveCACertificates checks the image and the packages. The program has no root certificates of its own.
+func TestDeploymentsHaveCACertificates(t *testing.T) {
+	t.Parallel()
+	const bundle = "/etc/ssl/certs/ca-certificates.crt"
+	stages := strings.Split(string(readSource(t, "Dockerfile")), "\nFROM ")
+	if !strings.Contains(stages[len(stages)-1], "\nCOPY --from=build "+bundle+" "+bundle+"\n") {
+		t.Errorf("the last stage of the Dockerfile does not copy %s", bundle)
+	}
+	var packages struct {
+		Overrides map[string]struct{ Depends []string }
+	}
+	if err := yaml.Unmarshal(readSource(t, "cmd/ringbin/package/nfpm.yaml"), &packages); err != nil {
+		t.Fatal(err)
+	}
+	for _, format := range []string{"deb", "rpm"} {
+		if depends := packages.Overrides[format].Depends; !slices.Contains(depends, "ca-certificates") {
+			t.Errorf("the %s package depends on %q, but not on ca-certificates", format, depends)
+		}
+	}
+}
+
+// composeNodes returns the nodes of compose.yaml by their names.
+func composeNodes(t *testing.T) map[string]composeNode {
+	t.Helper()
 	var file struct {
 		Services map[string]composeNode `yaml:"services"`
 	}
-	if err := yaml.Unmarshal(b, &file); err != nil {
+	if err := yaml.Unmarshal(readSource(t, "compose.yaml"), &file); err != nil {
 		t.Fatal(err)
 	}
 	delete(file.Services, "secret") // it makes the secret and ends

@@ -108,11 +108,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /secret, readOnly: true}
+            - {name: tmp, mountPath: /tmp} # backup commands keep copies of the metadata here
       volumes:
         - name: secret
           secret:
             secretName: ringbin
             defaultMode: 288 # 0440
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

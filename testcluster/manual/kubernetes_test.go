@@ -99,16 +99,38 @@ type podSpec struct {
 			Name   string
 			Number int `yaml:"containerPort"`
 		}
-		Live      probe `yaml:"livenessProbe"`
-		Ready     probe `yaml:"readinessProbe"`
+		Mounts    []mount `yaml:"volumeMounts"`
+		Live      probe   `yaml:"livenessProbe"`
+		Ready     probe   `yaml:"readinessProbe"`
 		Lifecycle struct {
 			PreStop struct{ Exec struct{ Command []string } } `yaml:"preStop"`
 		}
 	}
-	Volumes []struct {
-		Secret struct {
-			Mode int `yaml:"defaultMode"`
-		}
+	Volumes []volume
+}
+
+type mount struct {
+	Name     string
+	Path     string `yaml:"mountPath"`
+	ReadOnly bool   `yaml:"readOnly"`
+}
+
+type volume struct {
+	Name     string
+	EmptyDir *struct{} `yaml:"emptyDir"`
+	Secret   struct {
+		Mode int `yaml:"defaultMode"`
+	}
+}
+
+// TestPodHasTemporaryDirectory checks that /tmp is writable although the root file system is not. Backup commands need it.
+func TestPodHasTemporaryDirectory(t *testing.T) {
+	t.Parallel()
+	_, spec := statefulSet(t)
+	if !slices.ContainsFunc(spec.Volumes, func(v volume) bool {
+		return v.EmptyDir != nil && slices.Contains(spec.Containers[0].Mounts, mount{Name: v.Name, Path: "/tmp"})
+	}) {
+		t.Errorf("%s mounts no writable emptyDir volume at /tmp", manifests)
 	}
 }
 
@@ -152,9 +174,9 @@ func (p *pods) newVolume(i int) {
 	p.all[i].must(fmt.Sprintf("rm -rf /data; install -d -m 2775 -g %d /data; mkdir -m 700 /data/lost+found", p.spec.Security.Group))
 }
 
-// in returns a command line that runs in a pod's container. It can write to its volume alone.
+// in returns a command line that runs in a pod's container. It can write only to its volume and to /tmp.
 func (p *pods) in(i int, command string) string {
-	line := fmt.Sprintf("setpriv --reuid=%d --regid=%d --clear-groups --no-new-privs env -i PATH=/usr/bin HOME=/nowhere TMPDIR=/nowhere",
+	line := fmt.Sprintf("setpriv --reuid=%d --regid=%d --clear-groups --no-new-privs env -i PATH=/usr/bin HOME=/nowhere",
 		p.spec.Security.User, p.spec.Security.Group)
 	for _, v := range p.spec.Containers[0].Env {
 		line += " " + v.Name + "=" + v.Value

@@ -15,9 +15,9 @@ description: |
 umask: 0o022
 overrides:
   deb:
-    depends: [passwd]
+    depends: [passwd, ca-certificates]
   rpm:
-    depends: [shadow-utils]
+    depends: [shadow-utils, ca-certificates]
 contents:
   - {src: "${STAGE}/usr/bin/ringbin", dst: /usr/bin/ringbin, expand: true}
   - {src: "${STAGE}/usr/lib/systemd/system/ringbin.service", dst: /usr/lib/systemd/system/ringbin.service, expand: true}
