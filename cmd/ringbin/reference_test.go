@@ -227,11 +227,23 @@ func metricsPage(t *testing.T) string {
 		t.Fatalf("metrics: %d %v", answer.StatusCode, err)
 	}
 	var b strings.Builder
-	b.WriteString("# Metrics\n\nThis page comes from the program. The admin port serves `/metrics` for Prometheus. Beside these there are those of Go (`go_`, `process_`) and of the Raft and gossip libraries.\n\n| metric | type | meaning |\n|---|---|---|\n")
+	b.WriteString("# Metrics\n\nThis page comes from the program. The admin port serves `/metrics` for Prometheus. Beside these there are those of Go (`go_`, `process_`) and of the Raft and gossip libraries.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n")
 	for _, m := range metricHelp.FindAllSubmatch(page, -1) {
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", m[1], m[3], tableCell(string(m[2])))
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m[1], m[3], metricLabels(page, string(m[1])), tableCell(string(m[2])))
 	}
 	return b.String()
+}
+
+var labelPair = regexp.MustCompile(`(\w+)="[^"]*"`)
+
+// metricLabels returns the label names of a metric's first series in a scrape, as a table cell.
+func metricLabels(scrape []byte, metric string) string {
+	var names []string
+	series := regexp.MustCompile(`(?m)^` + metric + `(_count)?\{.*`).Find(scrape)
+	for _, m := range labelPair.FindAllSubmatch(series, -1) {
+		names = append(names, "`"+string(m[1])+"`")
+	}
+	return strings.Join(names, ", ")
 }
 
 // errorsPage lists the codes in error answers of HashBin, with the statuses that its OpenAPI

@@ -14,7 +14,9 @@ var (
 )
 
 // anyValue maps the type of a flag, as the help names it, to a valid value.
-var anyValue = map[string]string{"string": "x", "strings": "x", "stringArray": "x", "int": "1", "uint": "1", "float": "1", "duration": "1s", "size": "1", "days": "30"}
+var anyValue = map[string]string{
+	"string": "x", "strings": "x", "stringArray": "x", "int": "1", "uint": "1", "uint32": "1", "float": "1", "duration": "1s", "size": "1", "days": "30",
+}
 
 // commandsStay checks that this version accepts every command and flag of a
 // released one, so that scripts still work.

@@ -41,7 +41,7 @@ func TestMakeFixtures(t *testing.T) {
 		writeSurface(t, releasedSource, filepath.Join(folder, "consumer", "surface.go"))
 	})
 	t.Run("logs", keepLogs)
-	for _, kind := range []string{"bolt", "pebble"} {
+	for _, kind := range raftLogs {
 		t.Run(kind, func(t *testing.T) {
 			f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, kind)}
 			f.make(t, kind)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/storage/meta"
 	"ringbin/testcluster"
 )
 
@@ -14,6 +15,9 @@ const (
 	leadTries  = 20              // restarts after which the new node must have led
 )
 
+// raftLogs are the values of --raft-log.
+var raftLogs = []string{"bolt", "pebble"}
+
 // TestUpgrade runs this version together with a released one. "make upgrade" runs
 // it.
 func TestUpgrade(t *testing.T) {
@@ -23,17 +27,26 @@ func TestUpgrade(t *testing.T) {
 	now := testcluster.Build(t)
 	t.Run("node by node", func(t *testing.T) { nodeByNode(t, releasedBin, now) })
 	t.Run("join", func(t *testing.T) { joinReleased(t, releasedBin, now) })
+	t.Run("metrics", func(t *testing.T) { metricsStay(t, releasedBin, now) })
 	t.Run("commands", func(t *testing.T) { commandsStay(t, releasedBin, now) })
 }
 
 // nodeByNode replaces three released nodes by this version, one at a time and
 // under load. Leaders of each version replicate to followers of the other.
+// The nodes alternate between the kinds of Raft log.
 func nodeByNode(t *testing.T, old, now string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, old, 3)
+	p := testcluster.StartProcessesWith(t, old, 3, testcluster.ProcessOptions{
+		Args: func(i int) []string { return []string{"--raft-log", raftLogs[i%len(raftLogs)]} },
+	})
 	l := startLoad(p)
 	l.more()
 	began := time.Now()
+	status, err := p.Status(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	releasedLevel := status.Newest
 	replace := func(i int) {
 		t.Helper()
 		p.Replace(i, now)
@@ -55,11 +68,15 @@ func nodeByNode(t *testing.T, old, now string) {
 		p.WaitFor("the old node is ready again", func() bool { return p.Ready(i) })
 	}
 	l.more() // a new leader with old followers
+	if got := level(p, first); got > releasedLevel {
+		t.Errorf("the cluster level rose to %d while members know only level %d", got, releasedLevel)
+	}
 	for i := range p.Len() {
 		if i != first {
 			replace(i)
 		}
 	}
+	p.WaitFor("the newest cluster level", func() bool { return level(p, first) == uint64(meta.LevelNewest) })
 	took := time.Since(began)
 	l.more()
 	if err := l.end(); err != nil {
@@ -68,12 +85,13 @@ func nodeByNode(t *testing.T, old, now string) {
 	if err := l.replaceObjects(); err != nil {
 		t.Error(err)
 	}
-	p.WaitFor("convergence", p.Converged)
+	restartAll(t, p)
 	lost, wrong := l.audit()
 	refused := l.refusedFor()
-	t.Logf("upgrade from %s: 3 nodes replaced and %d restarts in %s under load: %d reads, %d failed; %d writes, refused for %s in all, the slowest took %s; "+
+	t.Logf("upgrade from %s, level %d to %d: 3 nodes replaced and %d restarts in %s under load: %d reads, %d failed; %d writes, refused for %s in all, the slowest took %s; "+
 		"%d of %d things lost, %d balances wrong; %d requests went to another node",
-		releasedName, restarts, took.Round(time.Second/10), l.reads, len(l.failed), l.writes, refused.Round(time.Millisecond), l.slowest.Round(time.Millisecond),
+		releasedName, releasedLevel, meta.LevelNewest, restarts, took.Round(time.Second/10),
+		l.reads, len(l.failed), l.writes, refused.Round(time.Millisecond), l.slowest.Round(time.Millisecond),
 		lost, len(l.kept)+len(l.bins), wrong, l.retried)
 	for _, f := range l.failed {
 		t.Error(f)
@@ -84,6 +102,30 @@ func nodeByNode(t *testing.T, old, now string) {
 	if refused >= refusedMax {
 		t.Errorf("writes were refused for %s in all, %s is allowed", refused, refusedMax)
 	}
+}
+
+// level returns the cluster level that a node reports, or 0 if the node does not respond.
+func level(p *testcluster.Processes, i int) uint64 {
+	s, _ := p.Status(i) // callers wait for a level, or check an upper bound
+	return s.Level
+}
+
+// restartAll stops the converged cluster, runs fsck on each directory, and starts all nodes again. Some damage shows
+// only at a start.
+func restartAll(t *testing.T, p *testcluster.Processes) {
+	t.Helper()
+	p.WaitFor("convergence", p.Converged)
+	for i := range p.Len() {
+		p.Stop(i)
+	}
+	for i := range p.Len() {
+		fsck(t, p.Dir(i))
+	}
+	for i := range p.Len() {
+		p.Start(i)
+	}
+	p.WaitReady()
+	p.WaitFor("convergence after the restart", p.Converged)
 }
 
 // joinReleased lets a node of this version join a released one, and then a
@@ -100,7 +142,7 @@ func joinReleased(t *testing.T, old, now string) {
 		i := p.Join(bin)
 		p.WaitFor("the node that joins is ready", func() bool { return p.Ready(i) })
 	}
-	p.WaitFor("convergence", p.Converged)
+	restartAll(t, p)
 	lost, wrong := l.audit()
 	t.Logf("joined %s: %d of %d things lost, %d balances wrong", releasedName, lost, len(l.kept)+len(l.bins), wrong)
 	for _, f := range l.failed {

@@ -1,0 +1,129 @@
+package release_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringbin/testcluster"
+)
+
+// family is what queries depend on in a metric.
+type family struct {
+	kind   string          // counter, gauge, histogram or summary
+	labels map[string]bool // each label's name, and also name="value" for fixedLabels
+}
+
+// fixedLabels have values that do not depend on the traffic, and that alert rules select.
+var fixedLabels = []string{"code", "reason", "le"}
+
+var (
+	labelPair  = regexp.MustCompile(`(\w+)="[^"]*"`)
+	metricName = regexp.MustCompile(`\b[a-z]+_\w+`)
+	metricRow  = regexp.MustCompile("(?m)^\\| `(ringbin_\\w+)` \\|")
+)
+
+// metricsStay checks that this version has each metric that a release documents, with the type and the labels that the
+// released program gave it.
+func metricsStay(t *testing.T, old, now string) {
+	t.Helper()
+	p := testcluster.StartProcesses(t, old, 1)
+	before := scrape(t, p)
+	p.Replace(0, now)
+	p.WaitReady()
+	after := scrape(t, p)
+
+	manual := releasedManual(t)
+	for _, m := range metricRow.FindAllStringSubmatch(manual, -1) {
+		if before[m[1]] == nil {
+			t.Errorf("%s documents %s, but its node does not report it, so it cannot be compared", releasedName, m[1])
+		}
+	}
+	documented := metricName.FindAllString(manual, -1)
+	checked, gone := 0, []string{}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		was, is := before[name], after[name]
+		// ringbin's own metrics count as documented, also those of the first release, which has no list of them.
+		if !strings.HasPrefix(name, "ringbin_") && !slices.Contains(documented, name) {
+			if is == nil {
+				gone = append(gone, name)
+			}
+			continue
+		}
+		checked++
+		if is == nil || is.kind != was.kind {
+			t.Errorf("the %s %s of %s is gone, or has another type", was.kind, name, releasedName)
+			continue
+		}
+		for label := range was.labels {
+			if !is.labels[label] {
+				t.Errorf("%s lacks the label %s, which it has in %s", name, label, releasedName)
+			}
+		}
+	}
+	t.Logf("%d metrics of %s compared; undocumented metrics of libraries that this scrape lacks: %q", checked, releasedName, gone)
+	if checked == 0 {
+		t.Error("the metrics of the released program were not understood")
+	}
+}
+
+// releasedManual returns the text of the release's files about monitoring. Earlier releases lack some of them.
+func releasedManual(t *testing.T) string {
+	t.Helper()
+	var all []byte
+	for _, file := range []string{"reference/metrics.md", "monitoring.md", "monitoring/alerts.yml", "monitoring/dashboard.json"} {
+		b, err := os.ReadFile(filepath.Join(releasedSource, "docs", file))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
+		}
+		all = append(all, b...)
+	}
+	return string(all)
+}
+
+// scrape returns the metrics of node 0 by name. It uploads first, because some metrics exist only after a request.
+func scrape(t *testing.T, p *testcluster.Processes) map[string]*family {
+	t.Helper()
+	if _, _, err := p.Client(0, p.Account(openingCents)).Put(bytes.Repeat([]byte("metrics "), 20), 30); err != nil {
+		t.Fatal(err)
+	}
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.Admin(0)+"/metrics", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := (&http.Client{Transport: p.Transport(), Timeout: patience}).Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(resp.Body)
+	if err := errors.Join(err, resp.Body.Close()); err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("GET /metrics: %s, %v", resp.Status, err)
+	}
+	all, current := map[string]*family{}, &family{labels: map[string]bool{}}
+	for line := range strings.Lines(string(text)) {
+		if rest, ok := strings.CutPrefix(line, "# TYPE "); ok {
+			name, kind, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			current = &family{kind: kind, labels: map[string]bool{}}
+			all[name] = current
+		}
+		if strings.HasPrefix(line, "#") {
+			continue
+		}
+		for _, m := range labelPair.FindAllStringSubmatch(line, -1) {
+			current.labels[m[1]] = true
+			if slices.Contains(fixedLabels, m[1]) {
+				current.labels[m[0]] = true
+			}
+		}
+	}
+	return all
+}
