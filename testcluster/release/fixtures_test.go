@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -88,25 +89,39 @@ func TestFixtures(t *testing.T) {
 				t.Parallel()
 				dir := unpack(t, f.archive("data"))
 				fsck(t, dir)
-				f.check(t, dir, "read", "members", "write")
+				f.check(t, dir, f.script("read"), f.script("members"), f.script("write"))
 			})
 			t.Run("restored", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, unpack(t, f.archive("restored")), "read", "write")
+				f.check(t, unpack(t, f.archive("restored")), f.script("read"), f.script("write"))
 			})
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, f.restore(t, "backup", offline.Access{}), "read", "write")
+				f.check(t, f.restore(t, "backup", offline.Access{}), f.script("read"), f.writeAfterRestore(t))
 			})
 			if f.BackupKey == "" {
 				return
 			}
 			t.Run("encrypted", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, f.restore(t, "encrypted", offline.Access{KeyFile: tempFile(t, f.BackupKey)}), "read", "write")
+				f.check(t, f.restore(t, "encrypted", offline.Access{KeyFile: tempFile(t, f.BackupKey)}), f.script("read"), f.writeAfterRestore(t))
 			})
 		})
 	}
+}
+
+// nextNumber matches the numbers that the dialogue "write" expects to follow the stored ones: a bin's ETag and a token's id.
+var nextNumber = regexp.MustCompile(`(?m)^(ETag: |\{"token_id": )"?\d+"?`)
+
+// writeAfterRestore returns the path of the dialogue "write" for a backup that this version has restored. The releases
+// continued at the next number, which the original cluster may have issued after the backup. A restore now skips ahead.
+func (f *fixture) writeAfterRestore(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile(f.script("write"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tempFile(t, nextNumber.ReplaceAllString(string(text), `$1"<int>"`))
 }
 
 // check opens a directory, plays dialogues with its node, and runs fsck
@@ -118,7 +133,7 @@ func (f *fixture) check(t *testing.T, dir string, scripts ...string) {
 		r, _ := f.open(t, dir, f.Time)
 		vars := maps.Clone(f.Vars)
 		for _, script := range scripts {
-			t.Run(script, func(t *testing.T) { data.RunFile(t, r, f.script(script), vars) })
+			t.Run(strings.TrimSuffix(filepath.Base(script), ".txtar"), func(t *testing.T) { data.RunFile(t, r, script, vars) })
 		}
 	})
 	fsck(t, dir)
