@@ -55,7 +55,7 @@ LONG := \
 	TestDiskIsNotMounted TestHealthNamesUnfinishedUpgrade TestOldNodeJoinsWhileLevelRises \
 	TestChaos TestSim TestSimIdle TestSimGossipWithNames TestSimOneAddressFillsNoDisk TestSimRateWindows \
 	TestProcesses TestProcessFaults TestProcessFailover TestProcessFrozenFollower TestProcessBurnRaces \
-	TestProcessLogs TestProcessPastes TestProcessClickBurst TestCloneOfProcesses \
+	TestCompletelyFullDisk TestMemberWithAnotherSecret TestProcessLogs TestProcessPastes TestProcessClickBurst TestCloneOfProcesses \
 	TestDashboardWithoutLeader TestOperatorDrainsInBrowser TestPasswordPage TestKeysPage TestAdminPages \
 	TestDashboardFitsScreens TestPagesInBrowser TestDroppedFilesKeepTheirNames TestTextSurvivesErrors \
 	TestUploadWhileLeaderDies TestProcessSecrets \
