@@ -12,7 +12,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 # The tag only saves time: Pebble then does not compile zstd from C, which ringbin never uses.
 export GOFLAGS := -trimpath -tags=pebblegozstd $(GOFLAGS)
 
-.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos matrix chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -64,6 +64,7 @@ LONG := \
 	TestProcessBackupOnSchedule TestBackupInBucket TestEncryptedBackup TestBackupsAreKept TestScripts/backup TestScripts/devstop \
 	TestProcessPlainWords TestProcessOperatorsMorning TestProcessShortLinkRows TestLargeFilesInBrowser TestStoppedFormInBrowser \
 	TestPagesOfAllKinds TestExamplesOfNewKeys TestShorteningAsksFirst TestSettingsForm \
+	TestDeletionDuringBackup TestPruneInBucket TestFailedPruningShowsInHealth \
 	TestIncompleteBackupDoesNotCount TestLoginThroughRealProvider TestAlertsFire TestMetricsSumAllAccounts TestHealthReportsWrongLinks \
 	TestAbsenceErasesNothing TestLifecycle TestRecoverFromOneOfThree TestLostOnAllNodes TestFiveNodes TestLaggingMembersReadStrongly TestHealthNamesRequestLog \
 	TestEncryptedSecretInBrowser TestEncryptedInBrowser TestPeopleUploadFiles TestOneLinkForManyFiles TestGuessedNamesAreLanguages \
@@ -100,6 +101,12 @@ CHAOS_TESTS := TestChaos$$|TestStrongReads|TestRetries|TestExpiry|TestGossip|Tes
 chaos: ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
 	@echo "seed $(SEED)"
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) $(GO) test -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
+
+SOAK_TIME ?= 20m
+
+soak: ## real processes through a year of steady load in SOAK_TIME, all checks, and a summary
+	@echo "seed $(SEED)"
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_SOAK_TIME=$(SOAK_TIME) $(GO) test -count=1 -v -timeout 0 -run '^TestSoak$$' ./testcluster/soak
 
 matrix: ## each fault alone on leader, follower and owner, then random pairs
 	@echo "seed $(SEED)"
