@@ -106,7 +106,7 @@ SOAK_TIME ?= 20m
 
 soak: ## real processes through a year of steady load in SOAK_TIME, all checks, and a summary
 	@echo "seed $(SEED)"
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_SOAK_TIME=$(SOAK_TIME) $(GO) test -count=1 -v -timeout 0 -run '^TestSoak$$' ./testcluster/soak
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_SOAK_TIME=$(SOAK_TIME) $(GO) test -count=1 -v -timeout 120m -run '^TestSoak$$' ./testcluster/soak
 
 matrix: ## each fault alone on leader, follower and owner, then random pairs
 	@echo "seed $(SEED)"

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/node/objects"
 	"ringbin/storage/meta"
 )
@@ -176,8 +177,13 @@ func TestPausedTargetGetsNoEvents(t *testing.T) {
 	if paused.has(func() bool { return len(paused.got) > 0 })() {
 		t.Error("the paused target got an event")
 	}
+	reported := func() bool {
+		return slices.ContainsFunc(r.s(0).Health().Reasons, func(r health.Reason) bool { return r.Code == health.CodeEventsPaused })
+	}
+	waitUntil(t, "the paused target in the health report", reported)
 	if names := must(r.s(0).ResumeEvents(t.Context(), r.op))(t); !slices.Equal(names, []string{"paused"}) {
 		t.Errorf("resumed %q", names)
 	}
 	waitUntil(t, "both events at the resumed target", paused.has(func() bool { return len(paused.got) == 2 }))
+	waitUntil(t, "a health report without the paused target", func() bool { return !reported() })
 }
