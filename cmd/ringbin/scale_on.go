@@ -34,7 +34,7 @@ func scaleDown(cfg *node.Config) error {
 		d := skipped()
 		return time.Now().Add(d + d/9999)
 	}
-	cfg.Raft = cluster.Tuning{SnapshotThreshold: 128, SnapshotInterval: time.Second, TrailingLogs: 128}
+	cfg.Raft = cluster.Tuning{SnapshotThreshold: 64, SnapshotInterval: time.Second, TrailingLogs: 64}
 	cfg.CollectEvery, cfg.MaintenanceEvery = 5*time.Second, 10*time.Second
 	return nil
 }

@@ -56,12 +56,13 @@ func (c *calendar) skip(days int64) {
 // runCalendar skips days until ctx ends, so that a year passes in the planned time.
 func (s *soak) runCalendar(ctx context.Context) {
 	c := s.calendar
+	stepMax := 2 * (1 + int64(daysPerYear*skipEvery/s.length)) // after a delay, one large step would expire all content
 	duty.Repeat(ctx, skipEvery, nil, func(context.Context) {
 		c.hold.Lock()
 		defer c.hold.Unlock()
 		defer s.load.Pause()()
 		due := int64(daysPerYear * s.load.Elapsed() / s.length)
-		s.skipDays(max(0, min(due, daysMax)-c.days.Load()))
+		s.skipDays(min(stepMax, min(due, daysMax)-c.days.Load()))
 	})
 }
 

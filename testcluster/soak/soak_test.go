@@ -153,7 +153,7 @@ func (s *soak) runYear() {
 
 func (s *soak) needsRound() bool {
 	elapsed := s.load.Elapsed()
-	incomplete := len(s.usages) < 2 || len(tooRare(s.watcher.events(s.load), s.eventsLeast())) > 0
+	incomplete := s.calendar.days.Load() < daysPerYear || len(s.usages) < 2 || len(tooRare(s.watcher.events(s.load), s.eventsLeast())) > 0
 	return elapsed < s.length || incomplete && elapsed < s.length+overtimeMax
 }
 
@@ -206,7 +206,7 @@ func (s *soak) kill(i int) {
 
 // catchUpBySnapshot waits until the other nodes have dropped entries that the absent node lacks, and then brings it back.
 func (s *soak) catchUpBySnapshot(absent int, bringBack func(int)) {
-	const inTransit = 128 // entries that may wait in the socket of a frozen process
+	const inTransit = 32 // entries that may wait in the socket of a frozen process
 	others := []int{(absent + 1) % nodes, (absent + 2) % nodes}
 	m, err := metricsOf(s.p, others[0])
 	if err != nil {
