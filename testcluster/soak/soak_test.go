@@ -135,6 +135,8 @@ func (s *soak) runYear() {
 		s.writes, s.reads = s.load.Acknowledged()
 	}()
 	for round := 0; !s.t.Failed() && s.needsRound(); round++ {
+		began := time.Now()
+		before, _ := s.load.Acknowledged()
 		if round%2 == 0 {
 			s.restartAfterAbsence()
 		} else {
@@ -143,7 +145,8 @@ func (s *soak) runYear() {
 		s.replace()
 		s.load.More(1)
 		if s.calendar.days.Load() >= warmUpDays {
-			s.usages = append(s.usages, s.measure())
+			writes, _ := s.load.Acknowledged()
+			s.usages = append(s.usages, s.measure(float64(writes-before)/time.Since(began).Seconds()))
 		}
 		if s.restored == 0 && s.calendar.days.Load() >= daysPerYear/2 {
 			s.restoreBackup()
@@ -318,9 +321,9 @@ func (s *soak) restoreBackup() {
 }
 
 // measure reads the resources of the long-lived nodes and of the cluster.
-func (s *soak) measure() usage {
+func (s *soak) measure(rate float64) usage {
 	defer s.load.Pause()() // requests in progress hold goroutines and files
-	u := usage{day: s.calendar.days.Load()}
+	u := usage{day: s.calendar.days.Load(), rate: rate}
 	var errs []error
 	for i := range longLived {
 		m, err := s.lowestMetrics(i)

@@ -43,6 +43,7 @@ func (s *soak) printSummary() {
 	if len(s.usages) > 0 {
 		first, last := s.usages[0], s.usages[len(s.usages)-1]
 		fmt.Fprintf(&w, "%-52s %8s %8s\n", "resources", fmt.Sprint("day ", first.day), fmt.Sprint("day ", last.day))
+		line("writes per second", "%8.0f %8.0f", first.rate, last.rate)
 		for k, r := range first.readings {
 			line(r.of+": "+r.name, "%8.0f %8.0f", r.value, last.readings[k].value)
 		}

@@ -49,8 +49,8 @@ func (cl *worker) run(turn func(*worker) error) error {
 	}
 }
 
-// client returns a client of node i, or of the next node that is up if the profile skips nodes that are down.
-func (w *Clients) client(i int, key string) *client.Client {
+// clientOf returns a client of node i, or of the next node that is up if the profile skips nodes that are down.
+func (w *Clients) clientOf(i int, key string) *client.Client {
 	for range w.nodes.Len() {
 		if w.skipsDown && !w.nodes.Up(i) {
 			i = (i + 1) % w.nodes.Len()
@@ -454,7 +454,7 @@ func (cl *worker) burn() error {
 		return err
 	}
 	cl.w.ack()
-	race := BurnRace{Readers: burnReaders, HangUp: hangUpShare, Nodes: cl.w.nodes.Len(), Client: cl.w.client}
+	race := BurnRace{Readers: burnReaders, HangUp: hangUpShare, Nodes: cl.w.nodes.Len(), Client: cl.w.clientOf}
 	err = errors.Join(race.Run(b, cl.r), b.Judge())
 	if n := cl.w.Burned.Add(1); n <= burnedKept {
 		cl.w.factory.Secrets.Add(fmt.Sprintf("text of burned paste %d", n), markOf(text))
