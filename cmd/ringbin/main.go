@@ -12,7 +12,8 @@ import (
 	"syscall"
 
 	"ringbin/cmd/ringbin/exitcode"
-	_ "ringbin/cmd/ringbin/timerslack" // fewer wake-ups
+	_ "ringbin/cmd/ringbin/mallocpolicy" // freed memtables leave the process
+	_ "ringbin/cmd/ringbin/timerslack"   // fewer wake-ups
 	"ringbin/storage"
 )
 
