@@ -32,9 +32,9 @@ var resources = []resource{
 	{name: "goroutines", metric: "go_goroutines", unit: 1, slack: 25},
 	{name: "open files", metric: "process_open_fds", unit: 1, slack: 25},
 	{name: "Go heap in use, MiB", metric: "go_memstats_heap_alloc_bytes", unit: mib, slack: 16},
-	// Pebble's block caches and memtables are outside the Go heap and fill slowly. They take about 80 MiB each for the
-	// blobs, the metadata, and the copy of the metadata that a leader opens for a backup.
-	{name: "resident memory, MiB", metric: "process_resident_memory_bytes", unit: mib, slack: 256},
+	// Pebble's block caches and memtables are outside the Go heap and fill slowly. A leader also opens a copy of the
+	// metadata for each backup.
+	{name: "resident memory, MiB", metric: "process_resident_memory_bytes", unit: mib, slack: 96},
 	{name: "stored blobs", metric: "ringbin_store_blobs", unit: 1, slack: 200, withData: true},
 	// Raft keeps two snapshots, and writes a third one before it deletes the oldest.
 	{name: "disk: Raft log, MiB", dir: datadir.Raft, unit: mib, slack: 16, withData: true, perKeptByte: 3},

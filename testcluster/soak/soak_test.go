@@ -99,6 +99,7 @@ func start(t *testing.T, length time.Duration, seed uint64) *soak {
 	s.p = processes.Start(t, s.bin, nodes, processes.Options{Command: s.calendar.command, Args: func(int) []string {
 		return []string{
 			"--backup-to", s.backups, "--backup-every", backupEvery.String(), "--backup-keep", (backupsKept * backupEvery).String(),
+			"--cache-bytes", "16MiB", // full after the warm-up, so that its growth hides no leak
 			"--scrub-every", scrubEvery.String(), "--log-format", "json", "--log-level", "debug", // the level of the Raft library's events
 		}
 	}})
