@@ -306,13 +306,16 @@ func TestDefaultPeerPorts(t *testing.T) {
 	}
 }
 
-// TestTrialHasNoBallast checks that only a node without any option but its data directory
-// reserves no disk space, and that an existing ballast stays.
-func TestTrialHasNoBallast(t *testing.T) {
+// TestTrialHasSmallBallast checks that only a node without any option but its data directory
+// gets the small ballast, also after a restart, and that a larger ballast stays.
+func TestTrialHasSmallBallast(t *testing.T) {
 	t.Parallel()
-	used := t.TempDir()
-	if err := os.WriteFile(filepath.Join(used, disk.BallastFile), nil, 0o600); err != nil {
-		t.Fatal(err)
+	withBallast := func(size int) string {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, disk.BallastFile), make([]byte, size), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return dir
 	}
 	for _, c := range []struct {
 		name, args, file string
@@ -326,7 +329,8 @@ func TestTrialHasNoBallast(t *testing.T) {
 		{name: "an address in a variable", args: "--data-dir d", env: map[string]string{"RINGBIN_HTTP": "127.0.0.1:1"}},
 		{name: "a secret in a file", args: "--data-dir d", file: "cluster-secret-file = 's'"},
 		{name: "the ballast itself", args: "--data-dir d --ballast-bytes -1"},
-		{name: "an old ballast", args: "--data-dir " + used},
+		{name: "a restart", args: "--data-dir " + withBallast(trialBallastBytes), want: true},
+		{name: "a larger ballast", args: "--data-dir " + withBallast(trialBallastBytes+1)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -95,7 +95,7 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		cfg.Secret = []byte(secret)
 		defaultPeerPorts(&cfg)
 		if isTrial(cmd, cfg.DataDir) {
-			cfg.BallastBytes = 0
+			cfg.BallastBytes = trialBallastBytes
 		}
 		var err error
 		if cfg.TrustedProxies, err = prefixes(proxies); err != nil {
@@ -211,7 +211,7 @@ func defaultPeerPorts(c *node.Config) {
 // storeFlags adds the options of the blob store and its disk.
 func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	quantity.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "refuse uploads below so much free space; 0: 5 % or 2 GiB, -1: never")
-	quantity.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "reserve so much of the disk for the day when it is full; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 0 for a node with no option but data-dir")
+	quantity.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "reserve so much of the disk for the day when it is full; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
 	quantity.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "memory of the blob store for new and often read content; 0: 64 MiB")
 	quantity.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes each second that this node fetches for ring changes and repair; 0: no limit")
@@ -219,15 +219,18 @@ func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
 }
 
+// trialBallastBytes is the ballast of a trial node. It is enough for deletes on a full disk, and too small to be in the way.
+const trialBallastBytes = 16 << 20
+
 // isTrial reports whether the user is only trying ringbin out: no node option is set except the data directory.
-// A trial node does not reserve disk space with a ballast file. A node that already has that file is no trial.
+// A node that already has a larger ballast than a trial node gets is no trial.
 func isTrial(cmd *cobra.Command, dataDir string) bool {
 	trial := true
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		trial = trial && slices.Contains([]string{"data-dir", "config", "quiet", "verbose"}, f.Name)
 	})
-	_, err := os.Stat(filepath.Join(dataDir, disk.BallastFile))
-	return trial && errors.Is(err, fs.ErrNotExist)
+	ballast, err := os.Stat(filepath.Join(dataDir, disk.BallastFile))
+	return trial && (errors.Is(err, fs.ErrNotExist) || err == nil && ballast.Size() <= trialBallastBytes)
 }
 
 // mailFlags adds the options of the mail server.
