@@ -68,6 +68,7 @@ func TestAddresses(t *testing.T) {
 		"b2:bucket/x":                "not supported",
 		"id:hunter2@nas/x":           "not supported",
 		`\\nas\backups`:              "not supported",
+		" /srv/x":                    "white space",
 		"~/x":                        "not expanded",
 		"~backup":                    "not expanded",
 		"$HOME/x":                    "not expanded",

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode"
 
 	"ringbin/node/datadir"
 )
@@ -35,6 +36,8 @@ func addressFault(address string) (want string) {
 	switch {
 	case address == "":
 		return "a directory, or " + bucketForm
+	case address != strings.TrimLeftFunc(address, unicode.IsSpace):
+		return "a path that does not begin with white space. " + local
 	case filepath.VolumeName(address) != "": // a drive or a share on Windows
 		return ""
 	case strings.ContainsAny(first, ":@") || strings.HasPrefix(first, `\\`):

@@ -27,7 +27,8 @@ type directory struct {
 }
 
 func newDirectory(path string) *directory {
-	return &directory{path: path, touched: map[string]bool{}}
+	// Without Clean, listings would resolve "link/.." through the link, and the paths of files would not.
+	return &directory{path: filepath.Clean(path), touched: map[string]bool{}}
 }
 
 func (d *directory) join(name string) string {

@@ -96,7 +96,8 @@ func (r *restore) run(ctx context.Context) error {
 		if fsm != nil {
 			err = fsm.Close()
 		}
-		return errors.Join(&storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "the backup is damaged: " + v.Problems[0]}, err)
+		text := "the backup is damaged: " + v.Problems[0] + `. Select an older one from "ringbin backup list" with --backup-name`
+		return errors.Join(&storage.Error{Op: op, Kind: storage.KindCorrupt, Text: text}, err)
 	}
 	if err := errors.Join(os.RemoveAll(r.dir), storage.MkdirAllDurably(vfs.Default, r.dir)); err != nil {
 		return errors.Join(storage.E(op, storage.KindInternal, err), fsm.Close())
