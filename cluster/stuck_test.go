@@ -89,7 +89,8 @@ func TestFailedReplacementIsReported(t *testing.T) {
 		old.logMax.Store(1)
 		tt.net.set(string(old.id), false)
 		select {
-		case <-old.stuck:
+		case err := <-old.stuck:
+			t.Log(err)
 		case <-time.After(time.Minute):
 			t.Error("the node was not reported as stuck")
 		}

@@ -181,7 +181,8 @@ func readsWithoutBallast(t *testing.T, bin string) {
 	free := keepFull(t, disks)
 	grace := 100_000
 	p.WaitFor("a full Raft log", func() bool {
-		for ; setGrace(t, p, grace+1) == http.StatusOK; grace++ {
+		for setGrace(t, p, grace+1) == http.StatusOK {
+			grace++
 		}
 		reasons, err := p.Reasons(0)
 		return err == nil && reasons[nodehealth.CodeLogFull] > 0

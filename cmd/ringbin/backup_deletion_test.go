@@ -96,7 +96,7 @@ func (c *busyCluster) front(add func() (remove func()), times int, released bool
 		remove, snapshot := add(), httptest.NewRecorder()
 		next.ServeHTTP(snapshot, r)
 		remove()
-		c.WaitCollected(c.live)
+		c.WaitCollected(c.live) //nolint:contextcheck // it has its own time limit
 		w.Header().Set("X-Cluster-Id", snapshot.Header().Get("X-Cluster-Id"))
 		_, _ = w.Write(snapshot.Body.Bytes())
 	}))
@@ -106,7 +106,9 @@ func (c *busyCluster) front(add func() (remove func()), times int, released bool
 
 // TestDeletionDuringBackup checks that content that is erased during a run is not missing, and that the restored
 // cluster has no record of it that still looks readable.
-func TestDeletionDuringBackup(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+//
+//nolint:paralleltest // whole clusters, which look for leaked goroutines
+func TestDeletionDuringBackup(t *testing.T) {
 	const always = -1
 	for name, test := range map[string]struct {
 		add      func(*busyCluster) func()

@@ -114,10 +114,7 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
 		}
-		if err := memory.set(); err != nil {
-			return err
-		}
-		if err := scaleDown(&cfg); err != nil {
+		if err := cmp.Or(memory.set(), scaleDown(&cfg)); err != nil {
 			return err
 		}
 		cfg.Version = programVersion()

@@ -95,8 +95,22 @@ func TestNoFieldNameIsStored(t *testing.T) {
 		}
 	}
 	later := []any{
-		Header{}, Activity{}, Backup{}, Bucket{}, BucketText{}, Event{}, EventTarget{}, Identity{}, Object{}, Observed{}, Part{},
-		Reported{}, Upload{}, callRecord{}, clock.Record{}, filenameRecord{},
+		Header{},
+		Activity{},
+		Backup{},
+		Bucket{},
+		BucketText{},
+		Event{},
+		EventTarget{},
+		Identity{},
+		Object{},
+		Observed{},
+		Part{},
+		Reported{},
+		Upload{},
+		callRecord{},
+		clock.Record{},
+		filenameRecord{},
 	}
 	for _, record := range append(emptyRecords(), later...) {
 		checkFieldTags(t, reflect.TypeOf(record), seen)

@@ -120,7 +120,7 @@ func (s *soak) runYear() {
 	background.Go(func() { s.runCalendar(ctx) })
 	background.Go(func() {
 		duty.Repeat(ctx, watchEvery, nil, func(context.Context) {
-			if err := s.watcher.look(s.Up(0)); err != nil {
+			if err := s.watcher.look(s.Up(0)); err != nil { //nolint:contextcheck // its request has its own time limit
 				s.t.Error(err)
 			}
 		})

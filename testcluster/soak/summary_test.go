@@ -38,7 +38,7 @@ func (s *soak) printSummary() {
 	line("writes acknowledged, reads checked", "%d, %d", s.writes, s.reads)
 	fmt.Fprintf(&w, "events, each required %d times\n", s.eventsLeast())
 	for _, event := range required {
-		line(event, "%d", s.summary.events[event])
+		line(event, "%d", s.events[event])
 	}
 	if len(s.usages) > 0 {
 		first, last := s.usages[0], s.usages[len(s.usages)-1]

@@ -13,7 +13,7 @@ import (
 )
 
 // TestClosedDatabasesReturnTheirMemory opens, fills and closes a database again and again, as scheduled backups do.
-func TestClosedDatabasesReturnTheirMemory(t *testing.T) {
+func TestClosedDatabasesReturnTheirMemory(t *testing.T) { //nolint:paralleltest // it measures the whole process
 	const memTable = 16 << 20
 	fill := func(bytes int) {
 		db, err := pebble.Open(t.TempDir(), &pebble.Options{MemTableSize: memTable, DisableWAL: true})
