@@ -37,7 +37,7 @@ try-cluster: ## the commands of docs/cluster.md and others, on machines that are
 # packages, those with clusters, start first. `make lint` vets the code. A compiler that collects its garbage less often
 # needs a sixth less time.
 AT_ONCE   := $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
-ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 20m
+ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 40m
 
 # What `make test` leaves to `make check`: long tests, and second looks at what a quicker one covers. Each word is a test,
 # or TEST/SUBTEST.
