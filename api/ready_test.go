@@ -124,7 +124,7 @@ func TestOneLinkForManyFiles(t *testing.T) {
 	r.do("copy all links", chromedp.Click("#files + .choices button"))
 	r.until("the copied links", fmt.Sprintf(`window.copied === %q`, links))
 	r.do("make one link", chromedp.Click("#files + .choices button:last-child"))
-	r.until("the card", `document.getElementById("link").textContent === location.href`)
+	r.until("the card", `document.readyState === "complete" && document.getElementById("link").textContent === location.href`)
 	if got := r.eval(`[...document.querySelectorAll(".prose a")].map((a) => a.href).join("\n")`); got != links || strings.Count(got, "\n") != 2 {
 		t.Errorf("the list leads to %q, the files are %q", got, links)
 	}
