@@ -209,8 +209,8 @@ var Corrections = []Correction{
 		Reason: "tools that bring a bucket into a wanted state delete what is not set, and stopped",
 	},
 	{
-		File: "s3/objects.txtar", Old: "X-Amz-Storage-Class: GLACIER",
-		New:    "X-Amz-Storage-Class: COLD",
+		File: "s3/objects.txtar", Old: "X-Amz-Storage-Class: GLACIER\n\nx\n=> 400",
+		New:    "X-Amz-Storage-Class: COLD\n\nx\n=> 400",
 		Reason: "clients that name a cheaper class could not store anything",
 	},
 	{
