@@ -229,7 +229,7 @@ func (n *Node) openTrust() error {
 
 func (n *Node) openDisks() error {
 	var err error
-	if n.ballast, err = disk.OpenBallast(n.fs, n.dir.Path(disk.BallastFile), n.cfg.BallastBytes, n.logger); err != nil {
+	if n.ballast, err = disk.OpenBallast(n.fs, n.dir.Path(datadir.Ballast), n.cfg.BallastBytes, n.logger); err != nil {
 		return err
 	}
 	n.diskFS = n.ballast.FS()

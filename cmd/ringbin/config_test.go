@@ -17,7 +17,6 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/datadir"
-	"ringbin/node/disk"
 	"ringbin/storage"
 )
 
@@ -312,7 +311,7 @@ func TestTrialHasSmallBallast(t *testing.T) {
 	t.Parallel()
 	withBallast := func(size int) string {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, disk.BallastFile), make([]byte, size), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, datadir.Ballast), make([]byte, size), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return dir

@@ -13,7 +13,6 @@ import (
 
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
-	"ringbin/node/duty"
 )
 
 // memoryOptions set the garbage collector's trade-off between memory and CPU time.
@@ -84,17 +83,21 @@ func (o *memoryOptions) followLoad(ctx context.Context) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var pace collectorPace
 	was := 0
-	duty.Repeat(ctx, loadEvery, nil, func(context.Context) {
+	ticks := time.Tick(loadEvery)
+	for {
 		metrics.Read(samples)
-		percent := pace.next(samples[0].Value.Uint64(), samples[1].Value.Uint64())
-		if percent == was {
+		if percent := pace.next(samples[0].Value.Uint64(), samples[1].Value.Uint64()); percent != was {
+			debug.SetGCPercent(percent)
+			if was = percent; percent == idlePercent {
+				debug.FreeOSMemory()
+			}
+		}
+		select {
+		case <-ctx.Done():
 			return
+		case <-ticks:
 		}
-		debug.SetGCPercent(percent)
-		if was = percent; percent == idlePercent {
-			debug.FreeOSMemory()
-		}
-	})
+	}
 }
 
 // collectorPace chooses the garbage collector's percentage from what the process has allocated.

@@ -31,7 +31,6 @@ import (
 	"ringbin/node"
 	"ringbin/node/accounts"
 	"ringbin/node/datadir"
-	"ringbin/node/disk"
 	"ringbin/node/optionfile"
 )
 
@@ -226,7 +225,7 @@ func isTrial(cmd *cobra.Command, dataDir string) bool {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		trial = trial && slices.Contains([]string{"data-dir", "config", "quiet", "verbose"}, f.Name)
 	})
-	ballast, err := os.Stat(filepath.Join(dataDir, disk.BallastFile))
+	ballast, err := os.Stat(filepath.Join(dataDir, datadir.Ballast))
 	return trial && (errors.Is(err, fs.ErrNotExist) || err == nil && ballast.Size() <= trialBallastBytes)
 }
 

@@ -34,6 +34,7 @@ const (
 	Blobs        = "blobs"
 	Logs         = "logs"
 	Spool        = "spool"
+	Ballast      = "ballast"
 
 	// Format versions of node.json. A node writes FormatLeveled once its cluster uses features that ringbin's
 	// first release lacks. That release accepts only FormatReleased, so it then refuses to start.

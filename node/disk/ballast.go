@@ -22,7 +22,6 @@ import (
 
 // Parameters of the ballast, a file that reserves disk space for when the disk fills up.
 const (
-	BallastFile     = "ballast"
 	ballastMax      = 1 << 30 // the default size is the lesser of this and 1 % of the volume
 	ballastPercent  = 1
 	ballastEvery    = time.Second

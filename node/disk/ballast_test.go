@@ -35,7 +35,7 @@ func TestBallast(t *testing.T) {
 	t.Parallel()
 	const size, floor = 4 << 20, 10 << 20
 	disk := &smallDisk{FS: vfs.Default, total: 1 << 30, free: 512 << 20}
-	path := filepath.Join(t.TempDir(), BallastFile)
+	path := filepath.Join(t.TempDir(), "ballast")
 	open := func() *Ballast {
 		b, err := OpenBallast(disk, path, size, slog.New(slog.DiscardHandler))
 		if err != nil {
@@ -117,7 +117,7 @@ func (f *lazyFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.Op
 func TestBallastWhereNothingIsReserved(t *testing.T) {
 	t.Parallel()
 	const size = 4 << 20
-	path := filepath.Join(t.TempDir(), BallastFile)
+	path := filepath.Join(t.TempDir(), "ballast")
 	hole := make([]byte, size)
 	hole[size-1] = ballastReserved
 	f, err := os.Create(path)
@@ -158,7 +158,7 @@ func TestIsOutWhileFilling(t *testing.T) {
 	t.Parallel()
 	const size = 4 << 20
 	disk := &lazyFS{smallDisk: smallDisk{FS: vfs.Default, total: 1 << 30, free: size - 1}}
-	b, err := OpenBallast(disk, filepath.Join(t.TempDir(), BallastFile), size, slog.New(slog.DiscardHandler))
+	b, err := OpenBallast(disk, filepath.Join(t.TempDir(), "ballast"), size, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

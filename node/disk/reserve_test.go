@@ -61,7 +61,7 @@ func TestReserve(t *testing.T) {
 	const size = 4 << 20
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
 		dir := t.TempDir()
-		path := filepath.Join(dir, BallastFile)
+		path := filepath.Join(dir, "ballast")
 		disk := &quotaDisk{smallDisk{FS: vfs.Default, total: 1 << 30, free: 512 << 20}, t, path, errno}
 		b, err := OpenBallast(disk, path, size, slog.New(slog.DiscardHandler))
 		if err != nil {

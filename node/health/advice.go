@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node/datadir"
-	"ringbin/node/disk"
 	"ringbin/node/ports"
 	"ringbin/storage"
 )
@@ -270,7 +269,7 @@ func Examine(dir string) []Finding {
 		}
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err == nil {
-		if _, err := os.Stat(filepath.Join(dir, disk.BallastFile)); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(dir, datadir.Ballast)); errors.Is(err, os.ErrNotExist) {
 			add(findNoBallast, "there is no ballast", "The disk was full, or the node runs without one: there is no reserve for the next time.", "Make room; see --ballast-bytes.")
 		}
 	}

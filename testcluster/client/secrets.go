@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"ringbin/cluster"
-	"ringbin/node/disk"
+	"ringbin/node/datadir"
 )
 
 // Secrets are the values that must never appear in plain text in a log line, a metric, a file or a
@@ -72,7 +72,7 @@ func (s *Secrets) In(b []byte) []string {
 func (s *Secrets) SearchFiles(tb testing.TB, dir string) {
 	tb.Helper()
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || e.Name() == disk.BallastFile {
+		if err != nil || e.IsDir() || e.Name() == datadir.Ballast {
 			return err
 		}
 		b, err := os.ReadFile(path)

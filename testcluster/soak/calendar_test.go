@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/duty"
 	"ringbin/testcluster/wait"
 )
 
@@ -57,13 +56,24 @@ func (c *calendar) skip(days int64) {
 func (s *soak) runCalendar(ctx context.Context) {
 	c := s.calendar
 	stepMax := 2 * (1 + int64(daysPerYear*skipEvery/s.length)) // after a delay, one large step would expire all content
-	duty.Repeat(ctx, skipEvery, nil, func(context.Context) {
+	repeat(ctx, skipEvery, func() {
 		c.hold.Lock()
 		defer c.hold.Unlock()
 		defer s.load.Pause()()
 		due := int64(daysPerYear * s.load.Elapsed() / s.length)
 		s.skipDays(min(stepMax, min(due, daysMax)-c.days.Load())) //nolint:contextcheck // its requests have their own time limits
 	})
+}
+
+// repeat calls work immediately and then at each interval, until ctx is done.
+func repeat(ctx context.Context, interval time.Duration, work func()) {
+	for ticks := time.Tick(interval); ctx.Err() == nil; {
+		work()
+		select {
+		case <-ctx.Done():
+		case <-ticks:
+		}
+	}
 }
 
 // skipDays skips days, and returns when every node that is up knows the new date.

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/duty"
 	"ringbin/node/offline"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
@@ -119,7 +118,7 @@ func (s *soak) runYear() {
 	var background sync.WaitGroup
 	background.Go(func() { s.runCalendar(ctx) })
 	background.Go(func() {
-		duty.Repeat(ctx, watchEvery, nil, func(context.Context) {
+		repeat(ctx, watchEvery, func() {
 			if err := s.watcher.look(s.Up(0)); err != nil { //nolint:contextcheck // its request has its own time limit
 				s.t.Error(err)
 			}
