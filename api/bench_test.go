@@ -11,8 +11,8 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/content"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

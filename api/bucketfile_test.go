@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 var signedLink = regexp.MustCompile(`<code>([^<]*X-Amz-Signature[^<]*)</code>`)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/objects"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 )
 
 // caller returns the rights of a login.

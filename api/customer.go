@@ -11,7 +11,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/share"
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -19,7 +19,7 @@ import (
 // account or, for requests without a known key, a client's address.
 type customers struct {
 	s         *node.Service
-	open      share.Counter
+	open      fairshare.Counter
 	strangers chan struct{} // open requests without a known key
 }
 
@@ -35,7 +35,7 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 	account, isOperator := c.knownKey(r)
 	rec.Known = account != "" || isOperator
 	if account != "" {
-		who := share.Account(account)
+		who := fairshare.Account(account)
 		own, err := c.count(who, settings.ConcurrentKey, "key")
 		if err != nil {
 			return r, nil, err
@@ -44,7 +44,7 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 		return with, leave, nil
 	}
 	addr := web.ClientAddr(r, c.s.Config().TrustedProxies)
-	who, limit := share.Client(addr), settings.ConcurrentIP
+	who, limit := fairshare.Client(addr), settings.ConcurrentIP
 	if addr.IsLoopback() || isOperator {
 		limit = 0 // no limit: the operator, a local program, or a proxy that sends no client addresses
 	}
@@ -69,9 +69,9 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 // placed returns a copy of r whose context records who sent the request and which concurrency slot
 // it occupies. The argument `own` releases that slot. customers.Become may later move the request
 // to another slot, so the returned function `leave` releases whichever slot is current.
-func placed(r *http.Request, who share.Customer, own func()) (with *http.Request, leave func()) {
+func placed(r *http.Request, who fairshare.Customer, own func()) (with *http.Request, leave func()) {
 	at := &place{leave: own}
-	return r.WithContext(context.WithValue(share.WithCustomer(r.Context(), who), placeKey{}, at)), func() { at.leave() }
+	return r.WithContext(context.WithValue(fairshare.WithCustomer(r.Context(), who), placeKey{}, at)), func() { at.leave() }
 }
 
 // knownKey looks for the first known secret in a request's headers. For a key it returns the key's
@@ -102,7 +102,7 @@ func (c *customers) Become(r *http.Request, account string) (*http.Request, erro
 	if !ok {
 		return r, storage.E("api.customers", storage.KindInternal, errors.New("the request was not counted"))
 	}
-	who := share.Account(account)
+	who := fairshare.Account(account)
 	leave, err := c.count(who, c.s.Settings().ConcurrentKey, "key")
 	if err != nil {
 		return r, err
@@ -110,10 +110,10 @@ func (c *customers) Become(r *http.Request, account string) (*http.Request, erro
 	at.leave()
 	at.leave = leave
 	web.RecordOf(r).Known = true
-	return r.WithContext(share.WithCustomer(r.Context(), who)), nil
+	return r.WithContext(fairshare.WithCustomer(r.Context(), who)), nil
 }
 
-func (c *customers) count(who share.Customer, limit int64, scope string) (leave func(), err error) {
+func (c *customers) count(who fairshare.Customer, limit int64, scope string) (leave func(), err error) {
 	leave, ok := c.open.Enter(who, limit, networkMax)
 	if !ok {
 		return nil, &storage.Error{

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // formOf returns a form with a file, whose other fields are given as names and values.

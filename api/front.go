@@ -11,7 +11,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
 	"ringbin/storage"
 )
 
@@ -48,7 +48,7 @@ type front struct {
 
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
-		next: next, render: render, logger: ports.ClientLog(s.Logger()), numbers: newNumbers(s.Metrics()), places: make(chan struct{}, requestsMax),
+		next: next, render: render, logger: httpserver.ClientLog(s.Logger()), numbers: newNumbers(s.Metrics()), places: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered,
 	}
 }
@@ -70,7 +70,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h["X-Request-Id"] = []string{id}
 	h["X-Content-Type-Options"] = noSniff
 	ctx, rec := web.WithRecord(r.Context())
-	rec.Crowded = ports.Crowded(ctx)
+	rec.Crowded = httpserver.Crowded(ctx)
 	r = r.WithContext(ctx) // a copy, which web.Track requires
 	sent := web.Track(w, r)
 	f.numbers.inFlight.Inc()
@@ -139,7 +139,7 @@ func (f *front) trap(panicked any, sent *web.Response, r *http.Request, rec *web
 		return true
 	}
 	stack := debug.Stack()
-	f.logger.Error("panic in a handler", "id", id, "route", rec.Route, "panic", panicked, ports.StackKey, string(stack))
+	f.logger.Error("panic in a handler", "id", id, "route", rec.Route, "panic", panicked, httpserver.StackKey, string(stack))
 	f.onPanic(panicked, stack)
 	rec.Err = storage.E("api.front", storage.KindInternal, errors.New("panic"))
 	if sent.Status() != 0 {

@@ -16,8 +16,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/node"
-	"ringbin/node/accounts"
 	"ringbin/node/openid"
+	"ringbin/node/service/accounts"
 	"ringbin/testcluster/wait"
 )
 

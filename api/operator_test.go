@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/abuse"
+	"ringbin/node/service/abuse"
 	"ringbin/testcluster/wait"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"ringbin/node"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/testcluster/browser"
 )

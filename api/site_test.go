@@ -21,8 +21,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/node"
-	"ringbin/node/objects"
-	"ringbin/node/state"
+	"ringbin/node/service/objects"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

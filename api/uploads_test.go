@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"ringbin/api/site"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // upload sends the form for files as a browser without scripts does. Each file has its name as its text.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

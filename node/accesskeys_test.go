@@ -15,9 +15,9 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
 	"ringbin/node/offline"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"ringbin/node/accounts"
-	"ringbin/node/content"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

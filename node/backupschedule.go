@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
-	"ringbin/node/duty"
 	"ringbin/node/health"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/offline"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
@@ -83,7 +83,7 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	s.awaitRing(ctx)
-	duty.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
+	periodic.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
 }
 
 // awaitRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup would
@@ -91,7 +91,7 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 func (s *scheduledBackups) awaitRing(ctx context.Context) {
 	ctx, founded := context.WithCancel(ctx)
 	defer founded()
-	duty.Repeat(ctx, s.pause(), s.n.fsm.Watch, func(context.Context) {
+	periodic.Repeat(ctx, s.pause(), s.n.fsm.Watch, func(context.Context) {
 		if ring, _ := s.n.fsm.Ring(); ring != nil {
 			founded()
 		}
@@ -177,7 +177,7 @@ func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() {
-		duty.Repeat(ctx, backupLookMost, raft.Watch, func(context.Context) {
+		periodic.Repeat(ctx, backupLookMost, raft.Watch, func(context.Context) {
 			if !raft.IsLeader() {
 				cancel()
 			}

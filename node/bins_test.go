@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"ringbin/node/propose"
+	"ringbin/node/internal/propose"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

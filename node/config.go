@@ -20,11 +20,11 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"ringbin/cluster"
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/httpserver"
 	"ringbin/node/openid"
-	"ringbin/node/ports"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"
@@ -139,7 +139,7 @@ func (c Config) withDefaults() Config {
 		c.Monotonic = time.Now
 	}
 	if c.Network == nil {
-		c.Network = ports.System{}
+		c.Network = httpserver.System{}
 	}
 	if c.BehindTLS && len(c.TrustedProxies) == 0 {
 		c.TrustedProxies = health.PrivateNetworks

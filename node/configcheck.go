@@ -5,8 +5,8 @@ import (
 	"os"
 
 	"ringbin/cluster"
-	"ringbin/node/counts"
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
+	"ringbin/node/service/counters"
 )
 
 // Check returns an error if [Open] would refuse the configuration, or could not use a file that it
@@ -28,10 +28,10 @@ func (c Config) Check() error {
 		}
 	}
 	if c.TLSCert != "" {
-		if _, err := ports.OpenCertificate(c.TLSCert, c.TLSKey); err != nil {
+		if _, err := httpserver.OpenCertificate(c.TLSCert, c.TLSKey); err != nil {
 			return err
 		}
 	}
-	_, err := counts.OpenCountries(c.GeoIPFile)
+	_, err := counters.OpenCountries(c.GeoIPFile)
 	return err
 }

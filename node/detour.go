@@ -10,8 +10,8 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/duty"
-	"ringbin/node/state"
+	"ringbin/node/internal/periodic"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 
@@ -176,7 +176,7 @@ func (d *detour) forwardTo(ctx context.Context, asked bool) (leader storage.Node
 // watch checks, until ctx ends, whether the leader can be reached directly
 // again, and whether this node is cut off from a leader that others follow.
 func (d *detour) watch(ctx context.Context, raft *cluster.Raft) {
-	duty.Repeat(ctx, checkEvery, nil, func(ctx context.Context) {
+	periodic.Repeat(ctx, checkEvery, nil, func(ctx context.Context) {
 		leader, term, led := raft.Leader()
 		if led && d.active(leader, term) && d.answersTerm(ctx, leader) {
 			d.begin("", 0)

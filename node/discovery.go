@@ -17,8 +17,8 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
-	"ringbin/node/duty"
 	"ringbin/node/health"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 )
 
@@ -201,7 +201,7 @@ func (n *Node) copied(original string) error {
 // runDiscovery periodically checks which nodes answer at the --join addresses, while this node is a member.
 func (n *Node) runDiscovery(ctx context.Context) {
 	var last time.Time
-	duty.Repeat(ctx, discoveryTick, nil, func(ctx context.Context) {
+	periodic.Repeat(ctx, discoveryTick, nil, func(ctx context.Context) {
 		if time.Since(last) < n.discoveryEvery() {
 			return
 		}

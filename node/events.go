@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/duty"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage/meta"
 )
 
@@ -46,7 +46,7 @@ type targetDeliveries struct {
 // runEvents posts events while this node is the leader. It returns when ctx ends.
 func (n *Node) runEvents(ctx context.Context, raft *cluster.Raft) {
 	p := &eventPoster{n: n, raft: raft, client: eventClient(n.cfg.Network.DialContext), targets: map[int64]*targetDeliveries{}}
-	duty.Repeat(ctx, eventsEvery, n.fsm.Watch, p.look)
+	periodic.Repeat(ctx, eventsEvery, n.fsm.Watch, p.look)
 	p.wg.Wait()
 	p.client.CloseIdleConnections()
 }

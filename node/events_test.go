@@ -11,7 +11,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/health"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 

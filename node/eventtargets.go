@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"ringbin/cluster"
-	"ringbin/node/accounts"
-	"ringbin/node/secrets"
-	"ringbin/node/state"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

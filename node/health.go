@@ -16,7 +16,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
-	"ringbin/node/propose"
+	"ringbin/node/internal/propose"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/duty"
-	"ringbin/node/state"
+	"ringbin/node/internal/periodic"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -34,7 +34,7 @@ type janitor struct {
 
 // run does the janitor's tasks until ctx ends, whenever this node is the leader.
 func (j *janitor) run(ctx context.Context) {
-	duty.Repeat(ctx, leaderDutiesEvery, j.n.fsm.Watch, func(ctx context.Context) {
+	periodic.Repeat(ctx, leaderDutiesEvery, j.n.fsm.Watch, func(ctx context.Context) {
 		grace := time.Duration(j.n.fsm.Settings().DeletionGraceSeconds) * time.Second
 		more := time.Since(j.looked) >= min(sweepEvery, grace/10)
 		for more && ctx.Err() == nil && j.raft.IsLeader() {

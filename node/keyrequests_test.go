@@ -13,11 +13,11 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/pastes"
+	"ringbin/node/internal/smtptest"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/smtptest"
 )
 
 // lockedBuffer is a log that can be read while it is written.

@@ -11,8 +11,8 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/layout"
 	"ringbin/cluster/peer"
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

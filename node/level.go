@@ -10,7 +10,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
-	"ringbin/node/propose"
+	"ringbin/node/internal/propose"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

@@ -11,7 +11,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/drain"
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
 	"ringbin/storage"
 )
 
@@ -24,7 +24,7 @@ type GossipTransport = cluster.GossipTransport
 // listen opens all ports before the node changes anything, so that a port that is in use
 // is reported first.
 func (n *Node) listen(ctx context.Context) error {
-	at := ports.Addresses{HTTP: n.cfg.HTTP, RPC: n.cfg.RPC, Gossip: n.cfg.Gossip, Admin: n.cfg.Admin}
+	at := httpserver.Addresses{HTTP: n.cfg.HTTP, RPC: n.cfg.RPC, Gossip: n.cfg.Gossip, Admin: n.cfg.Admin}
 	if err := n.listeners.Open(ctx, n.cfg.Network, at); err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (n *Node) listen(ctx context.Context) error {
 }
 
 // Addresses are the addresses that a node listens on.
-type Addresses = ports.Addresses
+type Addresses = httpserver.Addresses
 
 // Addresses returns the addresses that the node listens on. Admin is "" when it is
 // off.
@@ -65,7 +65,7 @@ func (n *Node) openCertificate() error {
 		return nil
 	}
 	var err error
-	n.certs, err = ports.OpenCertificate(n.cfg.TLSCert, n.cfg.TLSKey)
+	n.certs, err = httpserver.OpenCertificate(n.cfg.TLSCert, n.cfg.TLSKey)
 	return err
 }
 
@@ -80,7 +80,7 @@ func (n *Node) ReloadTLS() error {
 
 // serveHTTP starts the public port and the admin port.
 func (n *Node) serveHTTP(h Handlers) {
-	n.public = ports.NewServer(n.ctx, h.Public, n.logger)
+	n.public = httpserver.NewServer(n.ctx, h.Public, n.logger)
 	serve := func(ln net.Listener) error { return n.public.Serve(ln) }
 	if n.certs != nil {
 		n.public.TLSConfig = &tls.Config{
@@ -89,19 +89,19 @@ func (n *Node) serveHTTP(h Handlers) {
 		}
 		serve = func(ln net.Listener) error { return n.public.ServeTLS(ln, "", "") }
 	} else {
-		ports.TakeCookies(n.public)
+		httpserver.TakeCookies(n.public)
 	}
 	if site := n.cfg.siteSharingDomain(); site != "" {
 		n.logger.Warn("pages in public buckets can set cookies for the site: if strangers have buckets, give s3-domain a registered domain of its own",
 			"s3_domain", n.cfg.S3Domain, "site", site)
 	}
-	public, descriptors := ports.Limit(n.listeners.HTTP, n.cfg.TrustedProxies)
-	if descriptors < ports.DescriptorsMin {
-		n.logger.Warn("few file descriptors: raise the limit of this process", "limit", descriptors, "wanted", ports.DescriptorsMin)
+	public, descriptors := httpserver.Limit(n.listeners.HTTP, n.cfg.TrustedProxies)
+	if descriptors < httpserver.DescriptorsMin {
+		n.logger.Warn("few file descriptors: raise the limit of this process", "limit", descriptors, "wanted", httpserver.DescriptorsMin)
 	}
 	n.runHTTP(public, serve)
 	if n.listeners.Admin != nil {
-		n.admin = ports.NewServer(n.ctx, h.Admin, n.logger)
+		n.admin = httpserver.NewServer(n.ctx, h.Admin, n.logger)
 		n.runHTTP(n.listeners.Admin, n.admin.Serve)
 	}
 }

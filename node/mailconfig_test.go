@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"ringbin/cluster"
-	"ringbin/node/disk"
 	"ringbin/node/health"
+	"ringbin/node/internal/disk"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node/accounts"
 	"ringbin/node/health"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

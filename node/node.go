@@ -27,15 +27,15 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/drain"
 	"ringbin/cluster/peer"
-	"ringbin/node/counts"
 	"ringbin/node/datadir"
-	"ringbin/node/disk"
-	"ringbin/node/duty"
 	"ringbin/node/health"
-	"ringbin/node/ports"
-	"ringbin/node/propose"
-	"ringbin/node/spool"
-	"ringbin/node/state"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/disk"
+	"ringbin/node/internal/periodic"
+	"ringbin/node/internal/propose"
+	"ringbin/node/service/counters"
+	"ringbin/node/service/spool"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"
@@ -56,7 +56,7 @@ type Node struct {
 	trust         *cluster.Trust
 	sealers       sync.Map // *secrets.Sealer by sealerName
 	identity      *cluster.Identity
-	listeners     ports.Listeners
+	listeners     httpserver.Listeners
 	own           *ownAddresses
 	advertisedNow atomic.Pointer[advertisedAddresses]
 	hints         *addressHints
@@ -106,7 +106,7 @@ type Node struct {
 	backups        scheduledBackups
 	follower       follower
 	detour         detour
-	certs          *ports.Certificate               // nil without TLS on the public port
+	certs          *httpserver.Certificate          // nil without TLS on the public port
 	backupRead     atomic.Int64                     // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
 	wrongLinks     atomic.Pointer[health.WrongLinks]
@@ -173,7 +173,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openCertificate(); err != nil {
 		return err
 	}
-	places, err := counts.OpenCountries(n.cfg.GeoIPFile)
+	places, err := counters.OpenCountries(n.cfg.GeoIPFile)
 	if err != nil {
 		return err
 	}
@@ -327,7 +327,7 @@ func (n *Node) openPeers() {
 }
 
 // openService creates the Service that the HTTP APIs call, and then starts serving RPCs from other nodes.
-func (n *Node) openService(places *counts.Countries) error {
+func (n *Node) openService(places *counters.Countries) error {
 	var bodies *spool.Spool
 	err := n.ballast.Retry(func() (err error) { // Open creates a directory
 		bodies, err = spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
@@ -397,7 +397,7 @@ func (n *Node) start() {
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.self()))
 		n.wg.Go(func() { n.leaderDuties.run(n.ctx, raft) })
 		n.wg.Go(func() {
-			duty.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.look(ctx, raft) })
+			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.look(ctx, raft) })
 		})
 		n.wg.Go(func() { n.detour.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.runMember(n.ctx) })
@@ -414,7 +414,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { duty.Repeat(n.ctx, lookEvery, n.fsm.Watch, n.health.look) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, lookEvery, n.fsm.Watch, n.health.look) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 

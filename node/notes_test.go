@@ -14,9 +14,9 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/notes"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/notes"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
 )
 
 // lookupWithin is the timeout for resolving host names.
@@ -61,7 +61,7 @@ func newOwnAddresses(o ownOptions) *ownAddresses {
 //
 // It does not use the machine's host name. Others often can't resolve that, and
 // Debian resolves it to 127.0.1.1.
-func (o *ownAddresses) advertise(ctx context.Context, b ports.Addresses) advertisedAddresses {
+func (o *ownAddresses) advertise(ctx context.Context, b httpserver.Addresses) advertisedAddresses {
 	a := advertisedAddresses{HTTP: b.HTTP, RPC: b.RPC, Gossip: b.Gossip}
 	if host := o.o.Host; host != "" {
 		a.HTTP, a.RPC, a.Gossip = withHost(a.HTTP, host), withHost(a.RPC, host), withHost(a.Gossip, host)
@@ -118,7 +118,7 @@ func isLocal(addr string) bool {
 
 // gossipIP returns the IP address to advertise in gossip for `host`. It ignores loopback results of the
 // lookup, which other machines can't use. Debian resolves the machine's own name to such an address.
-func (o *ownAddresses) gossipIP(ctx context.Context, host string, b ports.Addresses) string {
+func (o *ownAddresses) gossipIP(ctx context.Context, host string, b httpserver.Addresses) string {
 	if net.ParseIP(host) != nil {
 		return host
 	}
@@ -144,7 +144,7 @@ func (o *ownAddresses) gossipIP(ctx context.Context, host string, b ports.Addres
 // localIP returns an IP address of this machine. It prefers the local address of a connection with
 // another node, then the address that the previous run used, and then the first address of any
 // network interface.
-func (o *ownAddresses) localIP(b ports.Addresses) string {
+func (o *ownAddresses) localIP(b httpserver.Addresses) string {
 	own := localAddrs()
 	if strings.HasPrefix(b.RPC, "0.0.0.0:") {
 		own = slices.DeleteFunc(own, netip.Addr.Is6) // the port listens on IPv4 only

@@ -13,9 +13,9 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/counts"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/counters"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -381,7 +381,7 @@ func TestLinks(t *testing.T) {
 	_, err = r.s.Pastes.CheckLinkKey(ctx, l.ID, deleteKey+"x")
 	code(t, "a wrong delete key", err, "delete_key_invalid")
 	for range 3 {
-		r.s.Counts.Click(l.ID, counts.Click{Addr: netip.MustParseAddr("198.51.100.7"), Browser: "curl"})
+		r.s.Counts.Click(l.ID, counters.Click{Addr: netip.MustParseAddr("198.51.100.7"), Browser: "curl"})
 	}
 	var stats pastes.LinkStats
 	for len(stats.Days) == 0 || stats.Link.Clicks < 3 {
@@ -455,7 +455,7 @@ func TestStopWritesCounts(t *testing.T) {
 	}
 	const clicks = 200_000
 	for i := range clicks {
-		r.s.Counts.Click(l.ID, counts.Click{Addr: netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}), Referrer: "news.example"})
+		r.s.Counts.Click(l.ID, counters.Click{Addr: netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}), Referrer: "news.example"})
 	}
 	for range 7 {
 		r.s.Counts.View(p.ID)

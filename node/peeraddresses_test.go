@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

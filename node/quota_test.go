@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
-	"ringbin/node/content"
-	"ringbin/node/notes"
-	"ringbin/node/pastes"
-	"ringbin/node/share"
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
+	"ringbin/node/service/content"
+	"ringbin/node/service/notes"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -140,7 +140,7 @@ func TestAddressHasDailyBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	paste := func(c accounts.Caller, from, seed string) error {
-		ctx, body := share.WithCustomer(t.Context(), share.Account(from)), strings.NewReader(strings.Repeat(seed, 3000))
+		ctx, body := fairshare.WithCustomer(t.Context(), fairshare.Account(from)), strings.NewReader(strings.Repeat(seed, 3000))
 		in, err := r.s.Pastes.Begin(ctx, c, pastes.Announcement{ContentLength: 3000})
 		if err != nil {
 			return err

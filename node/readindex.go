@@ -8,8 +8,8 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/propose"
-	"ringbin/node/state"
+	"ringbin/node/internal/propose"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

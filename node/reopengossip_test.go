@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"ringbin/cluster"
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
 )
 
 // busyNetwork is a network whose gossip port can't be opened.
 type busyNetwork struct {
-	ports.System
+	httpserver.System
 
 	tries int // calls of ListenGossip
 }
@@ -51,7 +51,7 @@ func TestGossipIsTriedAgain(t *testing.T) {
 	ip := "192.0.2.1" // nothing connects to it
 	network := &busyNetwork{}
 	n := &Node{cfg: Config{Network: network}, logger: logger, former: cluster.NewFormation(cluster.FormOptions{})}
-	n.listeners = ports.Listeners{HTTP: ln, RPC: ln, GossipBind: bound}
+	n.listeners = httpserver.Listeners{HTTP: ln, RPC: ln, GossipBind: bound}
 	n.own = newOwnAddresses(ownOptions{
 		Host: "node.example", Lookup: func(context.Context, string) ([]string, error) { return []string{ip}, nil },
 	})

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/accounts"
-	"ringbin/node/duty"
-	"ringbin/node/notes"
-	"ringbin/node/secrets"
+	"ringbin/node/internal/periodic"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/notes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -25,7 +25,7 @@ const (
 // runReseal re-encrypts the secrets that are encrypted with old keys, whenever this node is the
 // leader. It returns when ctx ends.
 func (n *Node) runReseal(ctx context.Context, raft *cluster.Raft) {
-	duty.Repeat(ctx, resealEvery, raft.Watch, func(ctx context.Context) {
+	periodic.Repeat(ctx, resealEvery, raft.Watch, func(ctx context.Context) {
 		if !raft.IsLeader() {
 			return
 		}

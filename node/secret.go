@@ -8,8 +8,8 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
-	"ringbin/node/secrets"
-	"ringbin/node/state"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -10,22 +10,22 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"ringbin/cluster"
-	"ringbin/node/abuse"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
-	"ringbin/node/content"
-	"ringbin/node/counts"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
-	"ringbin/node/limits"
-	"ringbin/node/moving"
-	"ringbin/node/notes"
-	"ringbin/node/objects"
 	"ringbin/node/openid"
-	"ringbin/node/pastes"
-	"ringbin/node/requestlog"
-	"ringbin/node/spool"
-	"ringbin/node/state"
+	"ringbin/node/service/abuse"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
+	"ringbin/node/service/content"
+	"ringbin/node/service/counters"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/notes"
+	"ringbin/node/service/objects"
+	"ringbin/node/service/pastes"
+	"ringbin/node/service/requestlog"
+	"ringbin/node/service/spool"
+	"ringbin/node/service/state"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 	"ringbin/storage/apilog"
 	"ringbin/storage/meta"
@@ -40,7 +40,7 @@ type Service struct {
 
 	Accounts *accounts.Service
 	Limits   *limits.Service
-	Counts   *counts.Counts
+	Counts   *counters.Counts
 	Content  *content.Service
 	Pastes   *pastes.Service
 	Bins     *bins.Service
@@ -48,12 +48,12 @@ type Service struct {
 	Objects  *objects.Service
 	Requests *requestlog.Service
 	Abuse    *abuse.Service
-	Moving   *moving.Service
+	Moving   *transfer.Service
 }
 
-func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service {
+func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Service {
 	st := n.state
-	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counts.New(st, places, n.logger)}
+	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counters.New(st, places, n.logger)}
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.ownURL()), Logger: n.logger,
@@ -63,7 +63,7 @@ func newService(n *Node, places *counts.Countries, bodies *spool.Spool) *Service
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.sealer, n.trust)
-	s.Moving = moving.New(st, s.Accounts, s.Content, s.Notes)
+	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content)
 	s.Requests = requestlog.New(requestlog.Options{
 		State: st, Accounts: s.Accounts, Self: n.self, Peers: n.peers, Logger: n.logger,

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

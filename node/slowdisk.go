@@ -7,7 +7,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/disk"
+	"ringbin/node/internal/disk"
 	"ringbin/storage"
 )
 

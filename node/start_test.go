@@ -18,8 +18,8 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
+	"ringbin/node/internal/propose"
 	"ringbin/node/offline"
-	"ringbin/node/propose"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"

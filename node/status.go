@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/accounts"
 	"ringbin/node/health"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

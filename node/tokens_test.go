@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/accounts"
-	"ringbin/node/requestlog"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/requestlog"
 	"ringbin/storage"
 	"ringbin/storage/apilog"
 )

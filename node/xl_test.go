@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

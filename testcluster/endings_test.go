@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/node/accounts"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/testcluster"
 )

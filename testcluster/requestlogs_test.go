@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/requestlog"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/requestlog"
 	"ringbin/storage"
 	"ringbin/testcluster"
 )

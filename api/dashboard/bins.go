@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/objects"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 )
 
 // bucketsPage lists the buckets of an account.

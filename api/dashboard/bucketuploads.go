@@ -6,7 +6,7 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/api/web/fields"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -14,9 +14,9 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
-	"ringbin/node/notes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/notes"
 	"ringbin/storage"
 )
 

@@ -17,10 +17,10 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/api/web/fields"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
-	"ringbin/node/objects"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
+	"ringbin/node/service/objects"
+	"ringbin/node/service/pastes"
 )
 
 // services are the parts of the program that the dashboard uses.

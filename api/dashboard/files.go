@@ -6,9 +6,9 @@ import (
 	"ringbin/api/paste69/expiry"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/notes"
-	"ringbin/node/pastes"
-	"ringbin/node/state"
+	"ringbin/node/service/notes"
+	"ringbin/node/service/pastes"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringbin/api/site/forms"
-	"ringbin/node/lists"
-	"ringbin/node/objects"
+	"ringbin/node/service/lists"
+	"ringbin/node/service/objects"
 )
 
 // filesPerPage is the number of files and folders on a page of a folder.

@@ -6,7 +6,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 )
 
 func (d *Dashboard) links(v *forms.Visit) error {

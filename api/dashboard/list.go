@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/lists"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/lists"
 )
 
 // perPage is the number of items on a page of a list.

@@ -5,8 +5,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 )
 
 // The billing page adds up one year of ledger entries (movements), but at most movementsMax of them.

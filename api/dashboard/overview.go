@@ -8,8 +8,8 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/lists"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/lists"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web/fields"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

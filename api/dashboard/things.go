@@ -8,13 +8,13 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
-	"ringbin/node/content"
-	"ringbin/node/lists"
-	"ringbin/node/notes"
-	"ringbin/node/pastes"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
+	"ringbin/node/service/content"
+	"ringbin/node/service/lists"
+	"ringbin/node/service/notes"
+	"ringbin/node/service/pastes"
+	"ringbin/node/service/state"
 )
 
 // thing is an item of a user (paste, note, upload, short link or bin), in the common form that lists show.

@@ -9,9 +9,9 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/accounts"
-	"ringbin/node/content"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ringbin/api/site/forms"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

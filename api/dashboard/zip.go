@@ -14,7 +14,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

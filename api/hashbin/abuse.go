@@ -6,9 +6,9 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
-	"ringbin/node/abuse"
-	"ringbin/node/accounts"
-	"ringbin/node/state"
+	"ringbin/node/service/abuse"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 )
 
 // shownJSON describes, for the operator's abuse endpoints, what a URL on this site points to: a

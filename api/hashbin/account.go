@@ -9,8 +9,8 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/accounts"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/content"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 // snapshot streams a backup of all metadata, which ends with a checksum. If an error ends the

@@ -5,8 +5,8 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"ringbin/node/accounts"
-	"ringbin/node/objects"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 )
 
 // bucketJSON is a bucket of the S3 API, with its sizes. Through S3, a client would have to list all

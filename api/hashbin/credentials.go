@@ -7,8 +7,8 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

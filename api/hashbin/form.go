@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"ringbin/api/web/fields"
-	"ringbin/node/accounts"
-	"ringbin/node/content"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
 	"ringbin/storage"
 )
 

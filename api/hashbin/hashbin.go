@@ -13,7 +13,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -18,9 +18,9 @@ import (
 	"ringbin/api/paste69/weburl"
 	"ringbin/api/web"
 	"ringbin/api/web/rawjson"
-	"ringbin/node/accounts"
-	"ringbin/node/moving"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/pastes"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
 
@@ -64,14 +64,14 @@ func (d *dialect) quota(w http.ResponseWriter, r *http.Request, _ httprouter.Par
 }
 
 func (d *dialect) listItems(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	page, err := d.s.Moving.Items(r.Context(), c, moving.Kind(p.ByName("kind")), r.URL.Query().Get("cursor"))
+	page, err := d.s.Moving.Items(r.Context(), c, transfer.Kind(p.ByName("kind")), r.URL.Query().Get("cursor"))
 	if err != nil {
 		return err
 	}
 	return answer(w, http.StatusOK, struct {
-		Items []moving.Item `json:"items"`
-		Next  *string       `json:"next_cursor"`
-	}{append([]moving.Item{}, page.Items...), web.OrNull(page.Next)})
+		Items []transfer.Item `json:"items"`
+		Next  *string         `json:"next_cursor"`
+	}{append([]transfer.Item{}, page.Items...), web.OrNull(page.Next)})
 }
 
 func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -80,7 +80,7 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 	if text != "" && !ok {
 		return storage.Invalid("hashbin.readItem", web.CodeInvalidParameter, "version", "an integer from 0")
 	}
-	content, err := d.s.Moving.Content(r.Context(), c, moving.Kind(p.ByName("kind")), p.ByName("id"), version)
+	content, err := d.s.Moving.Content(r.Context(), c, transfer.Kind(p.ByName("kind")), p.ByName("id"), version)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 // description is not in the URL, because it may contain a password hash.
 func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	ctx, body := r.Context(), bufio.NewReaderSize(r.Body, itemLineMax)
-	in := moving.Incoming{Account: p.ByName("id")}
+	in := transfer.Incoming{Account: p.ByName("id")}
 	line, err := body.ReadSlice('\n')
 	if err != nil && !errors.Is(err, io.EOF) || json.Unmarshal(line, &in.Item) != nil {
 		return &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "invalid_json", Text: "The first line of the body must describe an item, in at most 64 KiB of JSON"}
@@ -123,16 +123,16 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 
 // checkTexts validates an imported item's language, name and target URL, and cleans a link's title.
 // The rules are those of the API that normally creates such items.
-func checkTexts(i *moving.Item) error {
+func checkTexts(i *transfer.Item) error {
 	switch {
 	case !languageName.MatchString(i.Language):
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "language", "at most 32 letters, digits and +#._-")
-	case i.Kind == moving.Link:
+	case i.Kind == transfer.Link:
 		i.Name = naming.Title(i.Name)
 		if _, err := weburl.Parse(i.Target); err != nil {
 			return storage.Invalid(opImport, web.CodeInvalidParameter, "target", "an absolute URL with http or https")
 		}
-	case len([]rune(i.Name)) > itemNameMax && i.Kind != moving.Paste:
+	case len([]rune(i.Name)) > itemNameMax && i.Kind != transfer.Paste:
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "name", "at most 255 characters")
 	}
 	return nil
@@ -140,7 +140,7 @@ func checkTexts(i *moving.Item) error {
 
 // receiveItem reads the content of an item, and checks it against the item's CID and the rules of its kind.
 // Pastes and extra-large (XL) bins are buffered on disk. release frees the content and is never nil.
-func (d *dialect) receiveItem(ctx context.Context, in *moving.Incoming, body io.Reader, sizeMax int64) (release func(), err error) {
+func (d *dialect) receiveItem(ctx context.Context, in *transfer.Incoming, body io.Reader, sizeMax int64) (release func(), err error) {
 	release = func() {}
 	size, sent := in.CID.Size(), storage.NewHasher()
 	if size == 0 {
@@ -151,10 +151,10 @@ func (d *dialect) receiveItem(ctx context.Context, in *moving.Incoming, body io.
 	}
 	var text naming.UTF8
 	body = io.TeeReader(io.TeeReader(io.LimitReader(body, size+1), sent), textWriter{&text})
-	if in.Kind == moving.Bin || in.Kind == moving.Schema {
+	if in.Kind == transfer.Bin || in.Kind == transfer.Schema {
 		body = rawjson.NewReader(body)
 	}
-	if in.Kind == moving.Paste || in.XL && in.Kind == moving.Bin {
+	if in.Kind == transfer.Paste || in.XL && in.Kind == transfer.Bin {
 		if in.Received, err = d.s.Content.Receive(ctx, body, size+1, -1, pastes.HeadBytes); err == nil {
 			release = in.Received.Close
 		}
@@ -182,13 +182,13 @@ func (d *dialect) receiveItem(ctx context.Context, in *moving.Incoming, body io.
 
 // describeContent derives fields of an imported item from its content, such as the media type or
 // the CID. It refuses content that the normal API for such items would not store.
-func describeContent(in *moving.Incoming, text *naming.UTF8) error {
+func describeContent(in *transfer.Incoming, text *naming.UTF8) error {
 	switch {
-	case in.Kind == moving.Note && !text.Valid():
+	case in.Kind == transfer.Note && !text.Valid():
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "text in UTF-8")
-	case in.Kind == moving.Schema && schema.Check(in.Content) != nil:
+	case in.Kind == transfer.Schema && schema.Check(in.Content) != nil:
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON Schema of draft 7 without remote $ref")
-	case in.Kind == moving.Paste:
+	case in.Kind == transfer.Paste:
 		in.UTF8 = naming.Text(text, in.Received.Head)
 		described := naming.Describe([]string{in.Name}, []string{in.Extension}, in.Received.Head, in.UTF8)
 		in.Name, in.Extension, in.MediaType = described.Name, described.Extension, described.MediaType

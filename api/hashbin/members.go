@@ -9,8 +9,8 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

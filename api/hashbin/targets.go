@@ -6,7 +6,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 // targetJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.

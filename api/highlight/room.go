@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"ringbin/node/share"
+	"ringbin/node/fairshare"
 )
 
 // Memory limits for rendering texts as HTML. The HTML stays in memory until the response is sent. The
@@ -17,10 +17,10 @@ const (
 )
 
 // Room is the memory budget for texts that are being rendered as HTML and sent.
-type Room struct{ bytes *share.Pool }
+type Room struct{ bytes *fairshare.Pool }
 
 // NewRoom returns a Room with all of its memory free.
-func NewRoom() *Room { return &Room{share.New(roomMax, roomEach)} }
+func NewRoom() *Room { return &Room{fairshare.New(roomMax, roomEach)} }
 
 // Take reserves memory for a text of size bytes. The caller must call release when the answer is
 // sent. If no memory becomes free within 5 s, the error is KindUnavailable (overloaded).

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 type permissions struct {

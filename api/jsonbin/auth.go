@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"ringbin/api/jsonbin/jsonpath"
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

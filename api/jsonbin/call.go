@@ -18,9 +18,9 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/rawjson"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
+	"ringbin/node/service/state"
 )
 
 // call holds the state of one request to this API. Handlers are its methods.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node/bins"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

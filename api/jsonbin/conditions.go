@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node/bins"
+	"ringbin/node/service/bins"
 )
 
 // ifMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is

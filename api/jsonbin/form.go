@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"ringbin/node/accounts"
-	"ringbin/node/bins"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 // OpenAPI is the OpenAPI description of this API. Nodes serve it to clients.

@@ -3,7 +3,7 @@ package jsonbin
 import (
 	"fmt"
 
-	"ringbin/node/state"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"ringbin/api/web/rawjson"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 // These patterns repair request bodies that were copied from JSONBin's API reference. Its example of

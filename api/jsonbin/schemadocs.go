@@ -8,7 +8,7 @@ import (
 
 	"ringbin/api/jsonbin/schema"
 	"ringbin/api/web/rawjson"
-	"ringbin/node/bins"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

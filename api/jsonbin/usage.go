@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringbin/api/web"
-	"ringbin/node/requestlog"
-	"ringbin/node/state"
+	"ringbin/node/service/requestlog"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

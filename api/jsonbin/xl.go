@@ -9,7 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
 	"ringbin/api/web/rawjson"
-	"ringbin/node/bins"
+	"ringbin/node/service/bins"
 	"ringbin/storage"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
 	"ringbin/node/openid"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/accounts"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

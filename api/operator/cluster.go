@@ -10,7 +10,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node"
 	"ringbin/node/health"
-	"ringbin/node/state"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

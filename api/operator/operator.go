@@ -13,8 +13,8 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
 	"ringbin/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/health"
-	"ringbin/node/state"
+	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
 

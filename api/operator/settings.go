@@ -14,7 +14,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/state"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

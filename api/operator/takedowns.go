@@ -2,9 +2,9 @@ package operator
 
 import (
 	"ringbin/api/site/forms"
-	"ringbin/node/abuse"
-	"ringbin/node/content"
-	"ringbin/node/state"
+	"ringbin/node/service/abuse"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
 )
 
 type takedownsPage struct {

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
 	"ringbin/storage"
 )
 

@@ -10,9 +10,9 @@ import (
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )
 

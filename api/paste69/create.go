@@ -13,8 +13,8 @@ import (
 	"ringbin/api/paste69/naming"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/pastes"
-	"ringbin/node/spool"
+	"ringbin/node/service/pastes"
+	"ringbin/node/service/spool"
 	"ringbin/storage"
 )
 

@@ -21,8 +21,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/api/web/fields"
-	"ringbin/node/pastes"
-	"ringbin/node/spool"
+	"ringbin/node/service/pastes"
+	"ringbin/node/service/spool"
 	"ringbin/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/api/web"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -12,7 +12,7 @@
 //   - fetch sends requests to servers that clients name
 //   - pages renders HTML, and markdown renders documents for it
 //
-// Package web/fields reads request bodies, and node/spool buffers bodies that are read twice.
+// Package web/fields reads request bodies, and node/service/spool buffers bodies that are read twice.
 //
 // A body may be far larger than memory. So create.go reads its fields up to the
 // content, passes the content on while it arrives, and reads the rest afterwards.

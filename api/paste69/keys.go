@@ -5,7 +5,7 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/node"
-	"ringbin/node/state"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

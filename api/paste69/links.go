@@ -7,10 +7,10 @@ import (
 	"ringbin/api/paste69/naming"
 	"ringbin/api/paste69/weburl"
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/counts"
-	"ringbin/node/limits"
-	"ringbin/node/pastes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/counters"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/pastes"
 )
 
 // putLink adds the fields of a short link to a JSON response. The field "url" appears twice. Inside the "data"
@@ -134,7 +134,7 @@ func (c *call) follow() error {
 	}
 	if c.r.Method == http.MethodGet && !isPreview(c.r) {
 		referrer, browser := classify(c.r)
-		c.service().Counts.Click(l.ID, counts.Click{
+		c.service().Counts.Click(l.ID, counters.Click{
 			Addr: web.ClientAddr(c.r, c.service().Config().TrustedProxies), Referrer: referrer, Browser: browser,
 		})
 	}

@@ -8,7 +8,7 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site/chart"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 )
 
 // topMax is how many referrers, countries or browsers each ranking lists.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 )
 
 // Limits of lists.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 )
 
 func query(t *testing.T, s string) url.Values {

@@ -10,7 +10,7 @@ import (
 	"ringbin/api/paste69/expiry"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 )
 
 // option is the value of an option in the body, the query or a header.

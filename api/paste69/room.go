@@ -1,6 +1,6 @@
 package paste69
 
-import "ringbin/node/pastes"
+import "ringbin/node/service/pastes"
 
 // room reserves memory for at most limit bytes of a paste's text. The caller must call release
 // after sending the answer. If there is not enough memory, the error is KindUnavailable

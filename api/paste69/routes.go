@@ -3,7 +3,7 @@ package paste69
 import (
 	"net/http"
 
-	"ringbin/node/limits"
+	"ringbin/node/service/limits"
 )
 
 // who is a route's authentication mode: it defines how the route treats API keys.

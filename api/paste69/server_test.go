@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/testcluster/dialogue"
 )
 

@@ -13,7 +13,7 @@ import (
 	"ringbin/api/paste69/weburl"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/iotest"
 
 	"ringbin/api/paste69/weburl"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 )
 
 // base returns the start of absolute URLs, without a slash at its end. It is the URL

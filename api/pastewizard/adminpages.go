@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"ringbin/api/site"
-	"ringbin/node/accounts"
-	"ringbin/node/requestlog"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/requestlog"
 	"ringbin/storage"
 )
 

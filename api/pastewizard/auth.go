@@ -9,7 +9,7 @@ import (
 
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

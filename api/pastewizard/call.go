@@ -6,9 +6,9 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/requestlog"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/requestlog"
+	"ringbin/node/service/state"
 )
 
 // call is one request for the API.

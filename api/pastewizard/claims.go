@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/notes"
+	"ringbin/node/service/notes"
 )
 
 // apiPrefix is the prefix of all paths of the API.

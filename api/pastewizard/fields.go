@@ -11,8 +11,8 @@ import (
 
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
-	"ringbin/node/accounts"
-	"ringbin/node/notes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/notes"
 	"ringbin/storage"
 )
 

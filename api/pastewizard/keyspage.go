@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"ringbin/api/site"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 // tokensPerPage is the number of tokens on a page.

@@ -7,8 +7,8 @@ import (
 
 	"ringbin/api/dashboard"
 	"ringbin/api/site"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
 	"ringbin/storage"
 )
 

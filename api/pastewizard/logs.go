@@ -2,8 +2,8 @@ package pastewizard
 
 import (
 	"ringbin/api/web"
-	"ringbin/node/accounts"
-	"ringbin/node/requestlog"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/requestlog"
 )
 
 type logBody struct {

@@ -10,9 +10,9 @@ import (
 	"ringbin/api/highlight"
 	"ringbin/api/paste69/encrypted"
 	"ringbin/api/site"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
-	"ringbin/node/notes"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/notes"
 	"ringbin/storage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"ringbin/api/web"
-	"ringbin/node/notes"
+	"ringbin/node/service/notes"
 )
 
 // userBody is the public part of an account.

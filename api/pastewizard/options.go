@@ -1,6 +1,6 @@
 package pastewizard
 
-import "ringbin/node/notes"
+import "ringbin/node/service/notes"
 
 // newNote reads the fields of a new paste.
 func (in *input) newNote(contentMax int64) notes.NewNote {

@@ -14,8 +14,8 @@ import (
 	"ringbin/api/paste69/encrypted"
 	"ringbin/api/paste69/markdown"
 	"ringbin/api/site"
-	"ringbin/node/accounts"
-	"ringbin/node/requestlog"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/requestlog"
 )
 
 //go:embed templates

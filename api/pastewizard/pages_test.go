@@ -14,8 +14,8 @@ import (
 
 	"ringbin/api/highlight"
 	"ringbin/api/site"
-	"ringbin/node/abuse"
-	"ringbin/node/requestlog"
+	"ringbin/node/service/abuse"
+	"ringbin/node/service/requestlog"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/browser"
 )

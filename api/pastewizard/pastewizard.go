@@ -9,7 +9,7 @@ import (
 	"ringbin/api/highlight"
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

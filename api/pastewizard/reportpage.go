@@ -3,7 +3,7 @@ package pastewizard
 import (
 	"errors"
 
-	"ringbin/node/abuse"
+	"ringbin/node/service/abuse"
 	"ringbin/storage"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"ringbin/api/web"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 // tokenBody describes a token in lists. The secret is not in it: only the answer

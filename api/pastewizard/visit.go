@@ -12,7 +12,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

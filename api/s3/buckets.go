@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 func (c *call) listBuckets() error {

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

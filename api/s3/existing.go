@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

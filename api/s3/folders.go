@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"ringbin/api/web/rawjson"
-	"ringbin/node/accounts"
-	"ringbin/node/objects"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // testForm is a form for the bucket photos. An empty value leaves a field out.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 const ruleIDMax = 255 // bytes

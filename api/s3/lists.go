@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // pageMax is the largest number of entries in a page of any list.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // Headers about the lock of a version.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringbin/api/web/fields"
-	"ringbin/node/accounts"
-	"ringbin/node/objects"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 )
 
 // This file lets the web dashboard upload files. It sends ordinary S3 requests, but authenticates them with a

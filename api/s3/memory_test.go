@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/node/accounts"
-	"ringbin/node/objects"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

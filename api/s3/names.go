@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // XML can't represent control characters, so listings show them as U+FFFD unless the client asks for

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringbin/api/web"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/policy"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 )
 
 // statementOf returns a policy of one statement that everybody may read bucket b, with some members replaced. A member

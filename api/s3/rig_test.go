@@ -15,9 +15,9 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

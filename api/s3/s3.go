@@ -12,10 +12,10 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/accounts"
-	"ringbin/node/limits"
-	"ringbin/node/objects"
-	"ringbin/node/state"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/objects"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"ringbin/node/objects"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 

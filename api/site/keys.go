@@ -1,6 +1,6 @@
 package site
 
-import "ringbin/node/accounts"
+import "ringbin/node/service/accounts"
 
 // KeyKindWords returns what a kind of key is for, in plain words, and the name of the API that takes it.
 func KeyKindWords(kind accounts.KeyKind) (use, api string) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/accounts"
 	"ringbin/node/health"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"ringbin/node/limits"
+	"ringbin/node/service/limits"
 )
 
 // ParseUint parses a number that has decimal digits only. It returns false if s is not a number, or

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 
-	"ringbin/node/limits"
+	"ringbin/node/service/limits"
 )
 
 // Record holds facts about a request that its handler reports to the middleware. It belongs to one

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ringbin/api/web"
-	"ringbin/node/limits"
+	"ringbin/node/service/limits"
 	"ringbin/storage"
 )
 

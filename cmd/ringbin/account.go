@@ -15,7 +15,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 )
 
 func adminCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 
 	"ringbin/api/hashbin/client"
 	"ringbin/node"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/benchmark"
 )

@@ -27,9 +27,9 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node"
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
 	"ringbin/node/offline"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

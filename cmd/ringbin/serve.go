@@ -29,9 +29,9 @@ import (
 	"ringbin/cmd/ringbin/loglines"
 	"ringbin/cmd/ringbin/quantity"
 	"ringbin/node"
-	"ringbin/node/accounts"
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
+	"ringbin/node/service/accounts"
 )
 
 // Time limits for stopping. A database that met a disk error may never close, so

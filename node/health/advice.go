@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node/datadir"
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
 	"ringbin/storage"
 )
 
@@ -259,7 +259,7 @@ func Examine(dir string) []Finding {
 	if perm := st.Mode().Perm(); perm&0o077 != 0 {
 		add(findPermission, fmt.Sprintf("%s is open to others (%s)", dir, perm), "Others on this machine may read content and secrets.", "chmod 700 "+dir)
 	}
-	if most := ports.DescriptorLimit(); most < openFilesMin {
+	if most := httpserver.DescriptorLimit(); most < openFilesMin {
 		add(findOpenFiles, fmt.Sprintf("%d open files are allowed", most), "The databases and clients of a node need more.", fmt.Sprintf("Raise the limit to %d or more (LimitNOFILE=, ulimit -n).", openFilesMin))
 	}
 	if use, err := vfs.Default.GetDiskUsage(dir); err == nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/disk"
+	"ringbin/node/internal/disk"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

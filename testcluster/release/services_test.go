@@ -16,13 +16,13 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
 
-	"ringbin/node/ports"
+	"ringbin/node/httpserver"
 )
 
 // routedNetwork connects a node to the test's own servers. A fixture stores the URLs of the servers that ran when it was
 // written, and their ports may now belong to other programs, so all other connections fail.
 type routedNetwork struct {
-	ports.System
+	httpserver.System
 
 	routes map[string]string // stored URL -> address of the server that replaces it
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringbin/api/web/fields"
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )
 

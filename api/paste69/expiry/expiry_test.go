@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/pastes"
+	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )
 

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"ringbin/api/paste69/weburl"
-	"ringbin/node/share"
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -54,7 +54,7 @@ type Options struct {
 // because different errors would show a user which internal servers answer.
 type Fetcher struct {
 	o     Options
-	slots *share.Pool
+	slots *fairshare.Pool
 }
 
 // New returns a Fetcher.
@@ -69,7 +69,7 @@ func New(o Options) *Fetcher {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", to.String())
 		}
 	}
-	return &Fetcher{o: o, slots: share.New(fetchesMax, fetchesEach)}
+	return &Fetcher{o: o, slots: fairshare.New(fetchesMax, fetchesEach)}
 }
 
 // failed returns fetch_failed, the error that this package reports for every failure. It copies the text of err

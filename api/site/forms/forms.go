@@ -18,7 +18,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node/accounts"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 

@@ -23,7 +23,7 @@ import (
 
 	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/exitcode"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
 
@@ -47,13 +47,13 @@ const (
 
 // Kinds of items that are moved through the HashBin and S3 APIs.
 const (
-	kindFile   moving.Kind = "file"
-	kindBucket moving.Kind = "bucket"
-	kindObject moving.Kind = "object"
+	kindFile   transfer.Kind = "file"
+	kindBucket transfer.Kind = "bucket"
+	kindObject transfer.Kind = "object"
 )
 
 // kinds lists all kinds in the order of reports and imports.
-var kinds = slices.Concat([]moving.Kind{kindFile}, moving.Kinds, []moving.Kind{kindBucket, kindObject})
+var kinds = slices.Concat([]transfer.Kind{kindFile}, transfer.Kinds, []transfer.Kind{kindBucket, kindObject})
 
 // header identifies the account and the service that a directory was filled from.
 type header struct {
@@ -71,7 +71,7 @@ type header struct {
 // entry is one line of the index file, and describes one item. For a file, Item.ID is its CID; for an S3
 // object, it is the object's key. The versions of an object are numbered from 0, oldest first.
 type entry struct {
-	moving.Item
+	transfer.Item
 
 	Path string `json:"path,omitempty"` // of the content, with slashes; "": there is none
 	Size int64  `json:"size,omitempty"`
@@ -90,7 +90,7 @@ type entry struct {
 
 // identity is the unique key of an entry in a directory.
 type identity struct {
-	kind       moving.Kind
+	kind       transfer.Kind
 	bucket, id string
 	version    int64
 	oldVersion string

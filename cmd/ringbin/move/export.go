@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
 
@@ -80,7 +80,7 @@ func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 		}
 		for _, u := range uploads {
 			if u.Filename == "" || route == "/api/files" { // /api/content lists only the first name of an upload
-				item := moving.Item{Kind: kindFile, ID: u.CID.String(), Name: u.Filename, Created: u.Uploaded, Expires: u.Expires, CID: u.CID}
+				item := transfer.Item{Kind: kindFile, ID: u.CID.String(), Name: u.Filename, Created: u.Uploaded, Expires: u.Expires, CID: u.CID}
 				all = append(all, entry{Item: item, ContentType: u.ContentType})
 			}
 		}
@@ -89,7 +89,7 @@ func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 }
 
 // listItems returns the items of one kind that an account has.
-func listItems(ctx context.Context, c *client.Client, kind moving.Kind) ([]entry, error) {
+func listItems(ctx context.Context, c *client.Client, kind transfer.Kind) ([]entry, error) {
 	if kind == kindFile {
 		return listFiles(ctx, c)
 	}
@@ -110,7 +110,7 @@ func (r *run) exportFiles(ctx context.Context, c *client.Client) error {
 }
 
 func (r *run) exportItems(ctx context.Context, c *client.Client) error {
-	for _, kind := range moving.Kinds {
+	for _, kind := range transfer.Kinds {
 		all, err := listItems(ctx, c, kind)
 		if err != nil {
 			return err
@@ -155,9 +155,9 @@ func (e entry) wish() string {
 	switch {
 	case e.Kind == kindFile:
 		return "files/" + cmp.Or(e.Name, e.ID)
-	case e.Kind == moving.Paste:
+	case e.Kind == transfer.Paste:
 		return "pastes/" + e.ID + "-" + e.Name
-	case e.Kind == moving.Note:
+	case e.Kind == transfer.Note:
 		return "notes/" + e.ID + ".txt"
 	case e.Kind == kindObject && e.OldVersion != "":
 		return "versions/" + e.Bucket + "/" + e.ID + "/" + e.OldVersion

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
 
@@ -108,6 +108,6 @@ func describeObject(ctx context.Context, s3 *client.Client, v listedVersion) (en
 		e.Headers["X-Amz-Tagging"] = tags.Encode()
 	}
 	acl, _, err := call(ctx, s3, subresource("acl"))
-	e.Privacy = moving.PrivacyOf(!isPublic(acl))
+	e.Privacy = transfer.PrivacyOf(!isPublic(acl))
 	return e, err
 }

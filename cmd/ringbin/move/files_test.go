@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
 
@@ -24,7 +24,7 @@ func exportOf(t *testing.T, dir string, files map[string]string) {
 	_, err := r.fill(header{}, true, func() (err error) {
 		for name, content := range files {
 			cid := storage.SumCID([]byte(content))
-			e := entry{Item: moving.Item{Kind: kindFile, ID: cid.String(), Name: name, CID: cid, Expires: expiry}}
+			e := entry{Item: transfer.Item{Kind: kindFile, ID: cid.String(), Name: name, CID: cid, Expires: expiry}}
 			if strings.HasSuffix(name, "/") {
 				err = r.takeFolder(e)
 			} else {

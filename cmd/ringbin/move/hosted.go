@@ -18,7 +18,7 @@ import (
 	"ringbin/api/hashbin/client"
 	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/exitcode"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
 
@@ -130,7 +130,7 @@ func (r *run) fetchPaste69(ctx context.Context) error {
 		return err
 	}
 	for _, l := range links {
-		item := moving.Item{Kind: moving.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Target: l.URL}
+		item := transfer.Item{Kind: transfer.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Target: l.URL}
 		if err := r.describe(entry{Item: item}); err != nil {
 			return err
 		}
@@ -140,8 +140,8 @@ func (r *run) fetchPaste69(ctx context.Context) error {
 		return err
 	}
 	return each(ctx, r, c, pastes, func(ctx context.Context, c *client.Client, p listed69) error {
-		e := entry{Item: moving.Item{
-			Kind: moving.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: moving.PrivacyOf(p.Private), Uses: p.Views,
+		e := entry{Item: transfer.Item{
+			Kind: transfer.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: transfer.PrivacyOf(p.Private), Uses: p.Views,
 			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
 		}}
 		// A paste's content never changes, so a saved copy of the right size is up to date.
@@ -181,7 +181,7 @@ func (t *wizardTime) UnmarshalText(text []byte) (err error) {
 
 func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
 	return each(ctx, r, r.connect(r.Client, nil), hashes, func(ctx context.Context, c *client.Client, hash string) error {
-		e := entry{Item: moving.Item{Kind: moving.Note, ID: hash}}
+		e := entry{Item: transfer.Item{Kind: transfer.Note, ID: hash}}
 		return r.take(e, func(was entry) bool { return was.Burn || r.thisPass(was) }, func() error { return r.fetchNote(ctx, c, e) })
 	})
 }
@@ -215,8 +215,8 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	e.Name, e.Language, e.Privacy, e.Burn = p.Title, p.Language, p.Privacy, p.Burn != 0
 	e.Created, e.Expires, e.Uses = p.Created.at, p.Expires.at, int64(p.Views)
 	_, e.Code, _ = strings.Cut(p.ShortURL, "/s/")
-	if refused != nil && e.Privacy != moving.Private {
-		e.Privacy = moving.Private
+	if refused != nil && e.Privacy != transfer.Private {
+		e.Privacy = transfer.Private
 		r.remark("note %s becomes private: strangers can't open it on the old host, and its password can't be fetched", e.ID)
 	}
 	if e.Burn {
@@ -246,7 +246,7 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	}
 	schemas := map[string]bool{}
 	for _, l := range collections {
-		item := moving.Item{Kind: moving.Collection, ID: l.Record, Name: l.CollectionMeta.Name, Created: l.CreatedAt, Schema: l.SchemaDocID}
+		item := transfer.Item{Kind: transfer.Collection, ID: l.Record, Name: l.CollectionMeta.Name, Created: l.CreatedAt, Schema: l.SchemaDocID}
 		inside, err := listBins(ctx, c, l.Record)
 		if err := cmp.Or(err, r.describe(entry{Item: item})); err != nil {
 			return err
@@ -255,12 +255,12 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	}
 	delete(schemas, "")
 	for id := range schemas {
-		if err := r.fetchRecord(ctx, c, "/v3/s/", moving.Item{Kind: moving.Schema, ID: id}); err != nil {
+		if err := r.fetchRecord(ctx, c, "/v3/s/", transfer.Item{Kind: transfer.Schema, ID: id}); err != nil {
 			return err
 		}
 	}
 	for _, id := range xl {
-		if err := r.fetchRecord(ctx, c, "/v3/xl/b/", moving.Item{Kind: moving.Bin, ID: strings.ToLower(id), XL: true}); err != nil {
+		if err := r.fetchRecord(ctx, c, "/v3/xl/b/", transfer.Item{Kind: transfer.Bin, ID: strings.ToLower(id), XL: true}); err != nil {
 			return err
 		}
 	}
@@ -284,8 +284,8 @@ func listBins(ctx context.Context, c *client.Client, collection string) (all []e
 		before := len(all)
 		for _, b := range page {
 			if !seen[b.Record] {
-				seen[b.Record], all = true, append(all, entry{Item: moving.Item{
-					Kind: moving.Bin, ID: b.Record, Name: b.SnippetMeta.Name, Created: b.CreatedAt, Privacy: moving.PrivacyOf(b.Private), Collection: collection,
+				seen[b.Record], all = true, append(all, entry{Item: transfer.Item{
+					Kind: transfer.Bin, ID: b.Record, Name: b.SnippetMeta.Name, Created: b.CreatedAt, Privacy: transfer.PrivacyOf(b.Private), Collection: collection,
 				}})
 			}
 		}
@@ -297,7 +297,7 @@ func listBins(ctx context.Context, c *client.Client, collection string) (all []e
 }
 
 // fetchRecord saves a schema doc or an extra-large (XL) bin. One response has both its metadata and its content.
-func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item moving.Item) error {
+func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item transfer.Item) error {
 	e := entry{Item: item}
 	return r.take(e, r.thisPass, func() error {
 		answer, err := get[struct {
@@ -313,7 +313,7 @@ func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, i
 		}
 		e.Name, e.Created = answer.Metadata.Name, answer.Metadata.CreatedAt
 		if e.XL {
-			e.Privacy = moving.PrivacyOf(answer.Metadata.Private)
+			e.Privacy = transfer.PrivacyOf(answer.Metadata.Private)
 		}
 		return r.dir.save(e, bytes.NewReader(answer.Record), nil)
 	})

@@ -16,7 +16,7 @@ import (
 
 	"ringbin/api/hashbin/client"
 	"ringbin/cmd/ringbin/exitcode"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -122,7 +122,7 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 		switch {
 		case !e.Expires.IsZero() && !e.Expires.After(im.began):
 			im.leaveOut([]entry{e}, "it has expired")
-		case im.token == "" && slices.Contains(moving.Kinds, e.Kind):
+		case im.token == "" && slices.Contains(transfer.Kinds, e.Kind):
 			im.leaveOut([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
 		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
 			tasks[last].entries = append(tasks[last].entries, e)
@@ -173,7 +173,7 @@ func listAccount(ctx context.Context, c, s3 *client.Client, entries []entry) (al
 	return all, nil
 }
 
-func ofKind(tasks []task, kind moving.Kind) []task {
+func ofKind(tasks []task, kind transfer.Kind) []task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
 }
 
@@ -251,11 +251,11 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 func (e entry) quotaItems() int64 {
 	length := 0
 	switch e.Kind { //nolint:exhaustive // the other kinds count as one item
-	case moving.Collection, kindBucket:
+	case transfer.Collection, kindBucket:
 		return 0
 	case kindFile:
 		length = 2 * len(e.Name) // the metadata stores each name twice
-	case moving.Link:
+	case transfer.Link:
 		length = len(e.Target) + len(e.Name)
 	case kindObject:
 		length = len(e.ID)
@@ -286,7 +286,7 @@ func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, 
 			im.leaveOut(t.entries[i+1:], "an earlier version was left out")
 			break
 		}
-		if copied && e.Kind == moving.Bin && placed.Version != e.Version {
+		if copied && e.Kind == transfer.Bin && placed.Version != e.Version {
 			im.remark("bin %s is version %d now, because the directory lacks an earlier one", e.label(), i)
 		}
 	}
@@ -299,7 +299,7 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	operator.Key = im.token
 	// Import pastes, bins and the like before files. They need the operator's token and cost nothing,
 	// so a wrong token ends the import before any money is spent.
-	for _, kind := range moving.Kinds {
+	for _, kind := range transfer.Kinds {
 		err := each(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
 			return im.inOrder(t, func(e entry, had *entry) (bool, error) {
 				if had != nil && had.Same(e.Item) && had.Schema == e.Schema {

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 )
 
 // Objects of more than partBytes are uploaded in parts, at most partsMax of them.
@@ -192,10 +192,10 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, w
 		delete(header, lockMode)
 		delete(header, lockUntil)
 	}
-	if e.Privacy != moving.Public && (wasPublic || isPublic) {
+	if e.Privacy != transfer.Public && (wasPublic || isPublic) {
 		header["X-Amz-Acl"] = "private"
 	}
-	if err := im.upload(ctx, s3, e, sums, header, once); err != nil || e.Privacy != moving.Public || wasPublic {
+	if err := im.upload(ctx, s3, e, sums, header, once); err != nil || e.Privacy != transfer.Public || wasPublic {
 		return err
 	}
 	open := client.Request{Method: http.MethodPut, Path: objectPath(e, url.Values{"acl": {""}}), Header: map[string]string{"X-Amz-Acl": publicRead}}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 )
 
 func TestNames(t *testing.T) {
@@ -122,7 +122,7 @@ func TestPace(t *testing.T) {
 			}
 		}}
 		report, err := s.fetch(t, Paste69, t.TempDir(), 1200)
-		wantCounts(t, report, err, Count{Kind: moving.Paste, Copied: 5})
+		wantCounts(t, report, err, Count{Kind: transfer.Paste, Copied: 5})
 		refused := slices.Index(s.urls, "http://old.example/p/bbb/raw")
 		for i := 1; i < len(s.times); i++ {
 			if gap := s.times[i].Sub(s.times[i-1]); gap < 50*time.Millisecond || i == refused+1 && gap < 90*time.Second {
@@ -153,7 +153,7 @@ func TestFaultsOfSingleItems(t *testing.T) {
 	}}
 	dir := t.TempDir()
 	report, err := s.fetch(t, Paste69, dir, 0)
-	wantCounts(t, report, err, Count{Kind: moving.Paste, Copied: 1, LeftOut: 2})
+	wantCounts(t, report, err, Count{Kind: transfer.Paste, Copied: 1, LeftOut: 2})
 	if files, _ := filepath.Glob(filepath.Join(dir, "*", "*")); !slices.Equal(files, []string{filepath.Join(dir, "pastes", "skipped-a.txt")}) {
 		t.Errorf("the directory has %q", files)
 	}
@@ -208,7 +208,7 @@ func TestFetchGoesOn(t *testing.T) {
 		}
 		left = lists + perBin
 		report, err := s.fetch(t, JSONBin, dir, oneAtATime)
-		wantCounts(t, report, err, Count{Kind: moving.Bin, Copied: 2, Unchanged: 2})
+		wantCounts(t, report, err, Count{Kind: transfer.Bin, Copied: 2, Unchanged: 2})
 	})
 }
 

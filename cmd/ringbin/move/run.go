@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 )
 
 // Limits of an export, fetch or import.
@@ -43,17 +43,17 @@ type Report struct {
 
 // Count has the totals of a run for one kind of item. Each version counts as one item.
 type Count struct {
-	Kind      moving.Kind `json:"kind"`
-	Copied    int         `json:"copied"`
-	Unchanged int         `json:"unchanged"` // were there already
-	LeftOut   int         `json:"left_out"`
+	Kind      transfer.Kind `json:"kind"`
+	Copied    int           `json:"copied"`
+	Unchanged int           `json:"unchanged"` // were there already
+	LeftOut   int           `json:"left_out"`
 }
 
 // LeftOut is an item that an export, fetch or import skipped, with the reason.
 type LeftOut struct {
-	Kind   moving.Kind `json:"kind"`
-	ID     string      `json:"id"`
-	Reason string      `json:"reason"`
+	Kind   transfer.Kind `json:"kind"`
+	ID     string        `json:"id"`
+	Reason string        `json:"reason"`
 }
 
 // itemError is a reason to leave out one item and to go on with the others.
@@ -102,14 +102,14 @@ type run struct {
 	pace *pacer
 
 	mu       sync.Mutex // protects the fields below
-	counts   map[moving.Kind]*Count
+	counts   map[transfer.Kind]*Count
 	report   Report
 	done     int
 	reported time.Time
 }
 
 func newRun(o Options) *run {
-	r := &run{Options: o, pace: &pacer{}, counts: map[moving.Kind]*Count{}, reported: time.Now(), report: Report{Kinds: []Count{}, LeftOut: []LeftOut{}, Remarks: []string{}}}
+	r := &run{Options: o, pace: &pacer{}, counts: map[transfer.Kind]*Count{}, reported: time.Now(), report: Report{Kinds: []Count{}, LeftOut: []LeftOut{}, Remarks: []string{}}}
 	if o.PerMinute > 0 {
 		r.pace.gap = time.Minute / time.Duration(o.PerMinute)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"ringbin/api/hashbin/client"
-	"ringbin/node/moving"
+	"ringbin/node/service/transfer"
 )
 
 // Time limits for the temporary S3 key that a move creates.
@@ -62,7 +62,7 @@ func listBuckets(ctx context.Context, c *client.Client) ([]entry, error) {
 	}](ctx, c, "/api/buckets")
 	var all []entry
 	for _, b := range answer.Buckets {
-		all = append(all, entry{Item: moving.Item{Kind: kindBucket, ID: b.Name, Created: b.Created}})
+		all = append(all, entry{Item: transfer.Item{Kind: kindBucket, ID: b.Name, Created: b.Created}})
 	}
 	return all, err
 }
@@ -137,7 +137,7 @@ func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []
 			if !marker && v.XMLName.Local != "Version" {
 				continue
 			}
-			e := entry{Item: moving.Item{Kind: kindObject, ID: unescape(v.Key), Created: v.LastModified}, Bucket: bucket, Size: v.Size, ETag: v.ETag, Deleted: marker}
+			e := entry{Item: transfer.Item{Kind: kindObject, ID: unescape(v.Key), Created: v.LastModified}, Bucket: bucket, Size: v.Size, ETag: v.ETag, Deleted: marker}
 			if len(all) > 0 && all[len(all)-1].ID == e.ID {
 				e.OldVersion = v.VersionID
 			}

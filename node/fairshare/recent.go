@@ -1,0 +1,41 @@
+package fairshare
+
+import (
+	"sync"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+)
+
+// Recent is an LRU cache of values by name. It is safe for concurrent use.
+type Recent[V any] struct {
+	mu   sync.Mutex
+	kept *simplelru.LRU[string, V]
+}
+
+// NewRecent returns a Recent for at most size names, a positive number.
+func NewRecent[V any](size int) *Recent[V] {
+	kept, err := simplelru.NewLRU[string, V](size, nil)
+	if err != nil {
+		panic(err)
+	}
+	return &Recent[V]{kept: kept}
+}
+
+// Of returns the cached value for a name. If there is none, it calls create and caches the result.
+func (r *Recent[V]) Of(name string, create func() V) V {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	v, found := r.kept.Get(name)
+	if !found {
+		v = create()
+		r.kept.Add(name, v)
+	}
+	return v
+}
+
+// Known returns the value of name if there is one.
+func (r *Recent[V]) Known(name string) (V, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.kept.Get(name)
+}

@@ -1,0 +1,143 @@
+// Package httpserver provides what the node's ports need: HTTP servers, the certificate of
+// the public port, and a limit on its connections.
+package httpserver
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"ringbin/node/fairshare"
+)
+
+// Each connection to the public port takes a file descriptor. A client that opens
+// many could take them all. The databases would then stop when they can't create
+// their next log file. Writes would fail too, because this node could not connect to
+// the other nodes.
+//
+// So the public port gets only a share of the descriptors, and each IP address only a
+// part of that share. Above the port's limit, new connections wait in the kernel's queue.
+// Above an address's limit, its new connections are closed.
+//
+// A client can hold a connection with just one request every two minutes. So when a limit is near (see
+// [Crowded]), connections of clients without a known key are closed after each response. That keeps
+// the remaining connections free for other clients.
+const (
+	descriptorsMax = 1 << 16 // assumed when the limit is higher or unknown
+	DescriptorsMin = 4096    // with fewer the node logs a warning when it starts
+	publicShare    = 2       // the public port gets 1/publicShare of the descriptors
+	addressShare   = 8       // one address gets 1/addressShare of the public port's connections
+	networkShare   = 2       // an IPv6 /56 or /48 network gets at most 1/networkShare of the connections
+	keyShare       = 4       // the last 1/keyShare of the connections are kept alive only for known keys
+)
+
+// Limit wraps the public port's listener to limit its connections, in total and per address. It also returns
+// the process's file descriptor limit. The node logs a warning if that is below [DescriptorsMin]. The limit
+// per address does not apply to proxies and to programs on this machine.
+func Limit(l net.Listener, proxies []netip.Prefix) (limited net.Listener, descriptors int) {
+	descriptors = DescriptorLimit()
+	return limitConnections(l, max(1, descriptors/publicShare), proxies), descriptors
+}
+
+// limitListener limits how many connections are open at once.
+type limitListener struct {
+	net.Listener
+	slots   chan struct{}
+	each    int64 // largest number of connections from one address
+	most    int64 // largest number of connections from one network
+	open    fairshare.Counter
+	proxies []netip.Prefix
+	once    sync.Once
+	done    chan struct{}
+}
+
+func limitConnections(l net.Listener, limit int, proxies []netip.Prefix) net.Listener {
+	return &limitListener{
+		Listener: l, slots: make(chan struct{}, limit), each: max(1, int64(limit/addressShare)), most: int64(limit / networkShare),
+		proxies: proxies, done: make(chan struct{}),
+	}
+}
+
+// Accept implements net.Listener.
+func (l *limitListener) Accept() (net.Conn, error) {
+	select {
+	case l.slots <- struct{}{}:
+	case <-l.done:
+		return nil, net.ErrClosed
+	}
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			<-l.slots
+			return nil, err //nolint:wrapcheck // a listener hands errors on
+		}
+		client := l.clientAt(conn.RemoteAddr())
+		leave, ok := func() {}, true
+		if client != (fairshare.Customer{}) {
+			leave, ok = l.open.Enter(client, l.each, l.most)
+		}
+		if !ok {
+			_ = conn.Close() // its address or network has reached the limit
+			continue
+		}
+		return &limitedConn{Conn: conn, from: l, client: client, leave: sync.OnceFunc(func() { leave(); <-l.slots })}, nil
+	}
+}
+
+// clientAt returns the client whose connection limit applies to a remote address. It returns the zero Customer for
+// proxies and for programs on this machine, which have no limit.
+func (l *limitListener) clientAt(from net.Addr) fairshare.Customer {
+	tcp, isTCP := from.(*net.TCPAddr)
+	if !isTCP {
+		return fairshare.Customer{}
+	}
+	addr := tcp.AddrPort().Addr().Unmap()
+	if addr.IsLoopback() || slices.ContainsFunc(l.proxies, func(p netip.Prefix) bool { return p.Contains(addr) }) {
+		return fairshare.Customer{}
+	}
+	return fairshare.Client(addr)
+}
+
+// Close implements net.Listener.
+func (l *limitListener) Close() error {
+	l.once.Do(func() { close(l.done) })
+	return l.Listener.Close() //nolint:wrapcheck // a listener hands errors on
+}
+
+type limitedConn struct {
+	net.Conn
+	from   *limitListener
+	client fairshare.Customer
+	leave  func()
+}
+
+type connKey struct{}
+
+// withConn stores a connection in the context of its requests, so that [Crowded] can find it.
+func withConn(ctx context.Context, c net.Conn) context.Context {
+	if encrypted, ok := c.(*tls.Conn); ok {
+		c = encrypted.NetConn()
+	}
+	return context.WithValue(ctx, connKey{}, c)
+}
+
+// Crowded reports whether connections are scarce for a request's client. That is so if the client, or an IPv6
+// network that contains its address, has used over half of its connection limit. It is also so if the public port has
+// few connections left. The caller then closes the connection, unless the client has a known key. ctx is the request's.
+func Crowded(ctx context.Context) bool {
+	c, ok := ctx.Value(connKey{}).(*limitedConn)
+	if !ok || c.client == (fairshare.Customer{}) {
+		return false
+	}
+	l := c.from
+	return len(l.slots) > cap(l.slots)-cap(l.slots)/keyShare || l.open.HalfFull(c.client, l.each, l.most)
+}
+
+// Close implements net.Conn.
+func (c *limitedConn) Close() error {
+	defer c.leave()
+	return c.Conn.Close() //nolint:wrapcheck // a connection hands errors on
+}

@@ -1,0 +1,564 @@
+// Package propose sends the commands of all nodes to the leader and commits them in the
+// replicated log. Commands that wait at the same time share a log entry, which saves
+// disk syncs and network round trips. No command is carried out twice.
+package propose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/clock"
+	"ringbin/storage/meta"
+	"ringbin/storage/table"
+)
+
+// Limits and times of proposing. A pack is a batch of commands that one node sends to
+// the leader.
+const (
+	packCommandsMax = 1024 // commands in a pack
+	waitingMax      = 8192 // commands that wait for a pack on one node
+	packsMax        = 256  // packs that wait on the leader
+
+	// Largest size of a pack and of a log entry. A follower on a slow link must receive
+	// each entry within a timeout.
+	packBytesMax  = 512 << 10
+	entryBytesMax = 512 << 10
+
+	Timeout      = 10 * time.Second      // time limit of Propose, unless the caller's deadline is earlier
+	PackTimeout  = 5 * time.Second       // for sending a pack to the leader and committing it
+	RetryPause   = 20 * time.Millisecond // after a failed attempt, for example during an election
+	applyCheck   = time.Second           // between checks whether this node can still apply what is committed
+	NotAfterSpan = 60 * time.Second      // age at which a command that is not yet in the log is refused
+)
+
+// Log is the part of the Raft group that a Proposer uses.
+type Log interface {
+	Apply(ctx context.Context, data []byte) (uint64, error)
+	Barrier(ctx context.Context) error
+	IsLeader() bool
+	Leader() (storage.NodeID, uint64, bool)
+	Term() uint64
+	AnnounceCommit(index uint64)
+	HurryNext(follower storage.NodeID)
+}
+
+// Options are the dependencies of a Proposer.
+type Options struct {
+	Self storage.NodeID
+	FSM  *meta.FSM
+	Raft func() (Log, bool) // false before the Raft group is open
+	// Send sends a pack, a batch of commands, to the leader and returns when it is
+	// committed.
+	Send func(ctx context.Context, leader storage.NodeID, p peer.Pack) (peer.PackReply, error)
+	// Running returns the cluster's monotonic time in Unix milliseconds. If it is nil, this machine's clock is used.
+	Running func() int64
+	// Stamp returns the timestamps that this node writes into a Raft log entry when it is the leader.
+	Stamp  func(ctx context.Context) clock.Stamp
+	CutOff func() bool // reports that waiting for a leader is useless; nil: never
+	// LogFails reports whether this node's disk refuses Raft log entries. The node then can't apply
+	// a command, even if the leader commits it. Nil means never.
+	LogFails func() bool
+	// Behind returns the names of the members whose ringbin version is too old for the given feature level.
+	Behind func(meta.Level) []string
+	Logger *slog.Logger
+}
+
+// Proposer commits commands to the Raft log. Each node batches the commands of concurrent requests, and
+// sends one batch (a "pack") at a time to the leader. The leader merges the waiting batches into one log
+// entry, and appends one entry at a time. A command is finished only when this node's own state machine
+// has applied it, whatever the RPC returned. So a request can read its own writes.
+type Proposer struct {
+	Options
+
+	// frozen makes this node refuse all commands. It is set when the states of nodes
+	// differ and no majority agrees on one.
+	frozen atomic.Bool
+
+	mu      sync.Mutex // protects the fields below
+	waiting []*proposal
+	seq     uint64
+	abandon context.CancelFunc // cancels the request with the current batch of commands; nil: there is none
+
+	gather chan struct{}    // signals that a proposal waits
+	queue  chan *queuedPack // batches of commands that wait on this node as the leader
+
+	appliedBefore uint64 // the FSM has applied all entries from before this term; only runQueue uses it
+
+	committed struct{ entries, commands atomic.Int64 } // by this node as the leader
+}
+
+// proposal is a command that is being proposed. The channel `tried` receives the result of sending
+// the batch that contains the command.
+type proposal struct {
+	command []byte
+	tried   chan error
+}
+
+// queuedPack is a batch of commands that one node has sent to the leader, and that waits there to be committed.
+type queuedPack struct {
+	origin   storage.NodeID
+	term     uint64
+	commands [][]byte
+	done     chan packResult
+}
+
+func (r *queuedPack) bytes() int {
+	n := 0
+	for _, c := range r.commands {
+		n += len(c)
+	}
+	return n
+}
+
+type packResult struct {
+	index uint64
+	err   error
+}
+
+// New returns a Proposer. It sends nothing until Run is called.
+func New(o Options) *Proposer {
+	if o.Running == nil {
+		o.Running = func() int64 { return time.Now().UnixMilli() }
+	}
+	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedPack, packsMax)}
+}
+
+// Freeze makes this node refuse all commands if frozen is true, and accept them again if it is false.
+func (p *Proposer) Freeze(frozen bool) { p.frozen.Store(frozen) }
+
+// Frozen reports whether this node refuses all commands.
+func (p *Proposer) Frozen() bool { return p.frozen.Load() }
+
+// Committed returns how many entries this node has committed as the leader, and the
+// number of commands in them.
+func (p *Proposer) Committed() (entries, commands int64) {
+	return p.committed.entries.Load(), p.committed.commands.Load()
+}
+
+// Run sends this node's commands to the leader in batches. While this node is the
+// leader, it also commits the batches of all nodes. It returns when ctx ends.
+func (p *Proposer) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { p.runGather(ctx) })
+	wg.Go(func() { p.runQueue(ctx) })
+}
+
+// Propose returns the result of a command once this node has applied it. If the FSM refuses the
+// command, the refusal is in Result.Err. The error is KindUnavailable if the command was certainly
+// not carried out, and KindUnknown if that is not known. A header without a request id gets a new
+// one. To retry safely after an unknown outcome, get a header from [Proposer.Named] and pass it in
+// every attempt.
+func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
+	const op = "node.propose"
+	if p.frozen.Load() {
+		return meta.Result{}, state.NoLeader(op, ErrDiverged)
+	}
+	if p.LogFails != nil && p.LogFails() {
+		return meta.Result{}, state.NoLeader(op, ErrLogFails)
+	}
+	if err := p.checkLevel(op, meta.RequiredLevel(c)); err != nil {
+		return meta.Result{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if h.ID != (meta.RequestID{}) {
+		return p.propose(ctx, h, c)
+	}
+	r, err := p.propose(ctx, p.Named(h), c)
+	if err == nil && r.Err != nil && r.Err.Code == "too_late" {
+		// The command's deadline was computed from this node's view of the cluster's clock, which was stale
+		// after downtime. Applying the refused command has updated that view, so retry with a new deadline.
+		return p.propose(ctx, p.Named(h), c)
+	}
+	return r, err
+}
+
+// propose does the work of Propose for a header that already has a request id. It retries failed attempts.
+func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
+	command, err := meta.Encode(h, c)
+	if err != nil {
+		return meta.Result{}, err
+	}
+	pending := p.FSM.Expect(h.ID)
+	defer pending.Cancel()
+
+	// All attempts have the same request id, and the FSM carries out an id only once (invariant
+	// I8). So an attempt with an unknown outcome can simply be repeated.
+	unknown := false
+	for {
+		pr := &proposal{command: command, tried: make(chan error, 1)}
+		if err := p.enqueue(pr); err != nil && unknown {
+			return meta.Result{}, p.giveUp(unknown, err)
+		} else if err != nil {
+			return meta.Result{}, err
+		}
+		select {
+		case r := <-pending.Done():
+			return r, nil
+		case err := <-pr.tried:
+			if err == nil {
+				return p.awaitApply(ctx, pending)
+			}
+			unknown = unknown || storage.KindOf(err) == storage.KindUnknown
+		case <-ctx.Done():
+			return meta.Result{}, p.giveUp(unknown || p.withdraw(pr), ctx.Err())
+		}
+		if p.CutOff != nil && p.CutOff() {
+			return meta.Result{}, p.giveUp(unknown, ErrCutOff)
+		}
+		select {
+		case r := <-pending.Done():
+			return r, nil
+		case <-ctx.Done():
+			return meta.Result{}, p.giveUp(unknown, ctx.Err())
+		case <-time.After(RetryPause):
+		}
+	}
+}
+
+// awaitApply returns the result of a committed command, which this node's FSM will apply soon.
+func (p *Proposer) awaitApply(ctx context.Context, pending *meta.Pending) (meta.Result, error) {
+	for {
+		select {
+		case r := <-pending.Done():
+			return r, nil
+		case <-time.After(applyCheck):
+			if p.LogFails != nil && p.LogFails() {
+				return meta.Result{}, p.giveUp(true, ErrLogFails)
+			}
+		case <-ctx.Done():
+			return meta.Result{}, p.giveUp(true, ctx.Err())
+		}
+	}
+}
+
+// Named returns h with a new request id and a deadline (NotAfter), after which the command is
+// refused.
+func (p *Proposer) Named(h meta.Header) meta.Header {
+	now := max(p.Running(), p.FSM.Times().Running)
+	h.ID, h.NotAfter = ids.Request(now), now+NotAfterSpan.Milliseconds()
+	return h
+}
+
+// giveUp returns the error for a command that is not retried. The argument `unknown` is true if the
+// command may have been carried out.
+func (p *Proposer) giveUp(unknown bool, err error) error {
+	const op = "node.propose"
+	if unknown {
+		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
+	}
+	return state.NoLeader(op, err)
+}
+
+func (p *Proposer) enqueue(pr *proposal) error {
+	p.mu.Lock()
+	full := len(p.waiting) >= waitingMax
+	if !full {
+		p.waiting = append(p.waiting, pr)
+	}
+	p.mu.Unlock()
+	if full {
+		return &storage.Error{Op: "node.propose", Kind: storage.KindUnavailable, Code: "overloaded"}
+	}
+	p.wake()
+	return nil
+}
+
+func (p *Proposer) wake() {
+	select {
+	case p.gather <- struct{}{}:
+	default:
+	}
+}
+
+// withdraw removes a proposal from the queue. It returns true if the proposal was
+// already sent.
+func (p *Proposer) withdraw(pr *proposal) (sent bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, w := range p.waiting {
+		if w == pr {
+			p.waiting = append(p.waiting[:i], p.waiting[i+1:]...)
+			return false
+		}
+	}
+	return true
+}
+
+// runGather sends batches of commands to the leader, one at a time, until ctx ends.
+func (p *Proposer) runGather(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.gather:
+		}
+		for {
+			pack := p.take()
+			if len(pack) == 0 {
+				break
+			}
+			began := time.Now()
+			err := p.sendPack(ctx, pack)
+			for _, pr := range pack {
+				pr.tried <- err
+			}
+			if !rest(ctx, gatherPause(len(pack), time.Since(began), err)) {
+				return
+			}
+		}
+	}
+}
+
+// take removes the commands for the next batch from the waiting ones, and returns them.
+func (p *Proposer) take() []*proposal {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n, bytes := 0, 0
+	for n < len(p.waiting) && n < packCommandsMax {
+		bytes += len(p.waiting[n].command)
+		if n > 0 && bytes > packBytesMax {
+			break
+		}
+		n++
+	}
+	pack := p.waiting[:n:n]
+	p.waiting = p.waiting[n:]
+	return pack
+}
+
+// sendPack sends a batch of commands to the leader and waits until it is committed. A
+// change of leader ends the wait at once, since a machine that has died does not close
+// its connections.
+func (p *Proposer) sendPack(ctx context.Context, pack []*proposal) error {
+	ctx, cancel := context.WithTimeout(ctx, PackTimeout)
+	defer cancel()
+	raft, ok := p.Raft()
+	if !ok {
+		return state.NoLeader("node.sendPack", nil)
+	}
+	leader, term, ok := raft.Leader()
+	if !ok {
+		return state.NoLeader("node.sendPack", nil)
+	}
+	p.mu.Lock()
+	p.seq++
+	seq := p.seq
+	p.abandon = cancel
+	p.mu.Unlock()
+	defer func() {
+		p.mu.Lock()
+		p.abandon = nil
+		p.mu.Unlock()
+	}()
+	commands := make([][]byte, len(pack))
+	for i, pr := range pack {
+		commands[i] = pr.command
+	}
+	wire := peer.Pack{Origin: p.Self, Seq: seq, Term: term, Commands: commands}
+	if leader == p.Self {
+		_, err := p.Accept(ctx, wire)
+		return err
+	}
+	_, err := p.Send(ctx, leader, wire)
+	return err
+}
+
+// LeaderChanged cancels the request that sends commands to the old leader, so that they
+// can go to the new one at once.
+func (p *Proposer) LeaderChanged() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.abandon != nil {
+		p.abandon()
+	}
+}
+
+// Accept queues a pack, a batch of commands from one node, on the leader. It returns the
+// index of the log entry with the pack once this node has applied that entry. Accept
+// returns KindUnavailable if this node is not the leader (not_leader) or has too many
+// packs waiting (overloaded). It returns KindUnknown (outcome_unknown) if ctx ends
+// first.
+func (p *Proposer) Accept(ctx context.Context, pack peer.Pack) (uint64, error) {
+	const op = "node.accept"
+	raft, ok := p.Raft()
+	if !ok || !raft.IsLeader() || raft.Term() != pack.Term {
+		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader"}
+	}
+	if len(pack.Commands) == 0 || len(pack.Commands) > packCommandsMax {
+		return 0, storage.Invalid(op, "", "commands", "1 to 1024")
+	}
+	for _, c := range pack.Commands {
+		need, err := meta.Check(c)
+		if err == nil {
+			err = p.checkLevel(op, need)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	r := &queuedPack{origin: pack.Origin, term: pack.Term, commands: pack.Commands, done: make(chan packResult, 1)}
+	select {
+	case p.queue <- r:
+	default:
+		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "overloaded"}
+	}
+	select {
+	case res := <-r.done:
+		return res.index, res.err
+	case <-ctx.Done():
+		return 0, &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: ctx.Err()}
+	}
+}
+
+// runQueue commits the packs (batches of commands) that wait on this node as the leader, until ctx
+// ends. It commits one entry at a time. So the uncommitted entries are always far fewer than the
+// entries that Raft keeps after a snapshot (invariant I19).
+func (p *Proposer) runQueue(ctx context.Context) {
+	var expect expectedPacks
+	var next *queuedPack // did not fit into the last entry
+	for {
+		if next == nil {
+			select {
+			case <-ctx.Done():
+				p.failQueue()
+				return
+			case next = <-p.queue:
+			}
+		}
+		var packs []*queuedPack
+		packs, next = p.merge(ctx, next, expect.expected())
+		expect.merged(packs)
+		p.commit(ctx, packs)
+	}
+}
+
+// merge collects waiting packs (batches of commands from different nodes) for one log entry. It
+// waits up to joinMax for the expected number of packs. The result `over` is a pack that did not
+// fit into the entry, or nil.
+func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (packs []*queuedPack, over *queuedPack) {
+	packs = []*queuedPack{first}
+	bytes := first.bytes()
+	var late <-chan time.Time
+	for {
+		var r *queuedPack
+		select {
+		case r = <-p.queue:
+		default:
+			if len(packs) >= expected {
+				return packs, nil
+			}
+			if late == nil {
+				late = time.After(joinMax)
+			}
+			select {
+			case r = <-p.queue:
+			case <-late:
+				return packs, nil
+			case <-ctx.Done():
+				return packs, nil
+			}
+		}
+		if bytes += r.bytes(); bytes > entryBytesMax {
+			return packs, r
+		}
+		packs = append(packs, r)
+	}
+}
+
+func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
+	raft, ok := p.Raft()
+	if !ok {
+		answer(packs, packResult{err: state.NoLeader("node.commit", nil)})
+		return
+	}
+	// Refuse batches that were sent for another Raft term. Their senders will retry, perhaps with another
+	// leader. That may reorder commands, which is allowed: the Proposer guarantees no order.
+	term := raft.Term()
+	var commands [][]byte
+	var live []*queuedPack
+	for _, r := range packs {
+		if r.term != term {
+			answer([]*queuedPack{r}, packResult{err: &storage.Error{Op: "node.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
+			continue
+		}
+		live = append(live, r)
+		raft.HurryNext(r.origin) // its requests wait until it has applied the entry
+		commands = append(commands, r.commands...)
+	}
+	if len(live) == 0 {
+		return
+	}
+	// An entry's times are computed from the FSM. After a crash the FSM may be far behind the log, or empty. The
+	// leader would then take its own clock for the cluster's running time, and a wrong clock could erase content.
+	if p.appliedBefore != term {
+		if err := raft.Barrier(ctx); err != nil {
+			answer(live, packResult{err: err})
+			return
+		}
+		p.appliedBefore = term
+	}
+	index, err := raft.Apply(ctx, table.Pack(p.Stamp(ctx), commands))
+	if err == nil {
+		p.committed.entries.Add(1)
+		p.committed.commands.Add(int64(len(commands)))
+	}
+	answer(live, packResult{index: index, err: err})
+	if err == nil && len(p.queue) == 0 {
+		raft.AnnounceCommit(index)
+	}
+}
+
+func (p *Proposer) failQueue() {
+	for {
+		select {
+		case r := <-p.queue:
+			answer([]*queuedPack{r}, packResult{err: state.NoLeader("node.failQueue", errors.New("closing"))})
+		default:
+			return
+		}
+	}
+}
+
+func answer(packs []*queuedPack, res packResult) {
+	for _, r := range packs {
+		r.done <- res
+	}
+}
+
+// ErrDiverged is the reason why a node refuses commands after [Proposer.Freeze]: the nodes disagree on their state.
+var ErrDiverged = errors.New("the replicated states of nodes differ")
+
+// ErrCutOff is the reason why a node gives up on a command when it can't reach the leader.
+var ErrCutOff = errors.New("other members follow a leader that this node can't reach")
+
+// ErrLogFails is the reason why a node gives up on a command when its disk is too full for Raft log entries.
+var ErrLogFails = errors.New("this node's disk takes no log entries")
+
+// checkLevel returns an error if a command needs a feature level that the cluster has not reached, because
+// some member still runs an older version. The error is KindUnavailable (meta.CodeUpgradeUnfinished).
+func (p *Proposer) checkLevel(op string, need meta.Level) error {
+	if need <= p.FSM.Level() {
+		return nil
+	}
+	var behind []string
+	if p.Behind != nil {
+		behind = p.Behind(need)
+	}
+	return &storage.Error{
+		Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
+		Text: "This works once every member of the cluster runs the new version: \"ringbin cluster status\" shows which ones do not",
+		Err:  errors.New("cluster level " + fmt.Sprint(need) + " is needed; held back by " + strings.Join(behind, ", ")),
+	}
+}

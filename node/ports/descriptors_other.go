@@ -1,6 +1,0 @@
-//go:build !unix
-
-package ports
-
-// DescriptorLimit returns an assumed limit of open files and connections, on systems other than Unix.
-func DescriptorLimit() int { return descriptorsMax }

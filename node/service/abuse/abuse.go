@@ -1,0 +1,280 @@
+// Package abuse lets the operator take down pastes, short links, bins and content. It
+// also stores reports from strangers until the operator has decided about them. Callers
+// name an item by any link that the cluster hands out, and the package finds the item.
+package abuse
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"strings"
+	"unicode/utf8"
+
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/objects"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Limits of the texts that people enter. LinkMax is in bytes, the others in characters.
+const (
+	LinkMax    = 2048
+	ReasonMax  = 1000
+	ContactMax = 200
+)
+
+// Options are the dependencies of a Service.
+type Options struct {
+	State   *state.State
+	Content *content.Service
+	Limits  *limits.Service
+	// ReporterKey returns the key with which the addresses of reporters are hashed. All
+	// nodes have the same key, so any node recognizes a second report by the same
+	// person.
+	ReporterKey func() ([]byte, error)
+	S3Domain    string // host of links to objects of S3; "": none
+}
+
+// Service stores abuse reports, and lets the operator take down pastes, short links, bins and content.
+type Service struct{ o Options }
+
+// New returns a Service.
+func New(o Options) *Service { return &Service{o: o} }
+
+// Block takes down the item that a link points to, or allows it again if `block` is false. While the item is
+// blocked, no node serves or accepts its bytes or, for a short link, its target. Taking an item down requires
+// a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
+// (not_found) if the link points to nothing. A CID can be blocked even if no such content is stored.
+func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.Shown, error) {
+	const op = "node.Block"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return meta.Shown{}, err
+	}
+	shown, isObject, err := s.object(ctx, op, link)
+	if !isObject {
+		shown, err = s.find(ctx, op, link)
+	}
+	if cid, isCID := contentOf(link); isCID && !isObject && storage.KindOf(err) == storage.KindNotFound {
+		shown, err = meta.Shown{Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid}, nil
+	}
+	if err != nil {
+		return meta.Shown{}, err
+	}
+	if shown.Target == "" {
+		name := shown.Title()
+		if isObject {
+			name = shown.Name
+		}
+		_, err = s.o.Content.BlockContent(ctx, c, shown.CID, name, block, reason)
+	} else {
+		err = s.blockTarget(ctx, op, shown.Target, block, reason)
+	}
+	if err != nil {
+		return meta.Shown{}, err
+	}
+	shown.Blocked = block
+	if _, waits, err := s.o.State.Applied.Reported(shown.Item); err != nil || !block || !waits {
+		return shown, err
+	}
+	return shown, s.o.State.Run(ctx, meta.DismissReports{Items: []meta.Item{shown.Item}})
+}
+
+// object returns the content of the S3 object that a link points to. isObject is false if the link's host is not
+// the S3 API's. For a multipart object it returns the first part: blocking that part blocks the whole object.
+func (s *Service) object(ctx context.Context, op, link string) (shown meta.Shown, isObject bool, err error) {
+	u, err := url.Parse(strings.TrimSpace(link))
+	if err != nil {
+		return meta.Shown{}, false, nil //nolint:nilerr // it may be a link without a host
+	}
+	bucket, at := objects.BucketAt(u.Host, s.o.S3Domain)
+	if !at {
+		return meta.Shown{}, false, nil
+	}
+	key := strings.TrimPrefix(u.Path, "/")
+	if bucket == "" {
+		bucket, key, _ = strings.Cut(key, "/")
+	}
+	if key == "" || strings.HasSuffix(key, "/") {
+		key += objects.IndexName
+	}
+	shown, err = state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (meta.Shown, bool, error) {
+		o, err := s.o.State.Applied.ObjectParts(bucket, key, "", s.o.State.ClusterTime())
+		cid := o.Object.CID
+		if len(o.Parts) > 0 {
+			cid = o.Parts[0]
+		}
+		return meta.Shown{
+			Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid, Name: key, Account: o.Bucket.Account, Created: o.Object.Modified,
+			Private: !o.Bucket.Shows("", o.Object, ""),
+		}, o.Found, err
+	})
+	return shown, true, err
+}
+
+func (s *Service) blockTarget(ctx context.Context, op, target string, block bool, reason string) error {
+	if block || reason != "" {
+		var err error
+		if reason, err = accounts.CleanText(op, "reason", reason, ReasonMax); err != nil {
+			return err
+		}
+	}
+	return s.o.State.Run(ctx, meta.BlockTarget{Target: target, Block: block, Reason: reason})
+}
+
+// contentOf returns the CID that a link names.
+func contentOf(link string) (storage.CID, bool) {
+	for _, i := range itemsOf(link, noneIssued) {
+		if i.Kind == meta.ItemContent {
+			cid, err := storage.ParseCID(i.ID)
+			return cid, err == nil
+		}
+	}
+	return storage.CID{}, false
+}
+
+// find returns the paste, short link, bin or content that a link points to, from up-to-date metadata.
+// It also finds items that are private or were taken down. It returns KindInvalid (invalid_parameter)
+// if the link has no known format, and KindNotFound (not_found) if no such item exists.
+func (s *Service) find(ctx context.Context, op, link string) (meta.Shown, error) {
+	items := itemsOf(link, s.o.State.Applied.Issued)
+	if len(items) == 0 {
+		return meta.Shown{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
+	}
+	return state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (shown meta.Shown, found bool, err error) {
+		for _, i := range items {
+			if shown, found, err = s.o.State.Applied.Show(i, s.o.State.Now()); found || err != nil {
+				break
+			}
+		}
+		return shown, found, err
+	})
+}
+
+// Open reports whether abuse reports are accepted. That needs a cluster feature level of at least LevelBuckets.
+func (s *Service) Open() bool { return s.o.State.Applied.Level() >= meta.LevelBuckets }
+
+// NewReport is an abuse report, as a visitor submits it.
+type NewReport struct {
+	Link    string
+	Reason  string
+	Contact string // how the operator can reach the reporter; may be empty
+}
+
+// Report stores a report for the operator. If link, reason or contact is invalid, it
+// returns KindInvalid with the name of that field. Report returns KindNotFound
+// (not_found) if the link shows nothing that strangers may see. It returns
+// KindRateLimited (rate_limited) if too many reports came from this network. It returns
+// KindUnavailable (reports_full) if too many other reports wait for the operator.
+func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) error {
+	const op = "node.Report"
+	network := networkOf(from)
+	if err := s.o.Limits.Admit(limits.RateReports, accounts.Caller{}, network); err != nil {
+		return err
+	}
+	reason, err := clean(op, "reason", r.Reason, 1, ReasonMax)
+	if err != nil {
+		return err
+	}
+	contact, err := clean(op, "contact", r.Contact, 0, ContactMax)
+	if err != nil {
+		return err
+	}
+	shown, err := s.find(ctx, op, r.Link)
+	if err != nil {
+		return err
+	}
+	key, err := s.o.ReporterKey()
+	if err != nil {
+		return err
+	}
+	mac := hmac.New(sha256.New, key)
+	_, _ = mac.Write([]byte(LinkTo(shown.Item) + " " + network.String())) // never fails
+	return s.o.State.Run(ctx, meta.AddReport{Item: shown.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
+}
+
+// clean returns user input with CRLF converted to LF and surrounding space trimmed. It returns
+// KindInvalid if the number of characters is outside the range [least, most].
+func clean(op, field, text string, least, most int) (string, error) {
+	text = strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n"))
+	if n := utf8.RuneCountInString(text); n < least || n > most || !utf8.ValidString(text) {
+		return "", storage.Invalid(op, "invalid_parameter", field, fmt.Sprintf("%d to %d characters", least, most))
+	}
+	return text, nil
+}
+
+// customerBits is the prefix length of an IPv6 network that a single person can easily obtain.
+const customerBits = 48
+
+// networkOf maps an IPv6 address to its /48 prefix, so that one person's addresses count as one
+// reporter. An IPv4 address stays the same.
+func networkOf(a netip.Addr) netip.Addr {
+	a = a.Unmap().WithZone("")
+	if p, err := a.Prefix(customerBits); err == nil && a.Is6() {
+		return p.Addr()
+	}
+	return a
+}
+
+// Reports lists the reported items about which the operator has not decided yet, with
+// their reports.
+func (s *Service) Reports(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Waiting], error) {
+	if err := accounts.RequireOperator("node.Reports", c); err != nil {
+		return state.Page[meta.Waiting]{}, err
+	}
+	return state.ReadPage(ctx, s.o.State, limit, func(limit int) ([]meta.Waiting, string, error) {
+		return s.o.State.Applied.Reports(cursor, limit, s.o.State.Now())
+	})
+}
+
+// ReportsOf returns the item that a link points to, with its open abuse reports. It returns
+// KindNotFound (not_found) if the item has none.
+func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string) (meta.Waiting, error) {
+	const op = "node.ReportsOf"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return meta.Waiting{}, err
+	}
+	shown, err := s.find(ctx, op, link)
+	if err != nil {
+		return meta.Waiting{}, err
+	}
+	r, waits, err := s.o.State.Applied.Reported(shown.Item)
+	if err == nil && !waits {
+		err = state.NotFound(op)
+	}
+	return meta.Waiting{Reported: r, Shown: shown}, err
+}
+
+// Dismiss closes the abuse reports about the item that a link points to, without taking the item
+// down. It returns KindNotFound (not_found) if the item has no open reports.
+func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (meta.Shown, error) {
+	const op = "node.Dismiss"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return meta.Shown{}, err
+	}
+	shown, err := s.find(ctx, op, link)
+	if err != nil {
+		return meta.Shown{}, err
+	}
+	n, err := state.Submit[int64](ctx, s.o.State, c, meta.DismissReports{Items: []meta.Item{shown.Item}})
+	if err == nil && n == 0 {
+		err = state.NotFound(op)
+	}
+	return shown, err
+}
+
+//revive:disable:exported the aliased types are documented in package meta
+
+// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
+// in Unix milliseconds.
+type (
+	Shown   = meta.Shown
+	Waiting = meta.Waiting
+)
+
+//revive:enable:exported

@@ -1,0 +1,352 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"slices"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/ids"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// The rights that an access key can have to its account's bins. A master key has
+// all of them.
+const (
+	RightCreate = meta.ScopeCreate
+	RightRead   = meta.ScopeRead
+	RightUpdate = meta.ScopeUpdate
+	RightDelete = meta.ScopeDelete
+)
+
+// binRights is a set of rights, as bits in the order of allRights.
+type binRights uint8
+
+var allRights = []string{RightCreate, RightRead, RightUpdate, RightDelete}
+
+func rightsOf(scopes []string) (r binRights) {
+	for i, right := range allRights {
+		if slices.Contains(scopes, right) {
+			r |= 1 << i
+		}
+	}
+	return r
+}
+
+// CanBins reports whether the caller has the given right, such as RightRead, on its account's bins.
+func (c Caller) CanBins(right string) bool {
+	return c.Master || c.rights&rightsOf([]string{right}) != 0
+}
+
+// OwnsBin reports whether a bin belongs to the caller's account.
+func (c Caller) OwnsBin(b meta.Bin) bool { return c.Account != "" && c.Account == b.Account }
+
+// RequireMaster returns KindUnauthenticated (auth_missing) unless the caller used a
+// master key.
+func RequireMaster(op string, c Caller) error {
+	if !c.Master {
+		return Unauthenticated(op, "auth_missing")
+	}
+	return nil
+}
+
+// Error codes for a refused JSONBin key. They show whether it was a master key or an access key, but not
+// why it was refused.
+const (
+	codeMaster = "master_invalid"
+	codeAccess = "access_invalid"
+	// codeKeyNeeded means that an anonymous client tried to change a bin. It does not
+	// mean that a key was invalid.
+	codeKeyNeeded = "key_needed"
+)
+
+// KeyError handles a JSONBin key that became invalid while its Raft command was in flight. It replaces the command's
+// authentication error with master_invalid or access_invalid, as for an unknown key. Other errors are unchanged.
+func (c Caller) KeyError(err error) error {
+	if c.Operator || storage.KindOf(err) != storage.KindUnauthenticated || storage.CodeOf(err) == codeKeyNeeded {
+		return err
+	}
+	if c.Master {
+		return Unauthenticated("node.KeyError", codeMaster)
+	}
+	return Unauthenticated("node.KeyError", codeAccess)
+}
+
+// The format of a JSONBin key. It looks like a bcrypt hash, but it is random: 53 characters
+// of 6 bits each, 318 bits in all.
+const (
+	binKeyPrefix  = "$2b$10$"
+	binKeyRandom  = 53
+	binKeySymbols = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+)
+
+func drawBinKey() string {
+	b := make([]byte, binKeyRandom)
+	_, _ = rand.Read(b) // never fails: crypto/rand ends the process instead
+	for i := range b {
+		b[i] = binKeySymbols[b[i]&63]
+	}
+	return binKeyPrefix + string(b)
+}
+
+// AuthenticateBin returns the caller that the keys of a request identify. If there is a
+// master key, the access key is ignored, even when the master key is wrong.
+// AuthenticateBin returns KindUnauthenticated if there is no key (auth_missing), or if
+// the key is not valid (master_invalid, access_invalid). It returns KindUnavailable
+// (no_leader) if this node does not have the key, and can't find out whether its
+// metadata is lagging.
+func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey string) (Caller, error) {
+	const op = "node.AuthenticateBin"
+	secret, wrong := masterKey, codeMaster
+	switch {
+	case masterKey == "" && accessKey == "":
+		return Caller{}, Unauthenticated(op, "auth_missing")
+	case masterKey == "":
+		secret, wrong = accessKey, codeAccess
+	}
+	if err := s.waitFresh(ctx, op); err != nil {
+		return Caller{}, err
+	}
+	hash := sha256.Sum256([]byte(secret))
+	key, found, err := state.LookUp(ctx, s.state, func() (meta.Key, bool, error) {
+		k, found, err := s.state.Applied.KeyByHash(hash)
+		return k, found && k.API == APIJSONBin && isMaster(k) == (wrong == codeMaster), err
+	})
+	if err != nil {
+		return Caller{}, err
+	}
+	if !found {
+		return Caller{}, Unauthenticated(op, wrong)
+	}
+	account, err := s.usable(op, key)
+	if err != nil {
+		return Caller{}, Caller{Master: isMaster(key)}.KeyError(err)
+	}
+	s.counts.Use(key.ID, key.LastUsed, s.state.Now())
+	return s.callerOf(key, account, false), nil
+}
+
+func isMaster(k meta.Key) bool { return slices.Contains(k.Scopes, meta.ScopeMaster) }
+
+// RotateMasterKey replaces the caller's master key and returns the new one, which
+// can't be shown again. The old key is invalid from then on. If name is "", the new key
+// gets the name of the old one.
+func (s *Service) RotateMasterKey(ctx context.Context, c Caller, name string) (string, error) {
+	const op = "node.RotateMasterKey"
+	if err := RequireMaster(op, c); err != nil {
+		return "", err
+	}
+	if name == "" {
+		old, _, err := s.state.Applied.MasterKey(c.Account)
+		if err != nil {
+			return "", err
+		}
+		name = cmp.Or(old.Name, meta.ScopeMaster)
+	}
+	name, err := CleanText(op, "name", name, keyNameMax)
+	if err != nil {
+		return "", err
+	}
+	_, secret, err := s.setMasterKey(ctx, c, c.Account, name)
+	return secret, err
+}
+
+// HasMasterKey reports whether an account has a master key. Creating a new one would revoke it.
+func (s *Service) HasMasterKey(account string) (bool, error) {
+	_, found, err := s.state.Applied.MasterKey(account)
+	return found, err
+}
+
+// createMasterKey gives an account a master key on behalf of the operator, for
+// example when the old one was lost.
+func (s *Service) createMasterKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
+	const op = "node.createMasterKey"
+	if err := RequireOperator(op, c); err != nil {
+		return meta.Key{}, "", err
+	}
+	if k.ExpiresInDays != nil {
+		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: a master key does not expire")
+	}
+	if k.Name == "" {
+		k.Name = meta.ScopeMaster // an account has only one, so the name need not be unique
+	}
+	name, err := CleanText(op, "name", k.Name, keyNameMax)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	return s.setMasterKey(ctx, c, account, name)
+}
+
+// setMasterKey gives an account a new master key, which replaces the old one if
+// there is one.
+func (s *Service) setMasterKey(ctx context.Context, c Caller, account, name string) (meta.Key, string, error) {
+	secret := drawBinKey()
+	k, err := ids.DrawPart(func(random meta.RandomID) (meta.Key, error) {
+		return SubmitWithKey[meta.Key](ctx, s.state, c, meta.SetMasterKey{Account: account, Random: random, Hash: sha256.Sum256([]byte(secret)), Name: name})
+	})
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	return k, secret, nil
+}
+
+// AccessKey is a JSONBin key with limited rights, in the form that is shown to its owner. Created is in
+// Unix milliseconds.
+type AccessKey struct {
+	ID      string
+	Name    string
+	Key     string // the secret itself; empty where it is not shown
+	Rights  []string
+	Created int64
+}
+
+// accessKeyOf returns an access key without its secret.
+func accessKeyOf(k meta.Key) AccessKey {
+	return AccessKey{ID: k.ID, Name: k.Name, Rights: k.Scopes, Created: k.Created}
+}
+
+// decryptedKey returns an access key with its secret.
+func decryptedKey(s *secrets.Sealer, k meta.Key) (AccessKey, error) {
+	shown := accessKeyOf(k)
+	var err error
+	shown.Key, _, err = DecryptKey(s, k.Account, k.Hash, k.Sealed)
+	return shown, err
+}
+
+// AccessKeys returns the access keys of the caller's account with their secrets,
+// oldest first. If one secret can't be decrypted, the whole call fails with
+// KindInternal.
+func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error) {
+	if err := RequireMaster("node.AccessKeys", c); err != nil {
+		return nil, err
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	keys, err := s.state.Applied.AccessKeys(c.Account)
+	if err != nil {
+		return nil, err
+	}
+	sealer, err := s.sealers(cluster.SealAccessKeys)
+	if err != nil {
+		return nil, err
+	}
+	shown := make([]AccessKey, len(keys))
+	for i, k := range keys {
+		if shown[i], err = decryptedKey(sealer, k); err != nil {
+			return nil, err
+		}
+	}
+	return shown, nil
+}
+
+// AccessKey returns an access key of the caller's account without its secret. It returns
+// KindNotFound (key_not_found) if the account has no such key.
+func (s *Service) AccessKey(ctx context.Context, c Caller, id string) (AccessKey, error) {
+	k, err := s.accessKey(ctx, "node.AccessKey", c, id)
+	return accessKeyOf(k), err
+}
+
+func (s *Service) accessKey(ctx context.Context, op string, c Caller, id string) (meta.Key, error) {
+	if err := RequireMaster(op, c); err != nil {
+		return meta.Key{}, err
+	}
+	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "key_not_found"}
+	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Key, bool, error) {
+		keys, err := s.state.Applied.AccessKeys(c.Account)
+		i := slices.IndexFunc(keys, func(k meta.Key) bool { return k.ID == id })
+		if err != nil || i < 0 {
+			return meta.Key{}, false, err
+		}
+		return keys[i], true, nil
+	})
+}
+
+// CreateAccessKey makes an access key for the caller's account. It returns KindForbidden
+// (access_key_limit; Details limit) if the account has the maximum number of keys.
+func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, rights []string) (AccessKey, error) {
+	if err := RequireMaster("node.CreateAccessKey", c); err != nil {
+		return AccessKey{}, err
+	}
+	sealer, err := s.sealers(cluster.SealAccessKeys)
+	if err != nil {
+		return AccessKey{}, err
+	}
+	secret := drawBinKey()
+	hash := sha256.Sum256([]byte(secret))
+	cmd := meta.CreateAccessKey{Account: c.Account, Name: name, Hash: hash, Sealed: EncryptKey(sealer, c.Account, hash, secret), Scopes: rights}
+	k, err := ids.DrawPart(func(random meta.RandomID) (meta.Key, error) {
+		cmd.Random = random
+		return SubmitWithKey[meta.Key](ctx, s.state, c, cmd)
+	})
+	if err != nil {
+		return AccessKey{}, err
+	}
+	return decryptedKey(sealer, k)
+}
+
+// UpdateAccessKey changes the rights of an access key, and its name unless name is nil.
+// The secret stays the same and is encrypted again with the newest cluster secret.
+// UpdateAccessKey returns KindNotFound (key_not_found) if the account has no such key.
+func (s *Service) UpdateAccessKey(ctx context.Context, c Caller, id string, rights []string, name *string) (AccessKey, error) {
+	k, err := s.accessKey(ctx, "node.UpdateAccessKey", c, id)
+	if err != nil {
+		return AccessKey{}, err
+	}
+	sealer, err := s.sealers(cluster.SealAccessKeys)
+	if err != nil {
+		return AccessKey{}, err
+	}
+	secret, _, err := DecryptKey(sealer, k.Account, k.Hash, k.Sealed)
+	if err != nil {
+		return AccessKey{}, err
+	}
+	sealed := EncryptKey(sealer, k.Account, k.Hash, secret)
+	scopes := append([]string{}, rights...) // never nil: a command with nil would not change the rights
+	k, err = SubmitWithKey[meta.Key](ctx, s.state, c, meta.UpdateAccessKey{Account: c.Account, ID: id, Name: name, Scopes: &scopes, Sealed: &sealed})
+	if err != nil {
+		return AccessKey{}, err
+	}
+	return decryptedKey(sealer, k)
+}
+
+// DeleteAccessKey deletes an access key of the caller's account and returns it as it
+// was, without its secret. It returns KindNotFound (key_not_found) if the account has no
+// such key.
+func (s *Service) DeleteAccessKey(ctx context.Context, c Caller, id string) (AccessKey, error) {
+	k, err := SubmitAsMaster[meta.Key](ctx, s.state, "node.DeleteAccessKey", c, meta.DeleteAccessKey{Account: c.Account, ID: id})
+	if err != nil {
+		return AccessKey{}, err
+	}
+	return accessKeyOf(k), nil
+}
+
+// SubmitWithKey is [state.Submit] for callers with a key of JSONBin. If the key became
+// invalid before the command was applied, it returns the error for an unknown key:
+// master_invalid or access_invalid.
+func SubmitWithKey[T any](ctx context.Context, s *state.State, c Caller, cmd meta.Command) (T, error) {
+	v, err := state.Submit[T](ctx, s, c, cmd)
+	return v, c.KeyError(err)
+}
+
+// SubmitAsMaster is SubmitWithKey for commands that need a master key.
+func SubmitAsMaster[T any](ctx context.Context, s *state.State, op string, c Caller, cmd meta.Command) (v T, err error) {
+	if err := RequireMaster(op, c); err != nil {
+		return v, err
+	}
+	return SubmitWithKey[T](ctx, s, c, cmd)
+}
+
+// MissingRight returns the error for a caller who may not access a bin: KindUnauthenticated
+// (key_needed) if the caller is anonymous, and KindForbidden (not_authorized) otherwise.
+func MissingRight(op string, c Caller) error {
+	if c == (Caller{}) {
+		return Unauthenticated(op, codeKeyNeeded)
+	}
+	return NotAuthorized(op)
+}

@@ -1,0 +1,255 @@
+package accounts
+
+import (
+	"context"
+	"crypto/sha256"
+	"strings"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// The names of the HTTP APIs in key records. A key is valid only for its own API.
+const (
+	APIHashBin     = "hashbin"
+	APIPaste69     = "paste69"
+	APIJSONBin     = "jsonbin"
+	APIPasteWizard = "pastewizard"
+	APIS3          = meta.APIS3
+)
+
+// Caller is the account or operator that a request acts for. The zero value is an
+// anonymous client.
+type Caller struct {
+	Account  string
+	Key      string // key id
+	Operator bool
+	Backups  bool  // the caller has the backup token, which only reads backups
+	Rate     int64 // the key's own limit in requests per minute; 0: the default of the cluster settings, or no limit for tokens of PasteWizard
+
+	// Master is true if the caller may do everything with the account's bins: it has a JSONBin master
+	// key, or a login with the same rights. The field `rights` holds the limited rights of a JSONBin access key.
+	Master bool
+	rights binRights
+
+	objects *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
+
+	// The fields below hold the permissions of PasteWizard tokens and of login sessions.
+	Token   int64 // the token's number; 0: none
+	Scopes  TokenScopes
+	keys    bool // see ManagesKeys
+	money   bool // see Spend
+	session bool
+}
+
+// Actor implements state.Actor.
+func (c Caller) Actor() meta.Actor { return meta.Actor{Account: c.Account, Key: c.Key} }
+
+// Scope implements state.Actor. It returns the namespace of the caller's Idempotency-Key headers, so
+// that different accounts can use the same header value.
+func (c Caller) Scope() string {
+	if c.Operator {
+		return "operator"
+	}
+	return c.Account
+}
+
+// secretForm is the format of the keys of one HTTP API: a prefix and a number of random
+// alphanumeric characters. 32 characters hold 190 bits.
+type secretForm struct {
+	prefix  string
+	symbols int
+}
+
+// secretForms has an entry for each HTTP API whose keys consist of a prefix and random
+// characters. Keys of JSONBin have another format.
+var secretForms = map[string]secretForm{
+	APIHashBin:     {prefix: "hb_live_", symbols: 32},
+	APIPaste69:     {prefix: "p69_", symbols: 60},
+	APIPasteWizard: {prefix: "pw_", symbols: 43},
+}
+
+func (f secretForm) draw() string { return f.prefix + ids.Random(f.symbols) }
+
+// fits reports whether a secret has this format. Secrets of any other format are refused
+// at once, which saves a request to the leader.
+func (f secretForm) fits(secret string) bool {
+	random, ok := strings.CutPrefix(secret, f.prefix)
+	return ok && len(random) == f.symbols && ids.IsAlphanumeric(random)
+}
+
+// maskedFrom is how many key characters must follow a known key prefix before Mask hides them as a secret.
+const maskedFrom = 16
+
+// Mask replaces everything in a text that looks like a key of one of the HTTP APIs, or
+// like the operator's token.
+func Mask(text string) string {
+	text = mask(text, cluster.AdminTokenPrefix, ids.IsAlphanumeric)
+	text = mask(text, cluster.BackupTokenPrefix, ids.IsAlphanumeric)
+	text = mask(text, binKeyPrefix, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
+	for _, f := range secretForms {
+		text = mask(text, f.prefix, ids.IsAlphanumeric)
+	}
+	return text
+}
+
+func mask(text, prefix string, isSymbol func(string) bool) string {
+	var masked strings.Builder
+	for {
+		before, after, found := strings.Cut(text, prefix)
+		masked.WriteString(before)
+		if !found {
+			return masked.String()
+		}
+		n := 0
+		for n < len(after) && isSymbol(after[n:n+1]) {
+			n++
+		}
+		if n < maskedFrom { // the next prefix may follow at once
+			masked.WriteString(prefix)
+			text = after
+			continue
+		}
+		masked.WriteString("[key]")
+		text = after[n:]
+	}
+}
+
+// Unauthenticated returns a KindUnauthenticated error with a code.
+func Unauthenticated(op, code string) error {
+	return &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Code: code}
+}
+
+// Authenticate returns the caller that the secret of a key identifies. api is the HTTP
+// API for which the key must be valid. Authenticate returns KindUnauthenticated with the
+// code auth_missing, auth_invalid, auth_expired, auth_revoked or account_disabled if the
+// key is not valid. It returns KindUnavailable (no_leader) if this node does not have
+// the key, and can't find out whether its metadata is lagging.
+func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller, error) {
+	const op = "node.Authenticate"
+	if secret == "" {
+		return Caller{}, Unauthenticated(op, "auth_missing")
+	}
+	if form, ok := secretForms[api]; !ok || !form.fits(secret) {
+		return Caller{}, Unauthenticated(op, "auth_invalid")
+	}
+	if err := s.waitFresh(ctx, op); err != nil {
+		return Caller{}, err
+	}
+	hash := sha256.Sum256([]byte(secret))
+	key, found, err := state.LookUp(ctx, s.state, func() (meta.Key, bool, error) { return s.state.Applied.KeyByHash(hash) })
+	if err != nil {
+		return Caller{}, err
+	}
+	if !found || key.API != api {
+		return Caller{}, Unauthenticated(op, "auth_invalid")
+	}
+	account, err := s.usable(op, key)
+	if err != nil {
+		return Caller{}, err
+	}
+	s.counts.Use(key.ID, key.LastUsed, s.state.Now())
+	return s.callerOf(key, account, false), nil
+}
+
+// AccountOf returns the account that a valid key of any HTTP API belongs to, or "". It uses only this node's metadata,
+// which may be outdated. So callers use the result only to apply limits by account, and never to grant access.
+func (s *Service) AccountOf(secret string) string {
+	key, found, err := s.state.Applied.KeyByHash(sha256.Sum256([]byte(secret)))
+	if err != nil || !found {
+		return ""
+	}
+	if _, err := s.usable("node.AccountOf", key); err != nil {
+		return ""
+	}
+	return key.Account
+}
+
+// usable returns the account of a key. It returns KindUnauthenticated if the key was
+// revoked (auth_revoked) or has expired (auth_expired), or if the account is disabled or
+// gone (account_disabled).
+func (s *Service) usable(op string, key meta.Key) (meta.Account, error) {
+	switch {
+	case key.Revoked != 0:
+		return meta.Account{}, Unauthenticated(op, "auth_revoked")
+	case key.Expires != 0 && key.Expires <= s.state.Now():
+		return meta.Account{}, Unauthenticated(op, "auth_expired")
+	}
+	account, found, err := s.state.Applied.Account(key.Account)
+	if err != nil {
+		return meta.Account{}, err
+	}
+	if !found || account.Disabled {
+		return meta.Account{}, Unauthenticated(op, "account_disabled")
+	}
+	return account, nil
+}
+
+// waitFresh waits until this node's metadata is at most maxStale old. Call it before checking a key,
+// because older metadata may miss that the key was revoked (invariant I4). Contact with a leader is not
+// enough: a node that was paused can reach a new leader before it has that leader's log entries.
+func (s *Service) waitFresh(ctx context.Context, op string) error {
+	if s.state.Leaderless() {
+		return state.NoLeader(op, nil)
+	}
+	return s.state.Within(ctx, s.maxStale)
+}
+
+// AuthenticateOperator checks the operator's token in constant time. It returns KindUnauthenticated if
+// the token is missing (auth_missing), is the backup token (backups_only), or is wrong (auth_invalid).
+func (s *Service) AuthenticateOperator(_ context.Context, token string) (Caller, error) {
+	const op = "node.AuthenticateOperator"
+	switch {
+	case token == "":
+		return Caller{}, Unauthenticated(op, "auth_missing")
+	case s.trust.CheckBackupToken(token):
+		return Caller{}, Unauthenticated(op, "backups_only")
+	case !s.trust.CheckAdminToken(token):
+		return Caller{}, Unauthenticated(op, "auth_invalid")
+	}
+	return Caller{Operator: true}, nil
+}
+
+// AuthenticateBackup checks a token for a request that reads a backup: the backup token, or the
+// operator's. The errors are those of AuthenticateOperator.
+func (s *Service) AuthenticateBackup(ctx context.Context, token string) (Caller, error) {
+	if s.trust.CheckBackupToken(token) {
+		return Caller{Backups: true}, nil
+	}
+	return s.AuthenticateOperator(ctx, token)
+}
+
+// RequireBackup returns KindUnauthenticated (auth_invalid) unless the caller may read backups.
+func RequireBackup(op string, c Caller) error {
+	if c.Backups {
+		return nil
+	}
+	return RequireOperator(op, c)
+}
+
+// RequireOperator returns KindUnauthenticated (auth_invalid) unless the caller is the
+// operator.
+func RequireOperator(op string, c Caller) error {
+	if !c.Operator {
+		return Unauthenticated(op, "auth_invalid")
+	}
+	return nil
+}
+
+// NotAuthorized returns the KindForbidden error (not_authorized) for a caller who
+// lacks a right.
+func NotAuthorized(op string) error {
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "not_authorized"}
+}
+
+// RequireAccount returns KindUnauthenticated (auth_missing) if the caller has no
+// account.
+func RequireAccount(op string, c Caller) error {
+	if c.Account == "" {
+		return Unauthenticated(op, "auth_missing")
+	}
+	return nil
+}

@@ -1,0 +1,227 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"net/url"
+	"strings"
+	"time"
+	"unicode"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/ids"
+	"ringbin/node/openid"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// An OpenID Connect login ends like a login with a key or token: the browser gets a user's session cookie or
+// the operator's cookie. While the person is at the provider, the browser holds the login's state, encrypted
+// (see Ticket). So any node can finish the login, and unfinished logins store nothing in the cluster.
+
+// TicketLife is how long a person may take to log in at the OpenID Connect provider.
+const TicketLife = 15 * time.Minute
+
+// loginTickets is the key derivation label from which [cluster.Trust] makes the keys that encrypt login tickets.
+const loginTickets cluster.SealInfo = "ringbin/accounts/login-tickets/v1"
+
+// Purpose says why a person logs in at the OpenID Connect provider.
+type Purpose string
+
+// The purposes of an OpenID Connect login.
+const (
+	AsUser     Purpose = "user"     // open a session
+	AsOperator Purpose = "operator" // open the operator's pages
+	ToConnect  Purpose = "connect"  // connect the identity with the account that is logged in
+)
+
+// Error codes of logins through the provider, besides those of package openid.
+const (
+	CodeNoProvider      = "no_provider"
+	CodeRoleMissing     = "role_missing"
+	CodeIdentityUnknown = meta.CodeIdentityUnknown
+	CodeIdentityRevoked = meta.CodeIdentityRevoked
+	CodeIdentityTaken   = meta.CodeIdentityTaken
+	CodeIdentityOther   = meta.CodeIdentityOther
+)
+
+// Ticket is the state of an unfinished OpenID Connect login. The browser keeps it, encrypted.
+type Ticket struct {
+	Purpose Purpose `json:"purpose"`
+	To      string  `json:"to"` // the page that follows the login
+
+	Attempt openid.Attempt `json:"attempt"`
+	Key     string         `json:"key,omitempty"` // for ToConnect: id of the key that the user logged in with
+	Ends    int64          `json:"ends"`          // Unix milliseconds
+}
+
+// ProviderName returns the name of the OpenID Connect provider, or "" if none can be used for the purpose p.
+func (s *Service) ProviderName(p Purpose) string {
+	if s.provider == nil || p == AsOperator && (s.provider.OperatorRole == "" || !s.state.Settings().AdminAPI) {
+		return ""
+	}
+	return s.provider.Name
+}
+
+// requireProvider returns an error unless the caller may use the provider for the purpose p. Connecting a provider's
+// identity to an account gives that person full access. So ToConnect requires the right to manage the account's keys.
+func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
+	if s.ProviderName(p) == "" {
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: CodeNoProvider}
+	}
+	if p != ToConnect {
+		return nil
+	}
+	if c.Account == "" {
+		return Unauthenticated(op, "session_missing")
+	}
+	if !c.ManagesKeys(c.Account) {
+		return ScopeMissing(op)
+	}
+	return nil
+}
+
+// BeginLogin begins a login through the provider, which will send the browser back to the URL callback. It returns
+// the encrypted ticket, and the URL that the browser must open. Besides the errors of [openid.Provider.Begin] it returns
+// KindNotFound (no_provider).
+func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callback string) (sealed, location string, err error) {
+	const op = "node.BeginLogin"
+	if err := s.requireProvider(op, c, p); err != nil {
+		return "", "", err
+	}
+	sealer, err := s.sealers(loginTickets)
+	if err != nil {
+		return "", "", err
+	}
+	t := Ticket{Purpose: p, To: to, Key: c.Key, Ends: s.state.Now() + TicketLife.Milliseconds()}
+	if t.Attempt, location, err = s.provider.Begin(ctx, callback); err != nil {
+		return "", "", err
+	}
+	text, err := json.Marshal(t)
+	if err != nil {
+		return "", "", storage.E(op, storage.KindInternal, err)
+	}
+	return base64.RawURLEncoding.EncodeToString(sealer.Seal(text, []byte(s.provider.Issuer))), location, nil
+}
+
+// OpenTicket decrypts a ticket and checks it against the query of the provider's callback. It returns KindForbidden
+// (login_stale) if the ticket is missing, damaged or expired, or belongs to another login.
+func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err error) {
+	const op = "node.OpenTicket"
+	if err := s.requireProvider(op, Caller{}, AsUser); err != nil {
+		return t, err
+	}
+	sealer, err := s.sealers(loginTickets)
+	if err != nil {
+		return t, err
+	}
+	raw, _ := base64.RawURLEncoding.DecodeString(sealed) // a damaged text does not decrypt
+	text, _, damaged := sealer.Open(raw, []byte(s.provider.Issuer))
+	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.lasts(t.Ends, TicketLife) || !t.Attempt.Answers(query) {
+		return Ticket{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: openid.CodeStale}
+	}
+	return t, nil
+}
+
+// FinishLogin completes an OpenID Connect login, given the ticket from [Service.OpenTicket]. It returns a user's
+// or the operator's login cookie, and a name for the person. If t.Purpose is ToConnect, the caller must already
+// be logged in, and the cookie is empty.
+//
+// It returns the errors of [openid.Provider.Finish] and [meta.AdmitIdentity], and KindForbidden (role_missing).
+// Logging in as the operator writes nothing, so it works even if the cluster has no quorum.
+func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url.Values) (cookie, who string, err error) {
+	const op = "node.FinishLogin"
+	if t.Purpose != ToConnect {
+		c = Caller{}
+	} else if c.Key != t.Key { // somebody else has logged in since
+		return "", "", Unauthenticated(op, "session_invalid")
+	}
+	if err := s.requireProvider(op, c, t.Purpose); err != nil {
+		return "", "", err
+	}
+	person, err := s.provider.Finish(ctx, t.Attempt, query)
+	if err != nil {
+		return "", "", err
+	}
+	if t.Purpose == AsOperator {
+		if !person.Has(s.provider.OperatorRole) {
+			return "", "", s.roleMissing(person, s.provider.OperatorRole)
+		}
+		cookie, err = s.operatorCookie()
+		return cookie, labelOf(person), err
+	}
+	key, err := s.admitIdentity(ctx, c, person)
+	if err == nil && t.Purpose == AsUser {
+		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
+	}
+	return cookie, labelOf(person), err
+}
+
+// admitIdentity returns the key record that represents a person who logged in at the OpenID Connect
+// provider. It also stores the person's current roles.
+func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
+	p := s.provider
+	if p.UserRole != "" && !person.Has(p.UserRole) && !person.Has(p.AdminRole) {
+		if err := s.state.Run(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {
+			return meta.Key{}, err
+		}
+		return meta.Key{}, s.roleMissing(person, p.UserRole)
+	}
+	address, verified := addressOf(person)
+	admit := meta.AdmitIdentity{
+		Issuer: p.Issuer, Subject: person.Subject, Admin: person.Has(p.AdminRole), KeyID: ids.New("key"),
+		KeyName: asName(cmp.Or(address, asName(person.Name), person.Subject) + " at " + p.Name),
+	}
+	_, _ = rand.Read(admit.KeyHash[:]) // never fails
+	if !verified {
+		admit.UnverifiedEmail = address
+	} else if p.FirstLogin != openid.FirstRefuse {
+		admit.Email = address
+	}
+	if p.FirstLogin == openid.FirstCreate {
+		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(asName(person.Name), asName(address), asName(person.Subject))
+	}
+	key, err := state.Submit[meta.Key](ctx, s.state, c, admit)
+	if storage.CodeOf(err) == CodeIdentityUnknown {
+		s.logger.Info("no account for a login through the provider", "subject", person.Subject, "email", address, "email_verified", verified)
+	}
+	return key, err
+}
+
+// roleMissing returns the error for a person who lacks a required OpenID Connect role. It also logs the refusal,
+// because the operator may have misspelled the role, or the name of the token claim that lists roles.
+func (s *Service) roleMissing(person openid.Person, role string) error {
+	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
+	return &storage.Error{Op: "node.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
+}
+
+// addressOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are
+// looked up by the lower-cased address. Lower-casing turns some non-ASCII letters, such as the Kelvin
+// sign, into ASCII. An address with such a letter could imitate another, so it counts as unverified.
+func addressOf(person openid.Person) (address string, verified bool) {
+	if checkEmail("node.addressOf", person.Email) != nil {
+		return "", false
+	}
+	imitates := func(r rune) bool { return r > unicode.MaxASCII && unicode.ToLower(r) <= unicode.MaxASCII }
+	return person.Email, person.EmailVerified && !strings.ContainsFunc(person.Email, imitates)
+}
+
+// labelOf returns the name that identifies a person in the operator's records: the verified e-mail address, or
+// else the OpenID subject. An unverified address is never used, because a person can set it to anything.
+func labelOf(person openid.Person) string {
+	if address, verified := addressOf(person); verified {
+		return address
+	}
+	return asName(person.Subject)
+}
+
+// asName sanitizes a text from the OpenID Connect provider, so that [CleanText] accepts it as an
+// account or key name. It returns "" if nothing is left.
+func asName(text string) string {
+	name := []rune(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " "))
+	return strings.TrimSpace(string(name[:min(len(name), accountNameMax, keyNameMax)]))
+}

@@ -1,0 +1,107 @@
+package accounts
+
+import (
+	"context"
+	"encoding/base64"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+
+	"ringbin/node/internal/smtptest"
+	"ringbin/storage"
+)
+
+// TestMail sends a mail for each way to protect the connection. The mail is plain
+// text and contains the link unbroken. Nothing is sent if the connection lacks the
+// configured protection.
+func TestMail(t *testing.T) {
+	t.Parallel()
+	const link = "https://p.example/base/keys/verify?token=0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	for _, c := range []struct {
+		name     string
+		tls      string
+		mode     smtptest.Mode
+		user     string
+		stranger bool // an unknown authority signed the server's certificate
+		fails    bool
+	}{
+		{name: "none", tls: "none"},
+		{name: "starttls", tls: "starttls", mode: smtptest.Mode{StartTLS: true}},
+		{name: "starttls by default", mode: smtptest.Mode{StartTLS: true}},
+		{name: "tls", tls: "tls", mode: smtptest.Mode{TLS: true}},
+		{name: "with a password", mode: smtptest.Mode{StartTLS: true, Auth: true}, user: "node"},
+		{name: "starttls that the server lacks", tls: "starttls", fails: true},
+		{name: "starttls with a stranger", tls: "starttls", mode: smtptest.Mode{StartTLS: true}, stranger: true, fails: true},
+		{name: "tls with a stranger", tls: "tls", mode: smtptest.Mode{TLS: true}, stranger: true, fails: true},
+		{name: "recipient refused", tls: "none", mode: smtptest.Mode{Refuse: true}, fails: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			server := smtptest.Serve(t, c.mode)
+			m := newMailer(SMTPConfig{
+				Host: "127.0.0.1", Port: server.Addr.Port, From: "ringbin@p.example", TLS: c.tls, User: c.user, Password: "secret",
+			}, (&net.Dialer{}).DialContext, slog.New(slog.DiscardHandler))
+			defer m.close(t.Context())
+			if !c.stranger {
+				m.tls.RootCAs = server.Roots
+			}
+			err := m.sendLink(t.Context(), "you@example.com", link)
+			if c.fails {
+				if storage.CodeOf(err) != "mail_failed" || strings.Contains(err.Error(), "0123456789abcdef") {
+					t.Fatalf("%v", err)
+				}
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := <-server.Mails
+			plain := strings.NewReplacer("=\r\n", "", "=3D", "=").Replace(got)
+			for _, want := range []string{
+				"MAIL FROM:<ringbin@p.example>", "RCPT TO:<you@example.com>", "Subject: Your API key", "Content-Type: text/plain",
+				link + "\r\n", "asked p.example for",
+			} {
+				if !strings.Contains(plain, want) {
+					t.Errorf("%q is not in the mail:\n%s", want, got)
+				}
+			}
+			login := base64.StdEncoding.EncodeToString([]byte("\x00node\x00secret"))
+			if c.user != "" && !strings.Contains(got, login) {
+				t.Errorf("no login in %s", got)
+			}
+		})
+	}
+}
+
+// TestSlowMailServer: a server may take longer to accept a mail than a client waits for the outcome.
+// Nobody is told then that the mail failed, and closing waits for it.
+func TestSlowMailServer(t *testing.T) {
+	t.Parallel()
+	for _, patient := range []bool{true, false} {
+		server := smtptest.Serve(t, smtptest.Mode{Hold: true})
+		var log strings.Builder // written before close returns
+		m := newMailer(SMTPConfig{Host: "127.0.0.1", Port: server.Addr.Port, From: "ringbin@p.example", TLS: tlsNone},
+			(&net.Dialer{}).DialContext, slog.New(slog.NewTextHandler(&log, nil)))
+		m.reported = 0
+		if err := m.sendLink(t.Context(), "you@example.com", "https://p.example/"); err != nil {
+			t.Fatal(err)
+		}
+		<-server.Mails // the server has the mail, and does not say so yet
+		closing, giveUp := context.WithCancel(t.Context())
+		if patient {
+			go server.Release()
+		} else {
+			giveUp()
+		}
+		m.close(closing)
+		giveUp()
+		server.Release()
+		if failed := strings.Contains(log.String(), "not mailed"); failed == patient {
+			t.Errorf("closing waits: %t, log: %s", patient, log.String())
+		}
+		if err := m.sendLink(t.Context(), "you@example.com", "https://p.example/"); storage.CodeOf(err) != "mail_failed" {
+			t.Errorf("after closing: %v", err)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package accounts
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"strings"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Limits of accounts.
+const (
+	emailMax       = 254       // bytes
+	accountNameMax = 100       // characters
+	referenceMax   = 255       // characters of a deposit's reference
+	centsMax       = 1<<53 - 1 // the largest integer that every JSON parser reads exactly
+)
+
+// NewAccount describes an account to be made.
+type NewAccount struct {
+	Email, Name  string
+	BalanceCents int64
+}
+
+// AccountPatch is a change of an account. Fields that are nil stay as they are.
+type AccountPatch struct {
+	Disabled    *bool
+	Name, Email *string
+	QuotaBytes  *int64
+	Admin       *bool // whether the account is an administrator of PasteWizard
+}
+
+// CreateAccount makes an account with an opening balance of 0 or more cents. The bool
+// reports that an earlier request with the same Idempotency-Key made the account.
+func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, idem *state.Idempotency) (meta.Account, bool, error) {
+	const op = "node.CreateAccount"
+	if err := RequireOperator(op, c); err != nil {
+		return meta.Account{}, false, err
+	}
+	if err := checkEmail(op, a.Email); err != nil {
+		return meta.Account{}, false, err
+	}
+	name, err := CleanText(op, "name", a.Name, accountNameMax)
+	if err != nil {
+		return meta.Account{}, false, err
+	}
+	if a.BalanceCents < 0 || a.BalanceCents > centsMax {
+		return meta.Account{}, false, storage.Invalid(op, "invalid_parameter", "balance_cents", "integer from 0 to 2^53-1")
+	}
+	return state.SubmitOnce[meta.Account](ctx, s.state, c, meta.CreateAccount{
+		ID: ids.New("user"), Email: a.Email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.Entry(s.state.Now()), Numbered: true,
+	}, idem)
+}
+
+func checkEmail(op, email string) error {
+	if len(email) > emailMax || strings.Count(email, "@") != 1 || strings.HasPrefix(email, "@") || strings.HasSuffix(email, "@") ||
+		strings.ContainsFunc(email, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
+		return storage.Invalid(op, "invalid_parameter", "email", "one @, at most 254 characters, no spaces")
+	}
+	return nil
+}
+
+// Accounts lists accounts in the order of their ids. If email is not empty, it
+// returns only the account with that address.
+func (s *Service) Accounts(ctx context.Context, c Caller, email string, limit int, cursor string) (state.Page[meta.Account], error) {
+	const op = "node.Accounts"
+	if err := RequireOperator(op, c); err != nil {
+		return state.Page[meta.Account]{}, err
+	}
+	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Account, string, error) {
+		if email == "" {
+			return s.state.Applied.Accounts(cursor, limit)
+		}
+		a, found, err := s.state.Applied.AccountByEmail(email)
+		if err != nil || !found {
+			return nil, "", err
+		}
+		return []meta.Account{a}, "", nil
+	})
+}
+
+// UpdateAccount changes an account on behalf of the operator. It returns KindNotFound
+// (not_found) if there is no such account.
+func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p AccountPatch) (meta.Account, error) {
+	const op = "node.UpdateAccount"
+	if err := RequireOperator(op, c); err != nil {
+		return meta.Account{}, err
+	}
+	if p.Email != nil {
+		if err := checkEmail(op, *p.Email); err != nil {
+			return meta.Account{}, err
+		}
+	}
+	if p.Name != nil {
+		name, err := CleanText(op, "name", *p.Name, accountNameMax)
+		if err != nil {
+			return meta.Account{}, err
+		}
+		p.Name = &name
+	}
+	if p.QuotaBytes != nil && *p.QuotaBytes < 0 {
+		return meta.Account{}, storage.Invalid(op, "invalid_parameter", "quota_bytes", "0 or more; 0 is the default")
+	}
+	return state.Submit[meta.Account](ctx, s.state, c, meta.UpdateAccount{
+		ID: id, Disabled: p.Disabled, Name: p.Name, Email: p.Email, QuotaBytes: p.QuotaBytes, Admin: p.Admin,
+	})
+}
+
+// Deposit credits an account with an amount in cents. The reference identifies the
+// payment: no reference is ever credited twice. The bool reports that an earlier request
+// with the same reference credited the amount.
+func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents int64, reference string, idem *state.Idempotency) (meta.DepositResult, bool, error) {
+	const op = "node.Deposit"
+	if err := RequireOperator(op, c); err != nil {
+		return meta.DepositResult{}, false, err
+	}
+	if cents < 1 || cents > centsMax {
+		return meta.DepositResult{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "integer from 1 to 2^53-1")
+	}
+	reference, err := CleanText(op, "reference", reference, referenceMax)
+	if err != nil {
+		return meta.DepositResult{}, false, err
+	}
+	entry := ids.Entry(s.state.Now())
+	got, again, err := state.SubmitOnce[meta.DepositResult](ctx, s.state, c, meta.Deposit{
+		EntryID: entry, Account: account, AmountCents: cents, Reference: reference,
+	}, idem)
+	return got, again || err == nil && got.EntryID != entry, err
+}
+
+// OperatorLife is how long a login of the operator lasts.
+const OperatorLife = time.Hour
+
+// operatorLogins is the key derivation label from which [cluster.Trust] makes the keys that sign
+// the operator's login cookies.
+const operatorLogins cluster.SealInfo = "ringbin/accounts/operator-logins/v1"
+
+// OpenOperatorLogin checks the operator's token and returns the value of a new login cookie. It
+// returns the errors of [Service.AuthenticateOperator].
+//
+// The cookie is the login's expiry time, signed with a key that every node derives from the
+// cluster's secret. So any node accepts it without a stored record. Replacing the secret
+// invalidates it. A single cookie can't be revoked, which is why it lasts only for OperatorLife.
+func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie string, err error) {
+	if _, err := s.AuthenticateOperator(ctx, token); err != nil {
+		return "", err
+	}
+	return s.operatorCookie()
+}
+
+// operatorCookie returns a new login cookie for the operator.
+func (s *Service) operatorCookie() (string, error) {
+	keys, err := s.trust.SealKeys("", operatorLogins)
+	if err != nil {
+		return "", err
+	}
+	end := binary.BigEndian.AppendUint64(nil, uint64(s.state.Now()+OperatorLife.Milliseconds()))
+	return base64.RawURLEncoding.EncodeToString(append(end, signed(keys[0].Key, end)...)), nil
+}
+
+func signed(key, text []byte) []byte {
+	mac := hmac.New(sha256.New, key)
+	_, _ = mac.Write(text) // never fails
+	return mac.Sum(nil)
+}
+
+// OperatorLogin checks the cookie of an operator's login. It returns the operator as a Caller,
+// and the login's expiry in Unix milliseconds. It returns KindUnauthenticated
+// (session_invalid) if the cookie is not valid or the login is over.
+func (s *Service) OperatorLogin(cookie string) (c Caller, ends int64, err error) {
+	invalid := Unauthenticated("node.OperatorLogin", "session_invalid")
+	const endBytes = 8
+	raw, malformed := base64.RawURLEncoding.DecodeString(cookie)
+	if malformed != nil || len(raw) != endBytes+sha256.Size {
+		return Caller{}, 0, invalid
+	}
+	keys, err := s.trust.SealKeys("", operatorLogins)
+	if err != nil {
+		return Caller{}, 0, err
+	}
+	ends = int64(binary.BigEndian.Uint64(raw))
+	for _, key := range keys {
+		if hmac.Equal(raw[endBytes:], signed(key.Key, raw[:endBytes])) && s.lasts(ends, OperatorLife) {
+			return Caller{Operator: true}, ends, nil
+		}
+	}
+	return Caller{}, 0, invalid
+}

@@ -1,0 +1,199 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// The format of random S3 keys. An access key id is s3IDPrefix followed by base32 characters.
+// A secret has only letters and digits, because slashes break URLs and shells.
+const (
+	s3IDPrefix      = "RB"
+	s3IDSymbols     = 18 // random characters: 90 bits
+	s3SecretSymbols = 40
+)
+
+// Limits for an S3 access key id and secret that the user supplies, instead of having them generated.
+const (
+	s3IDMin      = 3
+	s3IDMax      = 128
+	s3IDAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._@-"
+	s3SecretMin  = 8   // characters
+	s3SecretMax  = 128 // characters
+)
+
+// reservedPrefixes are the prefixes that an S3 access key id must not have. They are already used
+// by other APIs' keys, the operator's tokens, key ids and login ids.
+var reservedPrefixes = []string{
+	secretForms[APIHashBin].prefix, secretForms[APIPaste69].prefix, secretForms[APIPasteWizard].prefix,
+	cluster.AdminTokenPrefix, cluster.BackupTokenPrefix, "key_", "login_",
+}
+
+// isS3ID reports whether a text can be an access key id.
+func isS3ID(id string) bool {
+	return len(id) >= s3IDMin && len(id) <= s3IDMax && strings.Trim(id, s3IDAlphabet) == "" &&
+		!slices.ContainsFunc(reservedPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
+}
+
+// Objects returns what the caller may do with the buckets of its account.
+func (c Caller) Objects() meta.ObjectRights {
+	if c.objects == nil {
+		return meta.ObjectRights{}
+	}
+	return *c.objects
+}
+
+// s3Key checks the fields that only keys of S3 have.
+func (k NewKey) s3Key(op string) error {
+	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
+	for i, scope := range k.Scopes {
+		if meta.ActsOf(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
+			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.ObjectActs(0)), ", ")+"; each at most once")
+		}
+	}
+	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {
+		return invalid("rate_limit_per_minute", "none for a key of S3")
+	}
+	if k.AccessKey != "" && !isS3ID(k.AccessKey) {
+		return invalid("access_key", "3 to 128 letters, digits, dots, hyphens and the characters _ and @; not beginning with "+strings.Join(reservedPrefixes, ", "))
+	}
+	n := utf8.RuneCountInString(k.Secret)
+	unprintable := func(r rune) bool { return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) }
+	if k.Secret != "" && (n < s3SecretMin || n > s3SecretMax || strings.ContainsFunc(k.Secret, unprintable)) {
+		return invalid("secret", "8 to 128 printable characters without spaces")
+	}
+	if len(k.Buckets) > meta.S3PlacesMax {
+		return invalid("buckets", "at most 20")
+	}
+	for _, place := range k.Buckets {
+		bucket, prefix, _ := strings.Cut(place, "/")
+		if !meta.IsBucketName(bucket) || !utf8.ValidString(prefix) || strings.Contains(prefix, "\x00") {
+			return invalid("buckets", strconv.Quote(place)+" is no BUCKET or BUCKET/PREFIX")
+		}
+	}
+	return nil
+}
+
+// createS3Key makes a key for S3. Its id is the access key id.
+func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
+	const op = "node.createS3Key"
+	days, err := k.days(op)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	name, err := CleanText(op, "name", k.Name, keyNameMax)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	if err := k.s3Key(op); err != nil {
+		return meta.Key{}, "", err
+	}
+	sealer, err := s.sealers(cluster.SealS3Keys)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	cmd := meta.CreateS3Key{
+		ID: k.AccessKey, Account: account, Name: name, Scopes: k.Scopes, Days: days, Buckets: k.Buckets, Chosen: k.AccessKey != "" || k.Secret != "",
+	}
+	if len(cmd.Scopes) == 0 {
+		cmd.Scopes = []string{meta.S3Read, meta.S3Write}
+	}
+	if cmd.ID == "" {
+		cmd.ID = s3IDPrefix + rand.Text()[:s3IDSymbols]
+	}
+	secret := cmp.Or(k.Secret, ids.Random(s3SecretSymbols))
+	hashed := secret
+	if cmd.Chosen {
+		hashed = cmd.ID + "\x00" + secret // equal secrets of two accounts must not collide: that would reveal them
+	}
+	cmd.Hash = sha256.Sum256([]byte(hashed))
+	cmd.Sealed = EncryptKey(sealer, account, cmd.Hash, secret)
+	key, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
+	if k.AccessKey != "" && storage.CodeOf(err) == "id_taken" {
+		err = &storage.Error{
+			Op: op, Kind: storage.KindConflict, Code: "id_taken", Field: "access_key",
+			Text: "Another key has this access key id, or had it until it was revoked: choose another id",
+		}
+	}
+	return key, secret, err
+}
+
+// linkKeyName is the name of the S3 key that signs an account's download links. The key appears under this name
+// in the user's list of keys. Revoking it invalidates all those links.
+const linkKeyName = "Links to files"
+
+// LinkKey returns the access key id of the key that signs the account's links to files. It makes the key if there is
+// none.
+func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) {
+	all, err := s.Keys(ctx, c, APIS3)
+	if err != nil {
+		return "", err
+	}
+	for _, k := range all {
+		if k.Name == linkKeyName && k.Expires == 0 && len(k.Buckets) == 0 && slices.Contains(k.Scopes, meta.S3Read) {
+			return k.ID, nil
+		}
+	}
+	made, _, err := s.CreateKey(ctx, c, c.Account, NewKey{API: APIS3, Name: linkKeyName, Scopes: []string{meta.S3Read}})
+	return made.ID, err
+}
+
+// Key looks up an S3 key by its access key id, and returns its Caller and its secret. The request
+// is not authenticated until its signature has been verified with that secret. Key returns
+// KindUnauthenticated (invalid_access_key) if there is no such key, or if it is no longer valid. It
+// returns KindUnavailable (no_leader) if the key is missing from this node's metadata, and the node
+// can't confirm that this metadata is up to date.
+func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
+	const op = "node.Key"
+	invalid := Unauthenticated(op, "invalid_access_key")
+	if !isS3ID(id) {
+		return Caller{}, "", invalid
+	}
+	if err := s.waitFresh(ctx, op); err != nil {
+		return Caller{}, "", err
+	}
+	key, found, err := state.LookUp(ctx, s.state, func() (meta.Key, bool, error) { return s.state.Applied.Key(id) })
+	if err != nil {
+		return Caller{}, "", err
+	}
+	if !found || key.API != APIS3 {
+		return Caller{}, "", invalid
+	}
+	account, err := s.usable(op, key)
+	if storage.KindOf(err) == storage.KindUnauthenticated {
+		return Caller{}, "", invalid
+	}
+	if err != nil {
+		return Caller{}, "", err
+	}
+	sealer, err := s.sealers(cluster.SealS3Keys)
+	if err != nil {
+		return Caller{}, "", err
+	}
+	if secret, _, err = DecryptKey(sealer, key.Account, key.Hash, key.Sealed); err != nil {
+		return Caller{}, "", err
+	}
+	return s.callerOf(key, account, false), secret, nil
+}
+
+// CountUse updates the last-used time of an S3 key. Call it after verifying the request's signature.
+// Other APIs update that time when they look up the key. But an S3 access key id is not secret (it is in
+// every signed URL), so a lookup does not prove that the key's owner sent the request.
+func (s *Service) CountUse(c Caller) {
+	if key, found, err := s.state.Applied.Key(c.Key); err == nil && found {
+		s.counts.Use(key.ID, key.LastUsed, s.state.Now())
+	}
+}

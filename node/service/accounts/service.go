@@ -1,0 +1,73 @@
+// Package accounts authenticates callers and manages what accounts have: keys and
+// tokens for all HTTP APIs, login sessions, and balances.
+package accounts
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/openid"
+	"ringbin/node/service/counters"
+	"ringbin/node/service/state"
+	"ringbin/storage/meta"
+)
+
+// Options are the dependencies and settings of a Service.
+type Options struct {
+	State   *state.State
+	Counts  *counters.Counts
+	Trust   *cluster.Trust
+	Sealers secrets.Source
+	// AdmitEmail limits how many keys are requested for one e-mail address.
+	AdmitEmail func(email string) error
+	SMTP       SMTPConfig
+	Dial       func(ctx context.Context, network, addr string) (net.Conn, error)
+	// MaxStale is the maximum age of the metadata against which keys are checked.
+	MaxStale     time.Duration
+	PasteBaseURL string // base URL of the links to new keys
+	Logger       *slog.Logger
+	// Provider authenticates people by OpenID Connect. It may be nil.
+	Provider *openid.Provider
+}
+
+// Service authenticates callers and manages accounts, keys, tokens and sessions.
+type Service struct {
+	state        *state.State
+	counts       *counters.Counts
+	trust        *cluster.Trust
+	sealers      secrets.Source
+	admitEmail   func(email string) error
+	mails        *mailer
+	maxStale     time.Duration
+	pasteBaseURL string
+	logger       *slog.Logger
+	provider     *openid.Provider
+}
+
+// Close waits for pending e-mails, and aborts them when ctx ends. Afterwards, requests to e-mail
+// an API key fail.
+func (s *Service) Close(ctx context.Context) { s.mails.close(ctx) }
+
+// New returns a Service.
+func New(o Options) *Service {
+	return &Service{
+		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail, provider: o.Provider,
+		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, logger: o.Logger,
+	}
+}
+
+//revive:disable:exported the aliased types are documented in package meta
+
+// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
+// in Unix milliseconds.
+type (
+	Account      = meta.Account
+	Key          = meta.Key
+	HistoryEntry = meta.HistoryEntry
+)
+
+//revive:enable:exported

@@ -1,0 +1,135 @@
+package accounts
+
+import (
+	"context"
+	"crypto/sha256"
+	"strings"
+	"time"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/clock"
+	"ringbin/storage/meta"
+)
+
+// Lifetime of login sessions, and length of their cookies.
+const (
+	sessionLife    = 12 * time.Hour
+	sessionSymbols = 43 // characters, which hold 256 bits
+)
+
+// OpenSession logs in with a key for any HTTP API and returns the session and the value
+// of its cookie. If the key is not valid, it returns KindUnauthenticated with the codes
+// of [Service.Authenticate]. OpenSession returns KindRateLimited (session_limit) if the
+// key has the maximum number of sessions.
+func (s *Service) OpenSession(ctx context.Context, secret string) (meta.Session, string, error) {
+	c, err := s.authenticateAny(ctx, secret)
+	if err != nil {
+		return meta.Session{}, "", err
+	}
+	return s.openSessionAs(ctx, c)
+}
+
+// openSessionAs opens a session with the key of an authenticated caller.
+func (s *Service) openSessionAs(ctx context.Context, c Caller) (meta.Session, string, error) {
+	cookie, now := ids.Random(sessionSymbols), s.state.Now()
+	made, err := state.Submit[meta.Session](ctx, s.state, c, meta.OpenSession{
+		Hash: sha256.Sum256([]byte(cookie)), Key: c.Key, Created: now, Expires: now + sessionLife.Milliseconds(),
+	})
+	if err != nil {
+		return meta.Session{}, "", err
+	}
+	return made, cookie, nil
+}
+
+// lasts reports whether a login that expires at `ends` (Unix milliseconds) is valid now. `life` is the
+// lifetime of a new login. A login that expires more than life+clock.SkewMax from now is invalid,
+// because it must have been issued by a clock that was ahead.
+func (s *Service) lasts(ends int64, life time.Duration) bool {
+	left := time.Duration(ends-s.state.Now()) * time.Millisecond
+	return 0 < left && left <= life+clock.SkewMax
+}
+
+// authenticateAny returns the caller that a secret identifies. The format of the secret
+// shows the HTTP API to which it belongs.
+func (s *Service) authenticateAny(ctx context.Context, secret string) (Caller, error) {
+	const op = "node.OpenSession"
+	if secret == "" {
+		return Caller{}, Unauthenticated(op, "auth_missing")
+	}
+	for api, form := range secretForms {
+		if form.fits(secret) {
+			return s.Authenticate(ctx, api, secret)
+		}
+	}
+	if !strings.HasPrefix(secret, binKeyPrefix) || len(secret) != len(binKeyPrefix)+binKeyRandom {
+		return Caller{}, Unauthenticated(op, "auth_invalid")
+	}
+	c, err := s.AuthenticateBin(ctx, secret, "")
+	if storage.CodeOf(err) == codeMaster {
+		c, err = s.AuthenticateBin(ctx, "", secret)
+	}
+	if storage.CodeOf(err) == codeAccess {
+		err = Unauthenticated(op, "auth_invalid")
+	}
+	return c, err
+}
+
+// Session returns the caller that a cookie identifies. It returns KindUnauthenticated
+// (session_missing) if the cookie is empty. It returns KindUnauthenticated
+// (session_invalid) if the session is unknown or over, or if its key or account is no
+// longer valid. It returns KindUnavailable (no_leader) if this node can't find out
+// whether the session exists.
+func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
+	const op = "node.Session"
+	if cookie == "" {
+		return Caller{}, Unauthenticated(op, "session_missing")
+	}
+	invalid := Unauthenticated(op, "session_invalid")
+	if !isSessionText(cookie) {
+		return Caller{}, invalid
+	}
+	if err := s.waitFresh(ctx, op); err != nil {
+		return Caller{}, err
+	}
+	hash := sha256.Sum256([]byte(cookie))
+	session, found, err := state.LookUp(ctx, s.state, func() (meta.Session, bool, error) { return s.state.Applied.Session(hash) })
+	if err != nil {
+		return Caller{}, err
+	}
+	if !found || !s.lasts(session.Expires, sessionLife) {
+		return Caller{}, invalid
+	}
+	key, found, err := s.state.Applied.Key(session.Key)
+	if err != nil {
+		return Caller{}, err
+	}
+	if !found {
+		return Caller{}, invalid
+	}
+	account, err := s.usable(op, key)
+	if storage.KindOf(err) == storage.KindUnauthenticated {
+		return Caller{}, invalid
+	}
+	if err != nil {
+		return Caller{}, err
+	}
+	s.counts.Use(key.ID, key.LastUsed, s.state.Now())
+	if s.state.Applied.Level() >= meta.LevelBuckets { // at lower feature levels the metadata can't store the last use of a session
+		s.counts.Use(session.ID(), session.LastUsed, s.state.Now())
+	}
+	return s.callerOf(key, account, true), nil
+}
+
+func isSessionText(cookie string) bool {
+	return len(cookie) == sessionSymbols && ids.IsAlphanumeric(cookie)
+}
+
+// CloseSession logs out. An unknown cookie is no error.
+func (s *Service) CloseSession(ctx context.Context, cookie string) error {
+	if !isSessionText(cookie) {
+		return nil
+	}
+	return s.state.Run(ctx, meta.CloseSession{Hash: sha256.Sum256([]byte(cookie))})
+}

@@ -1,0 +1,303 @@
+package accounts
+
+import (
+	"context"
+	"crypto/sha256"
+	"slices"
+	"strconv"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// The scopes (permissions) of a token for the PasteWizard API. TokenAdmin implies the other two.
+const (
+	TokenRead  = meta.TokenRead
+	TokenWrite = meta.TokenWrite
+	TokenAdmin = meta.TokenAdmin
+)
+
+// Limits of tokens.
+const (
+	tokenNameMax     = 64  // characters
+	tokensPageMax    = 500 // tokens in a page
+	tokenNameDefault = "token"
+)
+
+// TokenScopes is a set of scopes, as bits in the order of allScopes.
+type TokenScopes uint8
+
+const (
+	scopeRead TokenScopes = 1 << iota
+	scopeWrite
+	scopeAdmin
+)
+
+var allScopes = []string{TokenRead, TokenWrite, TokenAdmin}
+
+// TokenScopesOf returns the set of the given scopes. Unknown ones are ignored.
+func TokenScopesOf(scopes []string) (set TokenScopes) {
+	for i, scope := range allScopes {
+		if slices.Contains(scopes, scope) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// Can reports whether the caller's token or session has the given scope of PasteWizard.
+func (c Caller) Can(scope string) bool {
+	return c.Scopes&TokenScopesOf([]string{scope, TokenAdmin}) != 0
+}
+
+// NewToken describes a token of PasteWizard to be made.
+type NewToken struct {
+	Account       string // empty: the caller's own
+	Name          string
+	Scopes        []string
+	RatePerMinute *int64 // requests per minute; 0: no limit; nil: the default of the cluster settings
+}
+
+// TokenPatch is a change of a token. Fields that are nil stay as they are.
+type TokenPatch struct {
+	Name          *string
+	Scopes        *[]string
+	RatePerMinute *int64
+}
+
+// TokenQuery selects the tokens of a list.
+type TokenQuery struct {
+	Account string // empty: all accounts whose tokens the caller may see
+	Revoked bool   // include revoked tokens
+	Limit   int
+	Cursor  string
+}
+
+// managesAll reports whether the caller manages the tokens of all accounts. It returns false for a
+// login session with the given scope, which manages only its own account's tokens. All other
+// callers get KindForbidden (scope_missing).
+func managesAll(op string, c Caller, scope string) (bool, error) {
+	switch {
+	case c.Operator || c.Can(TokenAdmin):
+		return true, nil
+	case c.session && c.Can(scope):
+		return false, nil
+	}
+	return false, ScopeMissing(op)
+}
+
+// ScopeMissing returns the KindForbidden error (scope_missing) for a caller who
+// lacks a scope.
+func ScopeMissing(op string) error {
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing"}
+}
+
+// nameMissing replaces the error code not_found with a code that names what is missing,
+// for example user_not_found.
+func nameMissing(op, code string, err error) error {
+	if storage.CodeOf(err) == "not_found" {
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
+	}
+	return err
+}
+
+// CreateToken makes a token and returns it with its secret, which is not stored and can't be
+// shown again. The operator and administrators may make tokens for any account. Other callers
+// need a login session. They can make tokens only for their own account, with the default rate
+// limit and with scopes that they have. CreateToken returns KindForbidden (scope_missing) if
+// the caller lacks the right, and KindNotFound (user_not_found) if there is no such account.
+func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.Key, string, error) {
+	const op = "node.CreateToken"
+	all, err := managesAll(op, c, TokenWrite)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	if t.Account == "" {
+		t.Account = c.Account
+	}
+	foreign := t.Account != c.Account || t.RatePerMinute != nil || slices.ContainsFunc(t.Scopes, func(scope string) bool { return !c.Can(scope) })
+	if !all && foreign {
+		return meta.Key{}, "", ScopeMissing(op)
+	}
+	name, err := CleanText(op, "name", t.Name, tokenNameMax)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	rate := s.state.Settings().PasteWizard.RateLimitDefault
+	if t.RatePerMinute != nil {
+		rate = *t.RatePerMinute
+	}
+	secret := secretForms[APIPasteWizard].draw()
+	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.CreateToken{
+		ID: ids.New("key"), Account: t.Account, Name: name, Hash: sha256.Sum256([]byte(secret)), Scopes: t.Scopes, RatePerMinute: rate,
+	})
+	if err != nil {
+		return meta.Key{}, "", nameMissing(op, "user_not_found", err)
+	}
+	return k, secret, nil
+}
+
+// createTokenKey creates a PasteWizard token on behalf of the operator. If k has no name or no scopes,
+// it uses a default name and the scopes read and write.
+func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
+	const op = "node.createTokenKey"
+	if err := RequireOperator(op, c); err != nil {
+		return meta.Key{}, "", err
+	}
+	if k.ExpiresInDays != nil {
+		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: a token does not expire")
+	}
+	if k.Name == "" {
+		k.Name = tokenNameDefault
+	}
+	if len(k.Scopes) == 0 {
+		k.Scopes = []string{TokenRead, TokenWrite}
+	}
+	key, secret, err := s.CreateToken(ctx, c, NewToken{Account: account, Name: k.Name, Scopes: k.Scopes, RatePerMinute: k.RatePerMinute})
+	if storage.CodeOf(err) == "user_not_found" { // the operator's API has one code for all missing accounts
+		err = state.NotFound(op)
+	}
+	return key, secret, err
+}
+
+// EditToken changes a token that is not revoked. It returns KindForbidden
+// (scope_missing) unless the caller is the operator or an administrator. It returns
+// KindNotFound (token_not_found) if there is no such token.
+func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p TokenPatch) (meta.Key, error) {
+	const op = "node.EditToken"
+	if !c.Operator && !c.Can(TokenAdmin) {
+		return meta.Key{}, ScopeMissing(op)
+	}
+	if p.Name != nil {
+		name, err := CleanText(op, "name", *p.Name, tokenNameMax)
+		if err != nil {
+			return meta.Key{}, err
+		}
+		p.Name = &name
+	}
+	if p.Scopes != nil && *p.Scopes == nil {
+		p.Scopes = &[]string{} // to UpdateToken, nil would mean no change
+	}
+	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.UpdateToken{Number: number, Name: p.Name, Scopes: p.Scopes, RatePerMinute: p.RatePerMinute})
+	if err != nil {
+		return meta.Key{}, nameMissing(op, "token_not_found", err)
+	}
+	return k, nil
+}
+
+// RevokeToken revokes a token. Revoking it again changes nothing. The operator and
+// administrators may revoke any token. Others need a login session and may revoke tokens
+// of their own account. RevokeToken returns KindForbidden (scope_missing) if the caller
+// lacks the right, and KindNotFound (token_not_found) if there is no such token.
+func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta.Key, error) {
+	const op = "node.RevokeToken"
+	all, err := managesAll(op, c, TokenWrite)
+	if err != nil {
+		return meta.Key{}, err
+	}
+	cmd := meta.RevokeToken{Number: number, Account: c.Account}
+	if all {
+		cmd.Account = ""
+	}
+	k, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
+	if err != nil {
+		return meta.Key{}, nameMissing(op, "token_not_found", err)
+	}
+	return k, nil
+}
+
+// Creator returns the key with which a token was created, either in an API request or in a login session.
+// The result `found` is false if the operator created the token, or if its creator is unknown.
+func (s *Service) Creator(token meta.Key) (creator meta.Key, found bool, err error) {
+	if token.CreatedWith == "" {
+		return meta.Key{}, false, nil
+	}
+	return s.state.Applied.Key(token.CreatedWith)
+}
+
+// CreatedTokens returns the valid tokens that were created with the given token, in API requests or
+// login sessions. The operator and administrators see such tokens of all accounts. Other callers
+// see only those in the given token's account. The result has at most createdMax tokens.
+func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
+	within := token.Account
+	if c.Operator || c.Can(TokenAdmin) {
+		within = ""
+	}
+	tokens, _, err := s.createdWith(token.ID, within, 0)
+	return tokens, err
+}
+
+// Tokens lists tokens in the order of their numbers. The operator and administrators see
+// the tokens of all accounts. Others need a login session and see the tokens of their
+// own account. Tokens returns KindForbidden (scope_missing) if the caller lacks the
+// right.
+func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Page[meta.Key], error) {
+	const op = "node.Tokens"
+	all, err := managesAll(op, c, TokenRead)
+	if err != nil {
+		return state.Page[meta.Key]{}, err
+	}
+	if !all && q.Account != "" && q.Account != c.Account {
+		return state.Page[meta.Key]{}, ScopeMissing(op)
+	}
+	if !all {
+		q.Account = c.Account
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return state.Page[meta.Key]{}, err
+	}
+	after, err := s.tokenCursor(op, q.Cursor)
+	if err != nil {
+		return state.Page[meta.Key]{}, err
+	}
+	tokens, more, err := s.state.Applied.Tokens(q.Account, q.Revoked, after, max(1, min(q.Limit, tokensPageMax)))
+	if err != nil {
+		return state.Page[meta.Key]{}, err
+	}
+	for i := range tokens {
+		tokens[i].LastUsed = max(tokens[i].LastUsed, s.counts.LastUse(tokens[i].ID))
+	}
+	page := state.Page[meta.Key]{Items: tokens}
+	if more {
+		page.Next = strconv.FormatInt(tokens[len(tokens)-1].Number, 10)
+	}
+	return page, nil
+}
+
+// tokenCursor parses a cursor, which is the number of the last token on the previous page. It
+// returns KindInvalid (field cursor) if no token ever had that number.
+func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
+	if cursor == "" {
+		return 0, nil
+	}
+	after, malformed := strconv.ParseInt(cursor, 10, 64)
+	_, known, err := s.state.Applied.Token(after) // records of revoked tokens stay
+	if err == nil && (malformed != nil || !known) {
+		err = storage.Invalid(op, "invalid_parameter", "cursor", "one that a former answer gave")
+	}
+	return after, err
+}
+
+// AccountByNumber returns the account with the given number in PasteWizard. It returns
+// KindForbidden (scope_missing) unless the caller is the operator or an administrator.
+// It returns KindNotFound (user_not_found) if there is no such account.
+func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (meta.Account, error) {
+	const op = "node.AccountByNumber"
+	if !c.Operator && !c.Can(TokenAdmin) {
+		return meta.Account{}, ScopeMissing(op)
+	}
+	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "user_not_found"}
+	return state.LookUpLatest(ctx, s.state, none, func() (meta.Account, bool, error) { return s.state.Applied.AccountByNumber(number) })
+}
+
+// PublicProfile returns what others may see of an account: its number and its name.
+// found is false if this node has no such account.
+func (s *Service) PublicProfile(account string) (number int64, name string, found bool) {
+	a, found, err := s.state.Applied.Account(account)
+	if err != nil || !found {
+		return 0, "", false
+	}
+	return a.Number, a.Name, true
+}

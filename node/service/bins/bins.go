@@ -1,0 +1,306 @@
+// Package bins manages the bins of JSONBin with their versions, collections and
+// schema docs.
+package bins
+
+import (
+	"context"
+	"slices"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Special version numbers of a bin. Version 0, the base, is the bin's own JSON document. Versioned updates
+// add versions from 1 on.
+const (
+	BinBase   int64 = 0
+	BinLatest       = meta.Latest // the newest version, or the base if there is none
+)
+
+// NewBin describes a bin to be made.
+type NewBin struct {
+	Record     []byte // compact JSON
+	Private    bool
+	Name       string      // "": none
+	Collection string      // "": uncategorized
+	Schema     *SchemaUsed // nil: the collection has no schema doc
+}
+
+// SchemaUsed identifies the JSON schema (schema doc) and revision that a record was validated with.
+// If the collection's schema changes before the bin is stored, the write fails with KindConflict
+// (schema_changed). The record must then be validated again.
+type SchemaUsed struct {
+	Doc      string
+	Revision uint64
+}
+
+// named returns the fields of u, or zero values if u is nil.
+func (u *SchemaUsed) named() (doc string, revision uint64) {
+	if u == nil {
+		return "", 0
+	}
+	return u.Doc, u.Revision
+}
+
+// IfMatch is a parsed If-Match header: a change applies only if the bin's revision is in the list. A nil
+// *IfMatch sets no condition. An empty list never matches, unless Any is set.
+type IfMatch struct {
+	Any       bool // the client sent *
+	Revisions []uint64
+}
+
+// match converts m to the precondition of a Raft command, which can list at most meta.MatchMax revisions.
+// A bin's revision only counts up from `current`. So match drops lower revisions, which can never match,
+// and keeps the lowest of the rest.
+func (m *IfMatch) match(current uint64) *meta.Match {
+	if m == nil {
+		return nil
+	}
+	possible := make([]uint64, 0, len(m.Revisions))
+	for _, r := range m.Revisions {
+		if r >= current {
+			possible = append(possible, r)
+		}
+	}
+	slices.Sort(possible)
+	possible = slices.Compact(possible)
+	return &meta.Match{Any: m.Any, Revisions: possible[:min(len(possible), meta.MatchMax)]}
+}
+
+// BinUpdate is a request to store a new JSON document (Record) in a bin.
+type BinUpdate struct {
+	Record     []byte      // compact JSON
+	Versioning *bool       // whether the client wants a new version for the record; nil: the client did not choose
+	Schema     *SchemaUsed // nil: the bin's collection has no schema doc
+	IfMatch    *IfMatch
+}
+
+// BinVersion is one version of a bin, together with the bin's metadata from the same moment.
+type BinVersion struct {
+	Bin     meta.Bin
+	Version int64 // its number; 0: the base
+	Found   bool  // whether the bin has this version
+	Hidden  bool  // only its owner may see it, because it was reported
+
+	cid     storage.CID
+	blocked bool
+}
+
+// Size returns the length of the record in bytes.
+func (v BinVersion) Size() int64 { return v.cid.Size() }
+
+// CreateBin stores a record and makes a bin for it in the caller's account. It returns
+// KindForbidden (not_authorized) if the caller lacks the right to create bins. Other
+// error codes are collection_not_found and schema_changed.
+func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (meta.Bin, error) {
+	const op = "node.CreateBin"
+	if !c.CanBins(accounts.RightCreate) {
+		return meta.Bin{}, accounts.NotAuthorized(op)
+	}
+	cmd := meta.CreateBin{Account: c.Account, Name: b.Name, Private: b.Private, Collection: b.Collection}
+	cmd.SchemaDoc, cmd.SchemaRevision = b.Schema.named()
+	return ids.DrawPart(func(random meta.RandomID) (meta.Bin, error) {
+		return content.CommitRecord[meta.Bin](ctx, s.content, c, content.Claim{Account: c.Account}, b.Record, func(cid storage.CID, r []storage.Receipt) meta.Command {
+			cmd.Random, cmd.CID, cmd.Receipts = random, cid, r
+			return cmd
+		})
+	})
+}
+
+// Bin returns an up-to-date bin of any account. It does not check whether the client may read
+// a private bin: use OwnsBin and CanBins of [accounts.Caller] for that. Bin returns
+// KindNotFound (bin_not_found) if there is no such bin, or if it is an extra-large (XL) bin.
+func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
+	return state.LookUpLatest(ctx, s.state, binNotFound("node.Bin"), func() (meta.Bin, bool, error) {
+		b, found, err := s.state.Applied.Bin(id)
+		return b, found && !b.XL, err
+	})
+}
+
+// BinVersion returns one version of a bin (BinBase, BinLatest or a number) and the bin itself,
+// both up to date and from the same moment. It returns KindNotFound (bin_not_found) if there
+// is no such bin, or if it is an extra-large (XL) bin. If only the version is missing, there
+// is no error and Found is false.
+func (s *Service) BinVersion(ctx context.Context, id string, version int64) (BinVersion, error) {
+	return s.binVersion(ctx, id, version, false, binNotFound("node.BinVersion"))
+}
+
+// binVersion looks up one version of a bin. If xl is true it finds only extra-large (XL) bins, and otherwise
+// only ordinary ones. If it finds no such bin, it returns the error `missing`.
+func (s *Service) binVersion(ctx context.Context, id string, version int64, xl bool, missing error) (BinVersion, error) {
+	return state.LookUpLatest(ctx, s.state, missing, func() (BinVersion, bool, error) {
+		v, found, err := s.state.Applied.BinVersion(id, version)
+		if err != nil {
+			return BinVersion{}, false, err
+		}
+		hidden, err := s.state.Applied.Hidden(v.Item())
+		return BinVersion{Bin: v.Bin, Version: v.Version, Found: found, Hidden: hidden, cid: v.CID, blocked: v.Blocked}, v.Bin.ID != "" && v.Bin.XL == xl, err
+	})
+}
+
+// BinRecord returns the stored bytes of a record. It returns KindNotFound
+// (version_not_found) if the bin does not have the version. It returns KindForbidden
+// (content_blocked) if the record was taken down. It returns KindUnavailable if no copy
+// can be read.
+func (s *Service) BinRecord(ctx context.Context, v BinVersion) ([]byte, error) {
+	if err := v.readable("node.BinRecord"); err != nil {
+		return nil, err
+	}
+	return s.content.ReadAll(ctx, v.cid)
+}
+
+// readable returns an error if the version does not exist or was taken down, and nil otherwise.
+func (v BinVersion) readable(op string) error {
+	switch {
+	case v.blocked:
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "content_blocked"}
+	case !v.Found:
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "version_not_found"}
+	}
+	return nil
+}
+
+// UpdateBin stores a new record for a bin. Callers without the right to update the bin,
+// even anonymous ones, may update it while the bin is public and the cluster setting
+// PublicUpdate is on. Error codes: bin_not_found, key_needed (KindUnauthenticated),
+// not_authorized (KindForbidden), schema_changed, versioning_off, revision_mismatch
+// (Details revision, an int64).
+func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u BinUpdate) (meta.BinUpdate, error) {
+	const op = "node.UpdateBin"
+	b, err := s.knownBin(ctx, op, id)
+	if err != nil {
+		return meta.BinUpdate{}, err
+	}
+	if !c.OwnsBin(b) || !c.CanBins(accounts.RightUpdate) {
+		if b.Private || !s.state.Settings().JSONBin.PublicUpdate {
+			return meta.BinUpdate{}, accounts.MissingRight(op, c)
+		}
+		c = accounts.Caller{} // a caller without the right is treated as anonymous
+	}
+	claim, err := s.claimUpdate(c, b)
+	if err != nil {
+		return meta.BinUpdate{}, err
+	}
+	cmd := meta.UpdateBin{
+		ID: id, Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{}, IfMatch: u.IfMatch.match(b.Revision),
+	}
+	cmd.SchemaDoc, cmd.SchemaRevision = u.Schema.named()
+	return content.CommitRecord[meta.BinUpdate](ctx, s.content, c, claim, u.Record, func(cid storage.CID, r []storage.Receipt) meta.Command {
+		cmd.CID, cmd.Receipts = cid, r
+		return cmd
+	})
+}
+
+// claimUpdate describes an update of the bin b for the quota check. Whether the update replaces the latest
+// version or adds one is decided only when its Raft command is applied. claimUpdate assumes a replacement,
+// which needs less space, so that the check never refuses an update that would fit.
+func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
+	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
+	latest, found, err := s.state.Applied.BinVersion(b.ID, BinLatest)
+	if found {
+		claim.Replaces = &latest.CID
+	}
+	return claim, err
+}
+
+// DeleteBin deletes a bin of the caller's account with all its versions, and returns
+// the bin as it was. Error codes: bin_not_found, not_authorized (also for another
+// account's bin), revision_mismatch.
+func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m *IfMatch) (meta.Bin, error) {
+	const op = "node.DeleteBin"
+	b, err := s.knownBin(ctx, op, id)
+	if err != nil {
+		return meta.Bin{}, err
+	}
+	if !c.OwnsBin(b) || !c.CanBins(accounts.RightDelete) {
+		return meta.Bin{}, accounts.NotAuthorized(op)
+	}
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.match(b.Revision)})
+}
+
+// SetBinPrivacy makes a bin of the caller's account private or public. Error codes:
+// bin_not_found (also for another account's bin), revision_mismatch.
+func (s *Service) SetBinPrivacy(ctx context.Context, c accounts.Caller, id string, private bool, m *IfMatch) (meta.Bin, error) {
+	b, err := s.ownBin(ctx, "node.SetBinPrivacy", c, id)
+	if err != nil {
+		return meta.Bin{}, err
+	}
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.SetBinPrivacy{ID: id, Private: private, IfMatch: m.match(b.Revision)})
+}
+
+// RenameBin changes the name of a bin of the caller's account. It returns the same
+// error codes as SetBinPrivacy.
+func (s *Service) RenameBin(ctx context.Context, c accounts.Caller, id, name string, m *IfMatch) (meta.Bin, error) {
+	b, err := s.ownBin(ctx, "node.RenameBin", c, id)
+	if err != nil {
+		return meta.Bin{}, err
+	}
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.RenameBin{ID: id, Name: name, IfMatch: m.match(b.Revision)})
+}
+
+// ClearVersions removes all versions of a bin of the caller's account in one step. If preserveLatest is
+// set, the newest version's record first replaces the bin's base record (version 0). If the bin has no
+// versions, nothing changes. It returns the same error codes as SetBinPrivacy.
+func (s *Service) ClearVersions(ctx context.Context, c accounts.Caller, id string, preserveLatest bool, m *IfMatch) (meta.Cleared, error) {
+	b, err := s.ownBin(ctx, "node.ClearVersions", c, id)
+	if err != nil {
+		return meta.Cleared{}, err
+	}
+	return accounts.SubmitWithKey[meta.Cleared](ctx, s.state, c, meta.ClearVersions{ID: id, PreserveLatest: preserveLatest, IfMatch: m.match(b.Revision)})
+}
+
+// knownBin finds a bin that is about to be changed. It may return outdated data, since
+// the conditions of the change are checked again when the change is applied.
+func (s *Service) knownBin(ctx context.Context, op, id string) (meta.Bin, error) {
+	b, found, err := state.LookUp(ctx, s.state, func() (meta.Bin, bool, error) {
+		b, found, err := s.state.Applied.Bin(id)
+		return b, found && !b.XL, err
+	})
+	if err == nil && !found {
+		err = binNotFound(op)
+	}
+	return b, err
+}
+
+// ownBin finds a bin that the caller's master key may change. Bins of other accounts
+// are reported as bin_not_found.
+func (s *Service) ownBin(ctx context.Context, op string, c accounts.Caller, id string) (meta.Bin, error) {
+	if err := accounts.RequireMaster(op, c); err != nil {
+		return meta.Bin{}, err
+	}
+	b, err := s.knownBin(ctx, op, id)
+	if err == nil && !c.OwnsBin(b) {
+		err = binNotFound(op)
+	}
+	return b, err
+}
+
+func binNotFound(op string) error {
+	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "bin_not_found"}
+}
+
+// Service manages bins, collections and schema docs.
+type Service struct {
+	state   *state.State
+	content *content.Service
+}
+
+// New returns a Service.
+func New(st *state.State, c *content.Service) *Service { return &Service{state: st, content: c} }
+
+//revive:disable:exported the aliased types are documented in package meta
+
+// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
+// in Unix milliseconds.
+type (
+	Bin        = meta.Bin
+	Updated    = meta.BinUpdate
+	Collection = meta.Collection
+	SchemaDoc  = meta.SchemaDoc
+)
+
+//revive:enable:exported

@@ -1,0 +1,377 @@
+package content
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Durations for serving content: the longest max-age for HTTP caches, and the clock tolerance for expiry.
+const (
+	maxAgeMax    = 31_536_000 * time.Second
+	deadlineZone = 5 * time.Second // for this long after content expires by this node's clock, the replicated clock decides
+)
+
+// Content reads stored content. It is an io.ReadSeeker for http.ServeContent, and must be closed
+// after use. The bytes come from any reachable copy, or from the CID itself for short (inline)
+// content. Times are in Unix milliseconds.
+type Content struct {
+	CID         storage.CID // not set for content of several parts
+	ContentType string
+	Uploaded    int64 // 0: inline content without a live reference
+	Expires     int64 // 0: inline content without a live reference
+	MaxAge      time.Duration
+
+	ctx    context.Context //nolint:containedctx // methods of io.ReadSeeker take no context
+	open   func(ctx context.Context, part storage.CID, offset int64) (storage.PieceReader, error)
+	parts  []storage.CID // read one after the other
+	size   int64
+	offset int64
+	reader storage.PieceReader // of one part; nil before the first Read, and after a Seek to another offset
+	end    int64               // offset at which that part ends
+}
+
+// Content looks up content by its CID. The content must have an unexpired upload, unless it is inline (its bytes
+// are in the CID). Otherwise the error is KindNotFound (content_not_found). Content also returns that error for
+// content that was taken down, is hidden because of abuse reports, or belongs only to pastes.
+//
+// The error is KindUnavailable (no_leader) if the content is missing from this node's metadata, and the
+// node can't confirm that this metadata is up to date.
+func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error) {
+	const op = "node.Content"
+	c := s.Open(ctx, cid, "")
+	c.MaxAge = maxAgeMax
+	b, live, err := s.lookUp(ctx, cid)
+	hidden := false
+	if err == nil && s.state.Applied.Counts().Hidden > 0 {
+		hidden, err = s.state.Applied.Hidden(meta.Item{Kind: meta.ItemContent, ID: cid.String()})
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case b.Blocked || hidden || !live && !cid.Inline():
+		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "content_not_found"}
+	case live:
+		c.ContentType, c.Uploaded, c.Expires = b.ContentType, b.Uploaded, b.Expires
+		if !cid.Inline() {
+			c.MaxAge = min(maxAgeMax, time.Duration(max(0, b.Expires-s.state.Now()))*time.Millisecond).Truncate(time.Second)
+		}
+	default:
+		c.ContentType = http.DetectContentType(cid.Content())
+	}
+	return c, nil
+}
+
+// Open returns the content with a CID. It does not check whether that content is
+// live or was taken down.
+func (s *Service) Open(ctx context.Context, cid storage.CID, mediaType string) *Content {
+	c := s.OpenParts(ctx, []storage.CID{cid}, mediaType)
+	c.CID = cid
+	return c
+}
+
+// OpenParts is like [Service.Open], but reads several parts one after the other as one content.
+func (s *Service) OpenParts(ctx context.Context, parts []storage.CID, mediaType string) *Content {
+	c := &Content{ContentType: mediaType, ctx: ctx, open: s.openPart, parts: parts}
+	for _, cid := range parts {
+		c.size += cid.Size()
+	}
+	return c
+}
+
+func (s *Service) openPart(ctx context.Context, part storage.CID, offset int64) (storage.PieceReader, error) {
+	if part.Inline() {
+		return &inlineReader{part.Content()[offset:]}, nil
+	}
+	return s.replicas.Open(ctx, part, offset, -1)
+}
+
+// inlineReader reads content so small that it is embedded in its CID instead of being stored as a blob.
+type inlineReader struct{ rest []byte }
+
+func (r *inlineReader) Read(p []byte) (int, error) {
+	if len(r.rest) == 0 {
+		return 0, io.EOF
+	}
+	n := copy(p, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
+}
+
+func (r *inlineReader) Next() ([]byte, error) {
+	if len(r.rest) == 0 {
+		return nil, io.EOF
+	}
+	part := r.rest
+	r.rest = nil
+	return part, nil
+}
+
+func (r *inlineReader) Close() error { return nil }
+
+// lookUp returns the metadata record of a CID and whether the content may be served. If the record is
+// missing, expired or about to expire, lookUp waits for this node to catch up with the Raft log and
+// looks again. It skips that wait for inline content, whose bytes are in the CID. Inline content can be
+// served without a record, which would only add its content type or a takedown.
+func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, live bool, err error) {
+	b, live, err = s.blob(cid, s.state.Now())
+	if err != nil || cid.Inline() {
+		return b, live, err
+	}
+	if live && b.Expires-s.state.Now() > deadlineZone.Milliseconds() {
+		return b, true, nil
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return b, false, err
+	}
+	now := s.state.Now()
+	b, live, err = s.blob(cid, now)
+	if err == nil && !live {
+		// This node's clock may be ahead of the cluster's replicated clock. So content that has only just
+		// expired by this node's clock is still served if it has not expired by the replicated clock.
+		if late, still, lateErr := s.blob(cid, s.state.Applied.Now()); lateErr == nil && still && now-late.Expires < deadlineZone.Milliseconds() {
+			return late, true, nil
+		}
+	}
+	return b, live, err
+}
+
+// blob returns this node's metadata record of a CID, and whether the content is live. Live content
+// has an upload that is unexpired at the time `now`, and was not taken down.
+func (s *Service) blob(cid storage.CID, now int64) (meta.Blob, bool, error) {
+	if storage.BugEnabled(storage.BugExpiredServed) {
+		now = 0
+	}
+	b, found, err := s.state.Applied.Blob(cid, now)
+	return b, found && b.Shown && !b.Blocked, err
+}
+
+// Metadata returns the record of live content. Inline content, whose bytes are in its
+// CID, has a record only while a live reference exists. Metadata returns KindNotFound
+// (content_not_found) if there is no record.
+func (s *Service) Metadata(ctx context.Context, cid storage.CID) (*Content, error) {
+	c, err := s.Content(ctx, cid)
+	if err != nil {
+		return nil, err
+	}
+	if c.Expires == 0 && cid.Inline() {
+		if err := s.state.CatchUp(ctx); err != nil {
+			return nil, err
+		}
+		if c, err = s.Content(ctx, cid); err != nil {
+			return nil, err
+		}
+	}
+	if c.Expires == 0 {
+		return nil, &storage.Error{Op: "node.Metadata", Kind: storage.KindNotFound, Code: "content_not_found"}
+	}
+	return c, nil
+}
+
+// Exists reports whether [Service.Content] finds the content.
+func (s *Service) Exists(ctx context.Context, cid storage.CID) (bool, error) {
+	_, err := s.Content(ctx, cid)
+	if err != nil && storage.KindOf(err) != storage.KindNotFound {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// Size returns the content's size in bytes.
+func (c *Content) Size() int64 { return c.size }
+
+// Part returns the offset and length of a part within the content. Parts are numbered from 1.
+func (c *Content) Part(number int) (offset, length int64, found bool) {
+	if number < 1 || number > len(c.parts) {
+		return 0, 0, false
+	}
+	for _, cid := range c.parts[:number-1] {
+		offset += cid.Size()
+	}
+	return offset, c.parts[number-1].Size(), true
+}
+
+// Read continues where the last Read or Seek ended. If it can't return the correct bytes, it
+// returns an error. The server must then close the connection, so that the client notices the
+// incomplete content (invariant I2).
+func (c *Content) Read(p []byte) (int, error) {
+	if err := c.ready(); err != nil {
+		return 0, err
+	}
+	n, err := c.reader.Read(p)
+	c.offset += int64(n)
+	return n, c.partError(err)
+}
+
+// Next implements storage.PieceReader. It advances the offset like Read.
+func (c *Content) Next() ([]byte, error) {
+	if err := c.ready(); err != nil {
+		return nil, err
+	}
+	bytes, err := c.reader.Next()
+	c.offset += int64(len(bytes))
+	return bytes, c.partError(err)
+}
+
+// partError translates an error from the reader of one part. io.EOF is passed on only at the end of the whole content.
+func (c *Content) partError(err error) error {
+	switch {
+	case !errors.Is(err, io.EOF) || c.offset == c.size:
+		return err
+	case c.offset < c.end:
+		return io.ErrUnexpectedEOF
+	}
+	return nil // the next call opens the next part
+}
+
+// ready opens a reader for the part that contains the current offset, unless one is open. It
+// returns io.EOF at the end of the content.
+func (c *Content) ready() error {
+	if c.offset >= c.size {
+		return io.EOF
+	}
+	if c.reader != nil && c.offset < c.end {
+		return nil
+	}
+	if err := c.Close(); err != nil {
+		return err
+	}
+	begin, at := int64(0), 0
+	for c.offset >= begin+c.parts[at].Size() {
+		begin += c.parts[at].Size()
+		at++
+	}
+	r, err := c.open(c.ctx, c.parts[at], c.offset-begin)
+	if err != nil {
+		return err
+	}
+	c.reader, c.end = r, begin+c.parts[at].Size()
+	return nil
+}
+
+// Prepare opens a stored copy of the content before the response begins. If no copy can be
+// reached, the client then gets an error instead of a response that breaks off.
+func (c *Content) Prepare() error {
+	if err := c.ready(); !errors.Is(err, io.EOF) {
+		return err
+	}
+	return nil
+}
+
+// Seek sets the offset of the next Read.
+func (c *Content) Seek(offset int64, whence int) (int64, error) {
+	switch whence {
+	case io.SeekStart:
+	case io.SeekCurrent:
+		offset += c.offset
+	case io.SeekEnd:
+		offset += c.Size()
+	}
+	if offset < 0 {
+		return 0, errors.New("node.Content: seek before the start")
+	}
+	if offset != c.offset {
+		if err := c.Close(); err != nil {
+			return 0, err
+		}
+	}
+	c.offset = offset
+	return offset, nil
+}
+
+// Close closes the underlying blob reader, if one is open.
+func (c *Content) Close() error {
+	if c.reader == nil {
+		return nil
+	}
+	r := c.reader
+	c.reader = nil
+	return r.Close() //nolint:wrapcheck // a reader passes errors on
+}
+
+// Extend adds days to the current expiry of the caller's live upload of cid. The bool reports
+// that an earlier request with the same Idempotency-Key extended it already.
+func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
+	if err := accounts.Require("node.Extend", c, accounts.Spend); err != nil {
+		return meta.ExtendResult{}, false, err
+	}
+	if err := checkDays("node.Extend", days); err != nil {
+		return meta.ExtendResult{}, false, err
+	}
+	r, replayed, err := state.SubmitOnce[meta.ExtendResult](ctx, s.state, c, meta.Extend{Account: c.Account, CID: cid, Days: days, EntryID: ids.Entry(s.state.Now())}, idem)
+	return r, replayed, ExplainQuota(err)
+}
+
+// Delete removes the caller's live upload of cid, without a refund. The bool reports that an
+// earlier request with the same Idempotency-Key removed it already.
+func (s *Service) Delete(ctx context.Context, c accounts.Caller, cid storage.CID, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
+	return s.remove(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid}, idem)
+}
+
+func (s *Service) remove(ctx context.Context, c accounts.Caller, cmd meta.DeleteReference, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
+	if err := accounts.Require("node.Delete", c, accounts.Spend); err != nil {
+		return meta.DeleteResult{}, false, err
+	}
+	r, replayed, err := state.SubmitOnce[meta.DeleteResult](ctx, s.state, c, cmd, idem)
+	return r, replayed, ExplainQuota(err)
+}
+
+// References returns the caller's live uploads, newest first.
+func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Reference], error) {
+	if err := accounts.Require("node.References", c, accounts.Spend); err != nil {
+		return state.Page[meta.Reference]{}, err
+	}
+	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Reference, string, error) {
+		return s.state.Applied.References(c.Account, cursor, limit, s.state.Now())
+	})
+}
+
+// OwnReference returns the caller's live upload of cid. It returns KindNotFound (not_found) if
+// the caller has none.
+func (s *Service) OwnReference(ctx context.Context, c accounts.Caller, cid storage.CID) (meta.Reference, error) {
+	const op = "node.OwnReference"
+	if err := accounts.Require(op, c, accounts.Spend); err != nil {
+		return meta.Reference{}, err
+	}
+	return state.LookUpLatest(ctx, s.state, state.NotFound(op), func() (meta.Reference, bool, error) {
+		return s.state.Applied.Reference(c.Account, cid, s.state.Now())
+	})
+}
+
+// BlockContent takes content down for everybody. If block is false, it allows the
+// content again. Taking content down requires a reason.
+func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid storage.CID, name string, block bool, reason string) (meta.BlockResult, error) {
+	const op = "node.BlockContent"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return meta.BlockResult{}, err
+	}
+	if block || reason != "" {
+		var err error
+		if reason, err = accounts.CleanText(op, "reason", reason, reasonMax); err != nil {
+			return meta.BlockResult{}, err
+		}
+	}
+	if s.state.Applied.Level() < meta.LevelDates {
+		name = ""
+	}
+	return state.Submit[meta.BlockResult](ctx, s.state, c, meta.BlockContent{CID: cid, Block: block, Reason: reason, Name: name})
+}
+
+// Takedowns returns a page of the history of takedowns and their reversals, oldest first.
+func (s *Service) Takedowns(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Takedown], error) {
+	if err := accounts.RequireOperator("node.Takedowns", c); err != nil {
+		return state.Page[meta.Takedown]{}, err
+	}
+	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Takedown, string, error) { return s.state.Applied.Takedowns(cursor, limit) })
+}
+
+// reasonMax is the largest length of a takedown's reason in characters.
+const reasonMax = 1000

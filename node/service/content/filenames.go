@@ -1,0 +1,53 @@
+package content
+
+import (
+	"context"
+	"strings"
+
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// CheckFilename returns KindInvalid unless an upload may have this filename.
+func CheckFilename(name string) error {
+	if !meta.ValidFilename(name) {
+		return storage.Invalid("content.CheckFilename", "invalid_parameter", "filename",
+			`a relative path such as photos/cat.jpg: at most 1024 bytes of UTF-8, and no part is empty, "." or ".."`)
+	}
+	return nil
+}
+
+// keptFilename returns the filename to store with an upload. It returns "" while the cluster's feature
+// level is too low to store filenames. Storing the content without its name is better than refusing it.
+func (s *Service) keptFilename(name string) string {
+	if s.state.Applied.Level() < meta.LevelDates {
+		return ""
+	}
+	return name
+}
+
+// Files lists the caller's live uploads, sorted by filename. An upload appears once for each
+// of its filenames that begins with prefix.
+func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
+	const op = "node.Files"
+	if err := accounts.Require(op, c, accounts.Spend); err != nil {
+		return state.Page[meta.Reference]{}, err
+	}
+	if len(prefix) > meta.FilenameMax || strings.Contains(prefix, "\x00") {
+		return state.Page[meta.Reference]{}, storage.Invalid(op, "invalid_parameter", "prefix", "the beginning of a filename, at most 1024 bytes")
+	}
+	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Reference, string, error) {
+		return s.state.Applied.Files(c.Account, prefix, cursor, limit, s.state.Now())
+	})
+}
+
+// DeleteFile removes one filename from the caller's live upload of cid. Removing the last filename
+// deletes the upload, unless the caller has also uploaded the content without a filename.
+func (s *Service) DeleteFile(ctx context.Context, c accounts.Caller, cid storage.CID, name string, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
+	if err := CheckFilename(name); err != nil {
+		return meta.DeleteResult{}, false, err
+	}
+	return s.remove(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid, Filename: name}, idem)
+}

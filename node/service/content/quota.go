@@ -1,0 +1,236 @@
+package content
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Claim says which account's quota a piece of free (unpaid) content counts against.
+type Claim struct {
+	Account  string       // empty: the content is anonymous
+	Replaces *storage.CID // old content that the same command releases; nil: none
+	Freed    int64        // bytes of other content that the new content replaces
+	// Anonymous is set if the client has no API key. The content then counts against the daily upload
+	// limit of the client's IP address.
+	Anonymous bool
+}
+
+// customer returns the client whose daily upload limit the content counts against. Only anonymous
+// uploads have such a limit; for others it returns the zero Customer.
+func (c Claim) customer(ctx context.Context) fairshare.Customer {
+	if !c.Anonymous {
+		return fairshare.Customer{}
+	}
+	return fairshare.CustomerOf(ctx)
+}
+
+// of converts c into the metadata's form of a quota check, for new content of `size` bytes. `pending` is the
+// total size of the account's other uploads in progress.
+func (c Claim) of(size, pending int64) meta.Claim {
+	return meta.Claim{
+		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, Stranger: c.Anonymous && c.Account != "",
+	}
+}
+
+// CheckRoom returns an error if there is no room for size more bytes of content that is
+// stored free of charge. Callers use it before they read a body. size is negative if it
+// is not known yet. CheckRoom returns KindFull (insufficient_storage) if the account's
+// quota is used up. It returns KindRateLimited (rate_limited) if the daily allowance of
+// the client's address is used up.
+func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
+	size = max(size, 0)
+	if err := s.limits.CheckBytes(c.customer(ctx), size); err != nil {
+		return err
+	}
+	return s.checkQuota(ctx, c.of(size, s.pending.of(c.Account)))
+}
+
+// claim reserves quota for content that is about to be sent to its owner nodes. It returns the
+// errors of CheckRoom. Until release is called, other uploads of the account through this node
+// count the content as stored. So simultaneous uploads can't exceed a quota together.
+func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(), err error) {
+	if err := s.limits.TakeBytes(c.customer(ctx), size); err != nil {
+		return nil, err
+	}
+	before, release := s.pending.add(c.Account, size)
+	if err := s.checkQuota(ctx, c.of(size, before)); err != nil {
+		release()
+		s.limits.GiveBackBytes(c.customer(ctx), size)
+		return nil, err
+	}
+	return release, nil
+}
+
+// notSent is called when content could not be sent to the nodes that store it. It credits the bytes back to the
+// client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after all.
+func (s *Service) notSent(ctx context.Context, c Claim, size int64) {
+	if ctx.Err() == nil {
+		s.limits.GiveBackBytes(c.customer(ctx), size)
+	}
+}
+
+// checkQuota checks the quota in advance. It returns the error that the state machine would return
+// on Apply.
+func (s *Service) checkQuota(ctx context.Context, c meta.Claim) error {
+	err := s.state.Applied.CheckQuota(c)
+	if storage.KindOf(err) != storage.KindFull {
+		return err
+	}
+	// There may be a deletion that this node has not applied yet.
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	return ExplainQuota(s.state.Applied.CheckQuota(c))
+}
+
+// quotaTexts explain to clients why the quota has no room, by the reason in the error.
+var quotaTexts = map[string]string{
+	"quota":                 "The quota is used up: delete something, or ask the operator for more",
+	"quota_references":      "There are as many items as the quota allows: delete some, or ask the operator for more",
+	"quota_deleted":         "What was deleted lately still takes up the quota: try again in some hours",
+	"quota_answers":         "Too many answers to Idempotency-Keys are stored, each for 7 days: wait, or send the request without such a key",
+	"free_quota":            "The quota for free content is used up: delete something, or ask the operator for more",
+	"free_quota_references": "There are as many free items as the quota allows: delete some, or ask the operator for more",
+	"free_quota_deleted":    "What was deleted lately still takes up the quota for free content: try again in some hours",
+	"free_quota_answers":    "Too many answers to Idempotency-Keys are stored, each for 7 days: wait, or send the request without such a key",
+}
+
+// ExplainQuota adds a message for the client to an out-of-quota error. The state machine's errors
+// have no message, because they are part of the replicated state.
+func ExplainQuota(err error) error {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok || e.Kind != storage.KindFull || e.Text != "" {
+		return err
+	}
+	reason, _ := e.Details["reason"].(string)
+	explained := *e
+	explained.Text, explained.Details = quotaTexts[reason], maps.Clone(e.Details)
+	return &explained
+}
+
+// pendingBytes counts, for each account, the bytes of the uploads in progress on this node. Quota
+// checks include these bytes, so that simultaneous uploads can't exceed a quota together. The map
+// has at most one entry for each upload in progress.
+type pendingBytes struct {
+	mu    sync.Mutex // protects bytes
+	bytes map[string]int64
+}
+
+// add adds size to the account's pending bytes, and returns the previous total. The first call of
+// release subtracts size again; further calls do nothing.
+func (p *pendingBytes) add(account string, size int64) (before int64, release func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before = p.bytes[account]
+	p.bytes[account] = before + size
+	return before, sync.OnceFunc(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.bytes[account] -= size; p.bytes[account] == 0 {
+			delete(p.bytes, account)
+		}
+	})
+}
+
+func (p *pendingBytes) of(account string) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.bytes[account]
+}
+
+// Quote returns the price in cents for keeping size bytes for a number of days. It uses
+// the price per GiB in the settings that this node has applied.
+func (s *Service) Quote(size int64, days int) int64 {
+	return meta.PriceCents(size, days, s.state.Settings().PriceCentsPerGiB)
+}
+
+// order is an upload whose size and retention are known.
+type order struct {
+	caller  accounts.Caller
+	size    int64 // in bytes
+	days    int
+	pending int64 // bytes of other uploads of the account that are under way
+	// held reports whether the account may have the content already. Uploading it again
+	// may cost less than the full price, and uses no further quota.
+	held func(meta.Account) (bool, error)
+}
+
+// affords checks the account's balance and quota before an upload is sent to its owner nodes. So
+// most uploads that the state machine would refuse fail before they cost bandwidth and disk space.
+func (s *Service) affords(ctx context.Context, o order) error {
+	refusal, err := s.refusal(o)
+	if err != nil || refusal == nil {
+		return err
+	}
+	// There may be a deposit or a deletion that this node has not applied yet.
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	refusal, err = s.refusal(o)
+	if err != nil {
+		return err
+	}
+	return ExplainQuota(refusal)
+}
+
+// refusal predicts from this node's metadata whether the state machine would refuse an upload for
+// lack of balance or quota. Its first result is that error, or nil.
+func (s *Service) refusal(o order) (refusal, err error) {
+	account, err := s.accounts.ByID(o.caller.Account)
+	if err != nil {
+		return nil, err
+	}
+	cost := s.Quote(o.size, o.days)
+	if account.BalanceCents < cost {
+		refusal = &storage.Error{
+			Op: "node.affords", Kind: storage.KindPayment, Code: "insufficient_balance",
+			Details: map[string]any{
+				"required_cents": cost, "balance_cents": account.BalanceCents, "shortfall_cents": cost - account.BalanceCents,
+			},
+		}
+	} else if refusal = s.state.Applied.CheckQuota(meta.Claim{Account: account.ID, Size: o.size, Free: cost == 0, Pending: o.pending}); refusal == nil {
+		return nil, nil
+	}
+	if has, err := o.held(account); err != nil || has {
+		return nil, err
+	}
+	return refusal, nil
+}
+
+// checkCost returns KindConflict (max_cost_exceeded) if the upload would cost more than its client
+// allows. It uses the present price, which the operator may change before the upload is committed.
+// A retry of a finished request (same Idempotency-Key) costs nothing.
+func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, idem *meta.Idempotency) error {
+	if in.u.CostMax == nil {
+		return nil
+	}
+	s := in.s
+	if answered, err := s.answered(idem); err != nil || answered {
+		return err
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	now := s.state.Now()
+	ref, held, err := s.state.Applied.Reference(in.caller.Account, cid, now)
+	if err != nil {
+		return err
+	}
+	if held {
+		days = meta.AddedDays(now, ref.Expires, days)
+	}
+	if cost := s.Quote(cid.Size(), days); cost > *in.u.CostMax {
+		return &storage.Error{
+			Op: "node.Upload", Kind: storage.KindConflict, Code: "max_cost_exceeded",
+			Details: map[string]any{"cost_cents": cost, "max_cost_cents": *in.u.CostMax},
+		}
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+// Package content accepts uploads, finds content by its CID and serves it. It stores the
+// bytes on their owners, the nodes that the ring assigns to the CID. Only then does it
+// propose the command that refers to the content. A crash in between leaves unused
+// bytes, but never a reference without content.
+package content
+
+import (
+	"context"
+	"time"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/node/service/spool"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+	"ringbin/storage/replica"
+)
+
+// Confirm asks a node, which may be this one, whether it has a blob. If so, the result `held` is
+// true, and r is a new receipt: the node's confirmation that it stores the blob.
+type Confirm func(ctx context.Context, id storage.NodeID, cid storage.CID) (r storage.Receipt, held bool, err error)
+
+// Service stores, finds and serves content.
+type Service struct {
+	state     *state.State
+	accounts  *accounts.Service
+	limits    *limits.Service
+	replicas  *replica.Replicator
+	confirmAt Confirm
+	spool     *spool.Spool
+	uploads   *fairshare.Pool // slots for uploads whose bytes are being sent to their owners
+	pending   pendingBytes
+	records   *fairshare.Pool // bytes of memory for records of bins and notes
+}
+
+// Limits of simultaneous uploads through one node. If the CID is not known in advance, an
+// upload takes its slot only after its body has been read. So slow clients do not block slots.
+const (
+	uploadsMax  = 256
+	uploadsEach = 128             // slots of one customer: an account or a client address
+	uploadsWait = 5 * time.Second // longest wait for a slot
+)
+
+// New returns a Service.
+func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, bodies *spool.Spool) *Service {
+	return &Service{
+		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: bodies,
+		uploads: fairshare.New(uploadsMax, uploadsEach), pending: pendingBytes{bytes: map[string]int64{}}, records: fairshare.New(recordBytesMax, recordBytesEach),
+	}
+}
+
+//revive:disable:exported the aliased types are documented in package meta
+
+// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
+// in Unix milliseconds.
+type (
+	Reference    = meta.Reference
+	UploadResult = meta.UploadResult
+	DeleteResult = meta.DeleteResult
+	Takedown     = meta.Takedown
+)
+
+//revive:enable:exported

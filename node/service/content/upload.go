@@ -1,0 +1,607 @@
+package content
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/spool"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Limits of an upload.
+const (
+	retentionDaysMin = 30
+	retentionDaysMax = 36_500 // a retention is also a multiple of 30
+	sniffBytes       = 512
+	commitTries      = 3 // a commit is proposed again if the owners' confirmations of their copies became invalid
+	// ownersLag is the pause before the last try. An owner that gets the Raft log in batches may need
+	// that long to learn why its confirmation was refused.
+	ownersLag = 250 * time.Millisecond
+)
+
+// Upload holds the parameters of an upload that are known before its body is read.
+type Upload struct {
+	CID           *storage.CID // nil: computed from the body
+	ContentLength int64        // announced size in bytes; -1: none
+	Days          int          // retention; 0: the client sends it after the body
+	CostMax       *int64       // most cents that the upload may cost; nil: any
+	Filename      string       // "": none
+	Idem          *state.Idempotency
+}
+
+// Incoming is an upload in progress. After Begin the caller reads the body, commits the
+// upload, and always closes it.
+type Incoming struct {
+	s      *Service
+	caller accounts.Caller
+	u      Upload
+	close  []func()
+
+	earlier *meta.UploadResult // result of an earlier request with the same Idempotency-Key, if any
+	head    []byte             // first bytes of the body
+	kept    *Received          // the spooled body if its CID was not known before; else nil
+	stored  *Stored
+}
+
+// Begin starts an upload, and makes all checks that do not need its body. Their order is part
+// of the API: length, size limit, earlier request with the same Idempotency-Key, balance and
+// quota, free upload slot.
+func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Incoming, error) {
+	if err := accounts.Require("node.Upload", c, accounts.Spend); err != nil {
+		return nil, err
+	}
+	if u.Filename != "" {
+		if err := CheckFilename(u.Filename); err != nil {
+			return nil, err
+		}
+	}
+	unlock, err := s.state.LockKey(c, u.Idem)
+	if err != nil {
+		return nil, err
+	}
+	in := &Incoming{s: s, caller: c, u: u, close: []func(){unlock}}
+	if err := in.begin(ctx); err != nil {
+		in.Close()
+		return nil, err
+	}
+	return in, nil
+}
+
+func (in *Incoming) begin(ctx context.Context) error {
+	if in.u.CID == nil {
+		if err := in.checkDeclared(ctx); err != nil {
+			return err
+		}
+		return in.s.CheckLeader()
+	}
+	if err := in.admit(ctx, *in.u.CID, in.u.ContentLength, in.u.Days); err != nil || in.earlier != nil {
+		return err
+	}
+	return in.takePlace(ctx)
+}
+
+// takePlace takes one of the node's upload slots until Close.
+func (in *Incoming) takePlace(ctx context.Context) error {
+	release, err := in.s.AcquireUpload(ctx)
+	if err != nil {
+		return err
+	}
+	in.close = append(in.close, release)
+	return nil
+}
+
+// admit checks that the declared length matches the size in the CID and is within the size limit. It then
+// looks for the result of an earlier request with the same Idempotency-Key. If there is none, it checks balance
+// and quota. `days` is the retention period, or 0 if the client sends it after the body.
+func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, days int) error {
+	s, size := in.s, cid.Size()
+	if length >= 0 && length != size {
+		return lengthMismatch(size, length)
+	}
+	if err := CheckSize("node.Upload", s.state.Settings().MaxUploadBytes, size); err != nil {
+		return err
+	}
+	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
+	if days == 0 {
+		if answered, err := s.answered(idem); err != nil || answered {
+			return err // Commit checks that it is the same request
+		}
+	} else if r, found, err := state.Replay[meta.UploadResult](s.state, idem); err != nil {
+		return err
+	} else if found {
+		in.earlier = &r
+		return nil
+	}
+	if days != 0 {
+		if err := in.checkCost(ctx, cid, days, idem); err != nil {
+			return err
+		}
+	}
+	pending, release := s.pending.add(in.caller.Account, size)
+	in.close = append(in.close, release)
+	return s.affords(ctx, order{
+		caller: in.caller, size: size, days: max(days, retentionDaysMin), pending: pending,
+		held: func(meta.Account) (bool, error) {
+			_, held, err := s.state.Applied.Reference(in.caller.Account, cid, s.state.Now())
+			return held, err
+		},
+	})
+}
+
+// answered reports whether a result is already stored for this Idempotency-Key.
+func (s *Service) answered(idem *meta.Idempotency) (bool, error) {
+	if idem == nil {
+		return false, nil
+	}
+	_, _, found, err := s.state.Applied.IdempotentResult(idem.Scope, idem.Key)
+	return found, err
+}
+
+// checkDeclared checks balance and quota against the declared size, before the body and its CID are known. The
+// body might be content that the account already has, which may cost less. So the check can fail only if the
+// size exceeds the account's total stored bytes, which rules that out. A request with an Idempotency-Key
+// skips the check, because it may be a retry, which costs nothing.
+func (in *Incoming) checkDeclared(ctx context.Context) error {
+	size := in.u.ContentLength
+	if err := CheckSize("node.Upload", in.s.state.Settings().MaxUploadBytes, size); err != nil {
+		return err
+	}
+	if size <= storage.InlineMax || in.u.Idem != nil {
+		return nil
+	}
+	return in.s.affords(ctx, order{
+		caller: in.caller, size: size, days: max(in.u.Days, retentionDaysMin),
+		held: func(a meta.Account) (bool, error) { return a.UsedBytes >= size, nil },
+	})
+}
+
+// Earlier returns the result of an earlier request with the same Idempotency-Key, or
+// nil. If there is one, the caller must not read or commit the upload.
+func (in *Incoming) Earlier() *meta.UploadResult { return in.earlier }
+
+// Read reads the body. If its CID is known, the bytes go straight to their owners.
+// If not, this node keeps them until the body has ended.
+func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
+	s := in.s
+	if in.u.CID == nil {
+		var err error
+		if in.kept, err = s.Receive(ctx, body, s.state.Settings().MaxUploadBytes, in.u.ContentLength, sniffBytes); err != nil {
+			return err
+		}
+		in.head, in.close = in.kept.Head, append(in.close, in.kept.Close)
+		return nil
+	}
+	head := &headReader{r: body, max: sniffBytes}
+	receipts, err := s.replicate(ctx, *in.u.CID, head)
+	if err != nil {
+		return bodyError(head, err)
+	}
+	in.head = head.head
+	in.close = append(in.close, s.keepCopies(ctx, *in.u.CID))
+	in.stored = &Stored{CID: *in.u.CID, receipts: receipts, again: s.readBack(*in.u.CID)}
+	return nil
+}
+
+// Commit records the upload in the metadata and charges the account, in one atomic step. If the
+// client declared no useful content type, Commit guesses one from the first bytes. The result
+// `replayed` reports that an earlier request with the same Idempotency-Key did the work.
+func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r meta.UploadResult, replayed bool, err error) {
+	s := in.s
+	if in.kept != nil {
+		if err := in.admit(ctx, in.kept.CID, -1, days); err != nil {
+			return r, false, err
+		}
+		if in.earlier != nil {
+			return *in.earlier, true, nil
+		}
+		if err := in.takePlace(ctx); err != nil {
+			return r, false, err
+		}
+		if in.stored, err = s.send(ctx, in.kept); err != nil {
+			return r, false, err
+		}
+	}
+	cid := in.stored.CID
+	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
+	if in.kept == nil && in.u.Days == 0 { // Begin could not know the cost
+		if err := in.checkCost(ctx, cid, days, idem); err != nil {
+			return r, false, err
+		}
+	}
+	cmd := meta.CommitUpload{
+		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedType(contentType, in.head), EntryID: ids.Entry(s.state.Now()),
+		Filename: s.keptFilename(in.u.Filename),
+	}
+	return CommitStored[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
+		cmd.Receipts = r
+		return cmd
+	})
+}
+
+// Close releases the upload's slot, its Idempotency-Key and its spool file.
+func (in *Incoming) Close() {
+	for _, release := range slices.Backward(in.close) {
+		release()
+	}
+	in.close = nil
+}
+
+// Put calls Begin, Read and Commit in turn. It is for an upload whose CID, retention and content
+// type are known before its body is read.
+func (s *Service) Put(ctx context.Context, c accounts.Caller, u Upload, body io.Reader, contentType string) (r meta.UploadResult, replayed bool, err error) {
+	in, err := s.Begin(ctx, c, u)
+	if err != nil {
+		return r, false, err
+	}
+	defer in.Close()
+	if earlier := in.Earlier(); earlier != nil {
+		return *earlier, true, nil
+	}
+	if err := in.Read(ctx, body); err != nil {
+		return r, false, err
+	}
+	return in.Commit(ctx, u.Days, contentType)
+}
+
+// lengthMismatch is the error for a body whose length differs from the length in its
+// CID. Both are in bytes.
+func lengthMismatch(expected, actual int64) error {
+	return &storage.Error{
+		Op: "node.Upload", Kind: storage.KindInvalid, Code: "hash_mismatch",
+		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
+	}
+}
+
+// CheckSize returns KindTooLarge (payload_too_large) if a size in bytes is
+// above the limit. A size below 0 is unknown and passes.
+func CheckSize(op string, limit, size int64) error {
+	if size > limit {
+		return &storage.Error{
+			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large",
+			Details: map[string]any{"max_bytes": limit, "size_bytes": size},
+		}
+	}
+	return nil
+}
+
+// CheckLeader returns KindUnavailable (no_leader) if the cluster has no leader. An upload could
+// then not be committed.
+func (s *Service) CheckLeader() error {
+	if s.state.Leaderless() {
+		return state.NoLeader("node.Upload", nil)
+	}
+	return nil
+}
+
+// AcquireUpload takes one of this node's 256 upload slots. One customer, an account or a
+// client address, gets at most 128. AcquireUpload returns KindUnavailable if no slot
+// became free within 5 s (overloaded), or there is no leader (no_leader).
+func (s *Service) AcquireUpload(ctx context.Context) (release func(), err error) {
+	if err := s.CheckLeader(); err != nil {
+		return nil, err
+	}
+	return s.uploads.Take(ctx, "node.Upload", 1, uploadsWait)
+}
+
+// Received is a request body that was saved to a temporary file, with its CID and its first bytes.
+type Received struct {
+	*spool.File
+
+	Head []byte
+
+	release func() // releases the quota that is reserved for the content; nil: none is reserved
+}
+
+// Close removes the body from the spool.
+func (r *Received) Close() {
+	if r.release != nil {
+		r.release()
+	}
+	r.File.Close()
+}
+
+// Receive keeps a body of at most limit bytes in this node's spool. declared is the size that
+// the client announced, or negative if it announced none. The first `head` bytes are also
+// returned in Received.Head. The caller closes the result.
+func (s *Service) Receive(ctx context.Context, body io.Reader, limit, declared int64, head int) (*Received, error) {
+	h := &headReader{r: body, max: head}
+	kept, err := s.spool.Write(ctx, h, limit, declared)
+	if err != nil {
+		return nil, bodyError(h, err)
+	}
+	return &Received{File: kept, Head: h.head}, nil
+}
+
+// Stored is content that a write quorum of its owner nodes has stored. No metadata record refers to
+// it yet.
+type Stored struct {
+	CID      storage.CID
+	receipts []storage.Receipt
+	again    bodySource
+}
+
+// Store sends a received body to the nodes that own its CID. The account is not charged.
+// The caller must not close the body before the content is committed. If the quota or
+// the daily allowance has no room, Store returns the same errors as CheckRoom.
+func (s *Service) Store(ctx context.Context, c Claim, received *Received) (*Stored, error) {
+	size := received.CID.Size()
+	if received.release != nil {
+		received.release() // an earlier attempt has reserved quota for the same body
+	}
+	var err error
+	if received.release, err = s.claim(ctx, c, size); err != nil {
+		return nil, err
+	}
+	stored, err := s.send(ctx, received)
+	if err != nil {
+		s.notSent(ctx, c, size)
+	}
+	return stored, err
+}
+
+// StoreKnown is like Store for content that the cluster probably has, such as a copied object. It
+// asks the owner nodes first, and sends the bytes only if too few have them. It then calls the
+// argument `again` to open them. The caller calls release once the content is committed.
+func (s *Service) StoreKnown(
+	ctx context.Context, c Claim, cid storage.CID, again func(context.Context) (io.ReadCloser, error),
+) (stored *Stored, release func(), err error) {
+	if release, err = s.claim(ctx, c, cid.Size()); err != nil {
+		return nil, nil, err
+	}
+	stored = &Stored{CID: cid, again: again}
+	if !cid.Inline() {
+		stored.receipts, err = s.renew(ctx, cid, again)
+	}
+	if err != nil {
+		s.notSent(ctx, c, cid.Size())
+		release()
+		return nil, nil, err
+	}
+	return stored, release, nil
+}
+
+// send sends a received body to its owners.
+func (s *Service) send(ctx context.Context, received *Received) (*Stored, error) {
+	body, err := received.Open()
+	if err != nil {
+		return nil, err
+	}
+	receipts, err := s.replicateHashed(ctx, received.Digest, body)
+	if err = errors.Join(err, body.Close()); err != nil {
+		return nil, err
+	}
+	return &Stored{
+		CID: received.CID, receipts: receipts,
+		again: func(context.Context) (io.ReadCloser, error) { return received.Open() },
+	}, nil
+}
+
+// replicate sends body to the owner nodes of cid. For inline content, whose bytes are in the
+// CID, it only checks that body matches them.
+func (s *Service) replicate(ctx context.Context, cid storage.CID, body io.Reader) ([]storage.Receipt, error) {
+	if cid.Inline() {
+		return nil, verifyInline(cid, body)
+	}
+	return s.replicas.Put(ctx, cid, body)
+}
+
+// replicateHashed is like replicate, for bytes that this node has hashed already.
+func (s *Service) replicateHashed(ctx context.Context, d storage.Digest, body io.Reader) ([]storage.Receipt, error) {
+	if d.CID.Inline() {
+		return nil, nil
+	}
+	return s.replicas.PutHashed(ctx, d, body)
+}
+
+func verifyInline(cid storage.CID, body io.Reader) error {
+	b, err := io.ReadAll(io.LimitReader(body, storage.InlineMax+1))
+	if err != nil {
+		return err //nolint:wrapcheck // bodyError reports an incomplete body
+	}
+	if int64(len(b)) != cid.Size() {
+		return lengthMismatch(cid.Size(), int64(len(b)))
+	}
+	if !bytes.Equal(b, cid.Content()) {
+		return &storage.Error{
+			Op: "node.Upload", Kind: storage.KindInvalid, Code: "hash_mismatch",
+			Details: map[string]any{"reason": "digest", "expected": cid.String(), "actual": storage.SumCID(b).String()},
+		}
+	}
+	return nil
+}
+
+// CommitStored proposes the command that refers to stored content. The command contains
+// receipts, the owners' confirmations that they store the content. Apply refuses the
+// command without effect if the receipts are no longer valid: the ring has changed, they
+// are too old, or the content was marked for erasure. CommitStored then proposes the
+// command up to twice more with new receipts, under a new request id and the same
+// Idempotency-Key.
+func CommitStored[T any](
+	ctx context.Context, s *Service, c accounts.Caller, content *Stored, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
+) (T, bool, error) {
+	for try := 1; ; try++ {
+		r, replayed, err := state.SubmitUnder[T](ctx, s.state, c, with(content.receipts), idem)
+		if err == nil || try == commitTries || storage.CodeOf(err) != "not_enough_replicas" {
+			return r, replayed, ExplainQuota(err)
+		}
+		if try == commitTries-1 {
+			select {
+			case <-time.After(ownersLag):
+			case <-ctx.Done():
+				return r, false, err
+			}
+		}
+		if content.receipts, err = s.renew(ctx, content.CID, content.again); err != nil {
+			return r, false, err
+		}
+	}
+}
+
+// bodySource opens an upload's bytes again from the start.
+type bodySource func(ctx context.Context) (io.ReadCloser, error)
+
+// readBack returns a source that reads the bytes from any owner that has them. It is for
+// streamed uploads: their body is not spooled, and the client does not send it again.
+func (s *Service) readBack(cid storage.CID) bodySource {
+	return func(ctx context.Context) (io.ReadCloser, error) { return s.replicas.Open(ctx, cid, 0, -1) }
+}
+
+// renew returns fresh receipts for the content: confirmations from the responsible nodes that they store it.
+// If too few of these nodes have it, because copies were erased or the hash ring has changed, renew
+// sends the bytes again.
+func (s *Service) renew(ctx context.Context, cid storage.CID, again bodySource) ([]storage.Receipt, error) {
+	receipts := s.confirm(ctx, cid)
+	if s.isQuorum(cid, receipts) {
+		return receipts, nil
+	}
+	body, err := again(ctx)
+	if err != nil {
+		return nil, &storage.Error{Op: "node.renew", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Err: err}
+	}
+	receipts, err = s.replicas.Put(ctx, cid, body)
+	return receipts, errors.Join(err, body.Close())
+}
+
+// confirm asks each node that should store the content whether it has a copy, and returns the confirmations.
+// While content is being rebalanced, it asks the nodes of both the current and the next hash ring.
+func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receipt {
+	asked := map[storage.NodeID]bool{}
+	var receipts []storage.Receipt
+	cur, next := s.state.Applied.Ring()
+	for _, ring := range []*storage.Ring{cur, next} {
+		if ring == nil {
+			continue
+		}
+		for _, o := range ring.OwnersOf(cid) {
+			if asked[o.ID] {
+				continue
+			}
+			asked[o.ID] = true
+			if r, held, err := s.confirmAt(ctx, o.ID, cid); err == nil && held {
+				receipts = append(receipts, r)
+			}
+		}
+	}
+	return receipts
+}
+
+// keepCopies keeps uploaded content from being garbage-collected before a metadata record refers to it. Until
+// stop is called, it periodically asks the nodes that store the content to confirm their copies. This is needed
+// when a client is slow to send the form fields that follow the content.
+func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func()) {
+	if cid.Inline() {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		timer := time.NewTicker(time.Duration(s.state.Settings().UnclaimedMillis()) * time.Millisecond / 4)
+		defer timer.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-timer.C:
+				s.confirm(ctx, cid)
+			}
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
+
+// isQuorum reports whether the receipts show that a write quorum of nodes stores the content. While content
+// is being rebalanced, a quorum is needed in both the current and the next hash ring.
+func (s *Service) isQuorum(cid storage.CID, receipts []storage.Receipt) bool {
+	cur, next := s.state.Applied.Ring()
+	for _, ring := range []*storage.Ring{cur, next} {
+		if ring == nil {
+			continue
+		}
+		got := ring.CountOwners(cid, func(o storage.RingNode) bool {
+			return slices.ContainsFunc(receipts, func(r storage.Receipt) bool { return r.Node == o.ID && r.Incarnation == o.Incarnation })
+		})
+		if got < ring.WriteQuorum(cid) {
+			return false
+		}
+	}
+	return cur != nil
+}
+
+// storedType returns the content type that the client declared. If that is missing or
+// generic, it guesses the type from the first bytes.
+func storedType(declared string, head []byte) string {
+	declared, _, _ = strings.Cut(declared, ";")
+	declared = strings.ToLower(strings.TrimSpace(declared))
+	switch declared {
+	case "", "application/octet-stream", "application/x-www-form-urlencoded":
+		return http.DetectContentType(head)
+	}
+	return declared
+}
+
+// headReader keeps the first bytes that are read, and the error that ended reading.
+type headReader struct {
+	r    io.Reader
+	max  int // number of bytes to keep
+	head []byte
+	err  error
+}
+
+func (h *headReader) Read(p []byte) (int, error) {
+	n, err := h.r.Read(p)
+	h.head = append(h.head, p[:min(n, h.max-len(h.head))]...)
+	if err != nil && !errors.Is(err, io.EOF) {
+		h.err = err
+	}
+	return n, err //nolint:wrapcheck // a reader passes errors on
+}
+
+// bodyError returns incomplete_body if the client's body broke off. Other errors
+// stay as they are.
+func bodyError(body *headReader, err error) error {
+	if body.err == nil {
+		return err
+	}
+	if storage.KindOf(body.err) != storage.KindInternal {
+		return body.err // from the API package: a limit, or a malformed part
+	}
+	return &storage.Error{Op: "node.Upload", Kind: storage.KindInvalid, Code: "incomplete_body", Err: body.err}
+}
+
+// checkDays returns KindInvalid unless days is a valid retention.
+func checkDays(op string, days int) error {
+	if days < 1 || days%30 != 0 || days > retentionDaysMax {
+		return storage.Invalid(op, "invalid_parameter", "days", "a positive multiple of 30, at most 36480")
+	}
+	return nil
+}
+
+// Keep wraps body in a reader that also keeps the bytes in this node's spool, so that they can be
+// read a second time. The caller closes the result.
+func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
+	return s.spool.Keep(ctx, body)
+}
+
+// fingerprintOf returns a string that identifies an upload by its content and its retention in days.
+// Comparing fingerprints detects a client that reuses an Idempotency-Key for a different upload.
+func fingerprintOf(cid storage.CID, days int) string {
+	h := sha256.Sum256([]byte(cid.String()))
+	return fmt.Sprintf("%s %d", hex.EncodeToString(h[:]), days)
+}

@@ -1,0 +1,219 @@
+package limits
+
+import (
+	"math"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// bucketsMax is the largest number of token buckets of one kind in a node's memory.
+// Above it the least used ones are evicted. An evicted bucket is full when it is
+// needed again.
+const bucketsMax = 100_000
+
+// Rate is the state of a token bucket. Responses contain these numbers in headers, so
+// that clients can slow down in time. Limit 0 means that no limit applies and no such
+// headers are sent.
+type Rate struct {
+	Limit     int64
+	Remaining int64
+	Reset     time.Duration // until the bucket is full
+}
+
+// reportsPerHour is how many reports of abuse a node takes from one address.
+const reportsPerHour = 10
+
+// RateClass is the kind of a request to Paste69, or a report of abuse. Each kind has
+// its own limits.
+type RateClass int
+
+// The classes of requests that have separate rate limits. RateWrongSecrets counts only requests whose
+// secret turned out to be wrong.
+const (
+	RateReads RateClass = iota
+	RateWrites
+	RateKeyRequests
+	RateWrongSecrets
+	RateReports
+)
+
+const rateClasses = int(RateReports) + 1
+
+// rates holds the token buckets of one node.
+type rates struct {
+	keys, addrs *buckets // for HashBin
+	emails      *buckets // key requests by e-mail address
+	stored      *buckets // bytes that clients without a key store
+	pasteKeys   [rateClasses]*buckets
+	pasteAddrs  [rateClasses]*buckets
+}
+
+type buckets = fairshare.Recent[*bucket]
+
+// bucket is a token bucket for rate limiting. It stores the number of used tokens, not of available ones.
+type bucket struct {
+	mu   sync.Mutex // protects the fields below
+	a    allowance
+	used float64   // falls steadily
+	at   time.Time // when used was computed
+}
+
+// allowance is the rate at which a bucket fills, and the bucket's size. The zero value
+// means no limit.
+type allowance struct {
+	perSecond float64
+	burst     int64
+}
+
+func (a allowance) times(n int64) allowance {
+	return allowance{perSecond: a.perSecond * float64(n), burst: a.burst * n}
+}
+
+// perSpan returns the allowance of n requests in a span of time.
+func perSpan(span time.Duration, n int64) allowance {
+	return allowance{perSecond: float64(n) / span.Seconds(), burst: n}
+}
+
+func allowanceOf(r meta.Rate) allowance {
+	return allowance{perSecond: float64(r.PerSecond), burst: r.Burst}
+}
+
+func newRates() *rates {
+	cache := func() *buckets { return fairshare.NewRecent[*bucket](bucketsMax) }
+	r := &rates{keys: cache(), addrs: cache(), emails: cache(), stored: cache()}
+	for class := range rateClasses {
+		r.pasteKeys[class], r.pasteAddrs[class] = cache(), cache()
+	}
+	return r
+}
+
+// AdmitCaller counts one request against the rate limit of the caller's API key. The operator has no limit. Above the
+// limit it returns KindRateLimited with RetryAfter and the details "limit" and "scope".
+func (s *Service) AdmitCaller(c accounts.Caller) (Rate, error) {
+	limit := s.state.Settings().RateKeyPerMinute
+	if c.Rate > 0 {
+		limit = c.Rate
+	}
+	if c.Operator {
+		return Rate{}, nil
+	}
+	return admit(s.rates.keys, fairshare.Account(c.Key), perSpan(time.Minute, limit), "key")
+}
+
+// AdmitAddr counts a request without valid credentials against the bucket of its address. For
+// IPv6 it also counts against the buckets of the enclosing networks. It returns the same
+// errors as AdmitCaller.
+func (s *Service) AdmitAddr(a netip.Addr) (Rate, error) {
+	return admit(s.rates.addrs, fairshare.Client(a), perSpan(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
+}
+
+// Admit counts one request to the Paste69 API against the rate limit of its class. Reads and writes with an API key are
+// counted per key, and all other requests per IP address. Above the limit it returns KindRateLimited with RetryAfter
+// and the details "limit" and "scope".
+func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error {
+	r := s.state.Settings().Paste69.Rates
+	byKey, byAddr := r.ReadKey, allowanceOf(r.ReadAddr)
+	switch class {
+	case RateReads:
+	case RateWrites:
+		byKey, byAddr = r.WriteKey, allowanceOf(r.WriteAddr)
+	case RateKeyRequests:
+		c, byAddr = accounts.Caller{}, perSpan(time.Hour, r.KeyRequestsPerHour)
+	case RateWrongSecrets:
+		c, byAddr = accounts.Caller{}, perSpan(time.Minute, r.WrongSecretsPerMinute)
+	case RateReports:
+		c, byAddr = accounts.Caller{}, perSpan(time.Hour, reportsPerHour)
+	}
+	var err error
+	if c.Key != "" {
+		_, err = admit(s.rates.pasteKeys[class], fairshare.Account(c.Key), allowanceOf(byKey), "key")
+	} else {
+		_, err = admit(s.rates.pasteAddrs[class], fairshare.Client(a), byAddr, "ip")
+	}
+	return err
+}
+
+// CheckWrongSecrets returns KindRateLimited if an IP address has sent too many wrong secrets. The check itself does not
+// count as a guess. Call it before verifying a secret, and skip the verification if it returns an error. Then nobody
+// gets more guesses than the limit.
+func (s *Service) CheckWrongSecrets(a netip.Addr) error {
+	_, err := count(s.rates.pasteAddrs[RateWrongSecrets], fairshare.Client(a), perSpan(time.Minute, s.state.Settings().Paste69.Rates.WrongSecretsPerMinute), "ip", 1, 0)
+	return err
+}
+
+// AdmitEmail limits how many API keys can be requested for one e-mail address in a day. The limit is per recipient,
+// since anybody can enter another person's address. It returns the same errors as Admit.
+func (s *Service) AdmitEmail(email string) error {
+	_, err := admit(s.rates.emails, fairshare.Account(strings.ToLower(email)), perSpan(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail), "email")
+	return err
+}
+
+func admit(cache *buckets, who fairshare.Customer, a allowance, scope string) (Rate, error) {
+	return count(cache, who, a, scope, 1, 1)
+}
+
+// count applies a rate limit to a customer, who may have several token buckets. If every bucket is full or has at least
+// `need` tokens, count removes `take` tokens from each. Otherwise it removes none and returns KindRateLimited. The
+// returned Rate describes the bucket with the fewest tokens left.
+func count(cache *buckets, who fairshare.Customer, a allowance, scope string, need, take int64) (Rate, error) {
+	if a.perSecond <= 0 || a.burst <= 0 {
+		return Rate{}, nil
+	}
+	now := time.Now()
+	all := make([]*bucket, 0, 1)
+	wait := time.Duration(0)
+	// All requests lock the bucket of the customer first, then those of the enclosing networks,
+	// the smallest first. This order prevents deadlocks.
+	for name, times := range who.Counted {
+		b := cache.Of(name, func() *bucket { return &bucket{} })
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.drain(now, a.times(times))
+		all, wait = append(all, b), max(wait, b.waitFor(need))
+	}
+	var fewest Rate
+	for i, b := range all {
+		if wait == 0 {
+			b.used += float64(take)
+		}
+		if r := b.rate(); i == 0 || r.Remaining < fewest.Remaining {
+			fewest = r
+		}
+	}
+	if wait == 0 {
+		return fewest, nil
+	}
+	return fewest, &storage.Error{
+		Op: "node.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Details: map[string]any{"limit": fewest.Limit, "scope": scope}, RetryAfter: wait,
+	}
+}
+
+// drain refills the bucket for the time that has passed. If the allowance has changed, it resets the bucket to full.
+func (b *bucket) drain(now time.Time, a allowance) {
+	b.used = max(0, b.used-a.perSecond*now.Sub(b.at).Seconds())
+	if b.a != a {
+		b.a, b.used = a, 0
+	}
+	b.at = now
+}
+
+// waitFor returns how long a customer has to wait until the bucket has n tokens, or is full.
+func (b *bucket) waitFor(n int64) time.Duration {
+	over := min(b.used, b.used+float64(n-b.a.burst))
+	return max(0, time.Duration(math.Ceil(over/b.a.perSecond*float64(time.Second))))
+}
+
+func (b *bucket) rate() Rate {
+	return Rate{
+		Limit: b.a.burst, Remaining: max(0, int64(float64(b.a.burst)-b.used)),
+		Reset: time.Duration(b.used / b.a.perSecond * float64(time.Second)),
+	}
+}

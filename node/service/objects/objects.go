@@ -1,0 +1,488 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"io"
+
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+func objectOf(b meta.Bucket, o meta.Object) Object {
+	return Object{
+		Version: b.VersionID(o), Traits: o.Traits,
+		Bucket: b.Name, Key: o.Key, Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: int(o.Parts), Header: o.Header, Checksum: o.Checksum,
+	}
+}
+
+// foundObject returns an object with its expiry.
+func foundObject(s meta.ObjectState) Object {
+	o := objectOf(s.Bucket, s.Object)
+	o.Expires, o.Rule = s.Bucket.Expiry(o.Key, o.Modified)
+	o.Public = s.Bucket.IsPublic(s.Object)
+	return o
+}
+
+// writtenObject returns the object that a command has written.
+func writtenObject(bucket, key string, h Header, w meta.ObjectWritten) Object {
+	return Object{
+		Bucket: bucket, Key: key, Size: w.Size, ETag: w.ETag, Modified: w.Modified, Parts: int(w.Parts), Header: h, Checksum: w.Checksum, Version: w.Version,
+	}
+}
+
+// List returns a page of the names in a bucket.
+func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
+	const op = "node.Objects"
+	if err := s.visitor(ctx, op, c, meta.ActList, l.Bucket, l.Prefix); err != nil {
+		return Listing{}, err
+	}
+	page, err := s.state.Applied.Objects(meta.ObjectList{
+		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
+	})
+	if err == nil {
+		err = permitted(op, c, page.Bucket, meta.ActList, l.Prefix)
+	}
+	if err != nil {
+		return Listing{}, err
+	}
+	listing := Listing{
+		Objects: make([]Object, len(page.Objects)), Prefixes: page.Prefixes, More: page.More, Last: page.Last, Owner: page.Bucket.Account,
+	}
+	for i, o := range page.Objects {
+		listing.Objects[i] = objectOf(page.Bucket, o)
+	}
+	return listing, nil
+}
+
+// listMax is how many names and common prefixes a page of a list has at most.
+const listMax = 1000
+
+// find looks up an object and its parts in up-to-date metadata, and checks that the caller may read it. It returns
+// access_denied if the operator has taken down any of its content.
+func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
+	if err := s.visitor(ctx, op, c, meta.ActGet, n.Bucket, n.Key); err != nil {
+		return meta.ObjectState{}, err
+	}
+	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
+	wanted := found.Object
+	wanted.Key = n.Key // also if the object does not exist
+	switch {
+	case err != nil:
+	case found.Bucket.Name == "" && c.Account != "":
+		err = missing(op, "no_such_bucket")
+	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActList, n.Key): // a list shows that too
+		err = notFound(op, n, found)
+	case !found.Bucket.Shows(c.Account, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
+		err = denied(op)
+	case !found.Found:
+		err = notFound(op, n, found)
+	case found.Blocked:
+		err = denied(op)
+	}
+	return found, err
+}
+
+// Keys in the Details of an error about a delete marker, the version that records an object's deletion.
+const (
+	DetailMarker   = "marker"   // id of the marker's version
+	DetailModified = "modified" // when the object was deleted, in Unix milliseconds
+)
+
+// notFound returns the error for an object or version that is not there.
+func notFound(op string, n Name, s meta.ObjectState) error {
+	e := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "no_such_key"}
+	switch marker := s.Object.Marker; {
+	case marker && n.Version != "":
+		e.Kind, e.Code = storage.KindConflict, "is_marker"
+	case n.Version != "":
+		e.Code = "no_such_version"
+	}
+	if s.Object.Marker {
+		e.Details = map[string]any{DetailMarker: s.Bucket.VersionID(s.Object), DetailModified: s.Object.Modified}
+	}
+	return e
+}
+
+// Object returns an object without its bytes.
+func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object, error) {
+	found, err := s.find(ctx, "node.Object", c, n)
+	if err != nil {
+		return Object{}, err
+	}
+	return foundObject(found), nil
+}
+
+// Open returns an object and a reader of its bytes, which the caller must close. The reader
+// keeps working if the object is replaced or deleted afterwards.
+func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, Content, error) {
+	found, err := s.find(ctx, "node.OpenObject", c, n)
+	if err != nil {
+		return Object{}, nil, err
+	}
+	return foundObject(found), s.open(ctx, found), nil
+}
+
+func (s *Service) open(ctx context.Context, o meta.ObjectState) Content {
+	if o.Object.Upload == "" {
+		return s.content.Open(ctx, o.Object.CID, o.Object.Header.ContentType)
+	}
+	return s.content.OpenParts(ctx, o.Parts, "")
+}
+
+// call returns the id under which the result of a conditional write is stored, so that a retry gets the same result.
+func (c Condition) call(of ...string) meta.Call {
+	if c.Invocation == "" || !c.Absent && c.ETag == "" {
+		return meta.Call{}
+	}
+	h := sha256.New()
+	for _, text := range append(of, c.ETag, c.Invocation) {
+		_ = binary.Write(h, binary.BigEndian, uint64(len(text))) // a hash never fails
+		_, _ = io.WriteString(h, text)
+	}
+	return meta.Call(h.Sum(nil))
+}
+
+func (c Condition) match() meta.ObjectMatch { return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag} }
+
+// call returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
+func (w Write) call() meta.Call { return w.Condition.call("write", w.Bucket, w.Key) }
+
+// checkWrite makes the checks of a write that need no metadata.
+func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
+	if err := s.may(op, c, meta.ActAdd, w.Bucket, w.Key); err != nil {
+		return err
+	}
+	if err := checkKey(op, w.Key); err != nil {
+		return err
+	}
+	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
+		return err
+	}
+	return checkHeader(op, w.Header)
+}
+
+// Check makes all checks of a write that need no body. size is the announced size of the
+// body in bytes, or negative. The write itself checks everything again, so Check only
+// saves the transfer of bodies that would be refused.
+func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size int64) error {
+	const op = "node.CheckObject"
+	if err := s.checkWrite(op, c, w); err != nil {
+		return err
+	}
+	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, size); err != nil {
+		return err
+	}
+	// Asking the leader costs more than sending a small body in vain. But a refusal must not rest on outdated metadata.
+	if size >= 0 && size <= localCheckMax && s.state.Applied.Level() >= meta.LevelDates && s.checkLocally(ctx, c, w, size) == nil {
+		return s.content.CheckLeader()
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	return s.checkLocally(ctx, c, w, size)
+}
+
+// localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
+// only from LevelDates on: below it, [Service.traits] needs the bucket's current settings.
+const localCheckMax = 1 << 20
+
+// checkLocally checks a write against this node's metadata, which may be outdated.
+func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, size int64) error {
+	const op = "node.CheckObject"
+	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
+	if err == nil {
+		err = permitted(op, c, found.Bucket, meta.ActAdd, w.Key)
+	}
+	if err == nil {
+		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
+	}
+	if err != nil {
+		return err
+	}
+	known, err := s.state.Applied.AnsweredCall(w.call())
+	if err == nil && !known {
+		err = w.Condition.match().Check(found)
+	}
+	if err != nil {
+		return err
+	}
+	return s.content.CheckRoom(ctx, claimOf(c, found), size)
+}
+
+// claimOf describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
+// charged, and is credited with any space that the old object frees.
+func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
+	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account)}
+	switch {
+	case !old.Found || old.Object.Taken || old.Bucket.Versioning == meta.VersionsEnabled:
+	case old.Object.Upload != "":
+		claim.Freed = old.Object.Size
+	default:
+		claim.Replaces = &old.Object.CID
+	}
+	return claim
+}
+
+// Put reads a body to its end and stores it as an object. After reading it calls finish, which
+// returns the body's ETag and checksum. If finish returns an error, nothing is stored. size is
+// the announced size of the body in bytes, or negative.
+func (s *Service) Put(
+	ctx context.Context, c accounts.Caller, w Write, size int64, body io.Reader, finish func() (etag string, sum Checksum, err error),
+) (Object, error) {
+	const op = "node.PutObject"
+	if err := s.checkWrite(op, c, w); err != nil {
+		return Object{}, err
+	}
+	in, err := s.receive(ctx, size, body, finish)
+	if err != nil {
+		return Object{}, err
+	}
+	defer in.Close()
+	old, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()) // may be outdated: Apply checks everything again
+	if err != nil {
+		return Object{}, err
+	}
+	o, err := s.replace(ctx, c, w, old, in)
+	if storage.KindOf(err) == storage.KindFull {
+		// This node may have learned only now of an object that the write replaces, which frees quota.
+		if now, readErr := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()); readErr == nil && now.Object.ETag != old.Object.ETag {
+			o, err = s.replace(ctx, c, w, now, in)
+		}
+	}
+	return o, takenDown(op, err)
+}
+
+// replace stores a received body as an object, in place of the object `old` if there is one.
+func (s *Service) replace(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
+	written, err := commit(ctx, s, c, claimOf(c, old), in, func(r []storage.Receipt) meta.Command {
+		return meta.PutObject{
+			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
+			Match: w.Condition.match(), Call: w.call(), Receipts: r, Traits: s.traits(w, old.Bucket),
+		}
+	})
+	if err != nil {
+		return Object{}, err
+	}
+	o := writtenObject(w.Bucket, w.Key, w.Header, written)
+	if b, found, err := s.state.Applied.Bucket(w.Bucket); err == nil && found { // read again: `old` may lack the newest rules
+		o.Expires, o.Rule = b.Expiry(o.Key, o.Modified)
+	}
+	return o, nil
+}
+
+// incoming is a body in this node's spool.
+type incoming struct {
+	*content.Received
+
+	etag string
+	sum  Checksum
+}
+
+// receive reads a body into this node's spool.
+func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finish func() (string, Checksum, error)) (incoming, error) {
+	received, err := s.content.Receive(ctx, body, s.state.Settings().MaxUploadBytes, size, 0)
+	if err != nil {
+		return incoming{}, err
+	}
+	in := incoming{Received: received}
+	if size >= 0 && received.CID.Size() != size {
+		err = &storage.Error{Op: "node.receive", Kind: storage.KindInvalid, Code: "incomplete_body"}
+	} else {
+		in.etag, in.sum, err = finish()
+	}
+	if err != nil {
+		received.Close()
+		return incoming{}, err
+	}
+	return in, nil
+}
+
+// commit sends a received body to the nodes that store it, and then proposes the Raft command that `with` builds.
+func commit(
+	ctx context.Context, s *Service, c accounts.Caller, claim content.Claim, in incoming, with func([]storage.Receipt) meta.Command,
+) (meta.ObjectWritten, error) {
+	release, err := s.content.AcquireUpload(ctx)
+	if err != nil {
+		return meta.ObjectWritten{}, err
+	}
+	defer release()
+	stored, err := s.content.Store(ctx, claim, in.Received)
+	if err != nil {
+		return meta.ObjectWritten{}, err
+	}
+	written, _, err := content.CommitStored[meta.ObjectWritten](ctx, s.content, c, stored, nil, with)
+	return written, err
+}
+
+// copyTries is how often a copy is tried while its source is being replaced.
+const copyTries = 5
+
+// Copy makes a new object that shares the source's content, so no bytes are copied. The new object gets the source's
+// HTTP headers unless replaceHeader is set. A multipart object can't be copied to a bucket of another account; Copy
+// then returns the error code other_owner.
+func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
+	const op = "node.CopyObject"
+	if err := s.checkWrite(op, c, to); err != nil {
+		return Object{}, err
+	}
+	if from.Bucket == to.Bucket && from.Key == to.Key && from.Version == "" && !replaceHeader && !to.Renew {
+		return Object{}, storage.Invalid(op, "copy_onto_itself", "source", "another object, or new headers")
+	}
+	for try := 1; ; try++ {
+		found, err := s.find(ctx, op, c, from.Name)
+		source := found.Object
+		if err == nil {
+			err = from.check(op, source)
+		}
+		if err != nil {
+			return Object{}, err
+		}
+		b, _, err := s.state.Applied.Bucket(to.Bucket)
+		if err != nil {
+			return Object{}, err
+		}
+		cmd := meta.CopyObject{
+			FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified,
+			Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Traits: s.traits(to, b),
+			FromVersion: s.versionIn(found.Bucket, from.Version),
+		}
+		if to.KeepTags {
+			cmd.Traits.Tags = source.Traits.Tags
+		}
+		if cmd.Checksum, err = s.copiedChecksum(ctx, found, to.Sums.Algorithm); err != nil {
+			return Object{}, err
+		}
+		header := source.Header
+		if replaceHeader {
+			header, cmd.Header = to.Header, &to.Header
+		}
+		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
+		if err == nil {
+			return writtenObject(to.Bucket, to.Key, header, written), nil
+		}
+		if storage.CodeOf(err) != "source_changed" || try == copyTries {
+			return Object{}, takenDown(op, content.ExplainQuota(err))
+		}
+	}
+}
+
+// check returns precondition_failed unless the source object o meets the conditions of the
+// copy. It compares times in whole seconds, since clients see no finer ones.
+func (s Source) check(op string, o meta.Object) error {
+	modified := state.Second(o.Modified)
+	if s.Match != "" && s.Match != o.ETag || s.Match == "" && s.Unmodified != 0 && modified > s.Unmodified ||
+		s.NoneMatch != "" && s.NoneMatch == o.ETag || s.NoneMatch == "" && s.ModifiedSince != 0 && modified <= s.ModifiedSince {
+		return &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: "precondition_failed"}
+	}
+	return nil
+}
+
+// versionIn returns the version id to put into a Raft command. In a bucket that never had versioning, S3 clients
+// call an object's only version "null". versionIn replaces that id with "", because nodes that run an older
+// release accept no version ids.
+func (s *Service) versionIn(b meta.Bucket, id string) string {
+	if b.Versioning == meta.VersionsNever && id == meta.VersionNull {
+		return ""
+	}
+	return id
+}
+
+// Delete deletes an object, or hides it behind a delete marker if its bucket keeps versions. If n.Version
+// is set, it deletes that version permanently. A missing object is no error unless cond has a condition.
+func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
+	const op = "node.DeleteObject"
+	if err := s.may(op, c, meta.ActDelete|meta.ActLocks, n.Bucket, n.Key); err != nil {
+		return Deleted{}, err
+	}
+	if err := checkKey(op, n.Key); err != nil {
+		return Deleted{}, err
+	}
+	b, _, err := s.state.Applied.Bucket(n.Bucket)
+	if err != nil {
+		return Deleted{}, err
+	}
+	res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
+		Bucket: n.Bucket, Objects: []meta.ObjectDeletion{{Key: n.Key, ETag: cond.ETag, Version: s.versionIn(b, n.Version)}},
+		Call: cond.call("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
+	})
+	if err != nil {
+		return Deleted{}, err
+	}
+	done := res.Versions[0]
+	return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, notDeleted(op, res.Refused[0])
+}
+
+// notDeleted converts the code with which a deletion was refused into an error. It returns nil for "".
+func notDeleted(op, code string) error {
+	kind := storage.KindForbidden
+	switch code {
+	case "":
+		return nil
+	case "no_such_key":
+		kind = storage.KindNotFound
+	case "precondition_failed":
+		kind = storage.KindPrecondition
+	case "insufficient_storage":
+		return &storage.Error{Op: op, Kind: storage.KindFull, Code: code, Details: map[string]any{"reason": "quota"}}
+	}
+	return &storage.Error{Op: op, Kind: kind, Code: code}
+}
+
+// deletionBytes limits the bytes of object names and ETags in one delete command. It leaves
+// room for many names, and keeps the command below [meta.CommandMax].
+const deletionBytes = 48 << 10
+
+// deletionsMax is how many objects one command deletes. Other commands wait while a node applies it,
+// so a request for a thousand objects is split into several commands.
+const deletionsMax = 100
+
+// DeleteMany deletes objects. It returns one result for each, in their order.
+func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []Deletion, bypass bool) ([]Deleted, error) {
+	const op = "node.DeleteObjects"
+	if err := s.able(op, c, meta.ActDelete|meta.ActLocks); err != nil {
+		return nil, err
+	}
+	results := make([]Deleted, len(all))
+	b, _, err := s.state.Applied.Bucket(bucket)
+	if err != nil {
+		return nil, err
+	}
+	cmd, size := meta.DeleteObjects{Bucket: bucket, Bypass: bypass}, 0
+	var at []int // for each object in cmd, its index in `all`
+	submit := func() error {
+		if len(at) == 0 {
+			return nil
+		}
+		res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, cmd)
+		for i, n := range at {
+			done := res.Versions[int64(i)]
+			results[n].Err, results[n].Version, results[n].Marker = notDeleted(op, res.Refused[int64(i)]), done.ID, done.Marker
+		}
+		cmd.Objects, at, size = nil, nil, 0
+		return err
+	}
+	for i, d := range all {
+		results[i].Key = d.Key
+		d.Version = s.versionIn(b, d.Version)
+		if r := c.Objects(); !r.Reach(bucket, d.Key) {
+			results[i].Err = limited(op, r)
+			continue
+		}
+		if results[i].Err = checkKey(op, d.Key); results[i].Err != nil {
+			continue
+		}
+		if size+len(d.Key)+len(d.ETag) > deletionBytes || len(at) == deletionsMax {
+			if err := submit(); err != nil {
+				return nil, err
+			}
+		}
+		cmd.Objects, at, size = append(cmd.Objects, d), append(at, i), size+len(d.Key)+len(d.ETag)
+	}
+	return results, submit()
+}

@@ -1,0 +1,299 @@
+// Package objects keeps named objects in buckets, for the S3 API. The bytes of an
+// object are content like any other, and its name refers to them. Large objects are
+// uploaded in parts.
+//
+// ETags are without quotes. Times are in Unix milliseconds. Errors are [storage.Error]
+// with these codes:
+//
+//   - KindNotFound: no_such_bucket, no_such_key, no_such_upload
+//   - KindConflict: bucket_exists (another account has it), bucket_owned (the caller has
+//     it), bucket_not_empty
+//   - KindForbidden: access_denied (a missing right, or content that was taken down),
+//     append_only, public_blocked, too_many_uploads
+//   - KindInvalid: invalid_bucket_name, invalid_key, key_too_long, metadata_too_large,
+//     too_many_buckets, invalid_grants, upload_days, invalid_part, invalid_part_order, part_too_small, copy_onto_itself,
+//     other_owner, bad_digest, checksum_missing, invalid_tag
+//   - KindPrecondition: precondition_failed
+//   - KindRange: invalid_range (of a copied part)
+//   - KindTooLarge: payload_too_large
+//   - KindFull: insufficient_storage
+//
+// and those of package content.
+package objects
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Service keeps buckets and objects. Its methods check that the caller's account owns
+// the bucket or has a right in it, and that the caller's key allows the call. Rules for CORS are
+// public, so their methods take no caller.
+type Service struct {
+	state    *state.State
+	accounts *accounts.Service
+	content  *content.Service
+
+	copies *fairshare.Pool // slots that limit how many parts are read for copying at once
+
+	partBytesMin int64 // of all parts of an upload but the last; only tests change it
+}
+
+// New returns a Service.
+func New(st *state.State, a *accounts.Service, c *content.Service) *Service {
+	return &Service{state: st, accounts: a, content: c, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: partBytesMin}
+}
+
+// metaMax limits the total size of the names and values in Header.Meta, in bytes.
+const metaMax = 2 << 10
+
+// checkBucketName returns KindInvalid (invalid_bucket_name) unless a bucket can have the
+// name.
+func checkBucketName(op, name string) error {
+	if !meta.IsBucketName(name) {
+		return storage.Invalid(op, "invalid_bucket_name", "bucket",
+			"3 to 63 of a-z, 0-9, dots and hyphens; a letter or digit at both ends; no two dots in a row; no IP address")
+	}
+	return nil
+}
+
+// checkKey returns KindInvalid (invalid_key, key_too_long) unless an object can have the
+// name.
+func checkKey(op, key string) error {
+	switch {
+	case len(key) > meta.ObjectKeyMax:
+		return storage.Invalid(op, "key_too_long", "key", "at most 1024 bytes")
+	case key == "" || !utf8.ValidString(key) || strings.Contains(key, "\x00"):
+		return storage.Invalid(op, "invalid_key", "key", "UTF-8 without NUL")
+	}
+	return nil
+}
+
+// checkHeader returns KindInvalid (metadata_too_large) if the header has too many bytes.
+func checkHeader(op string, h Header) error {
+	size := 0
+	for name, value := range h.Meta {
+		size += len(name) + len(value)
+	}
+	if size > metaMax || h.Bytes() > meta.ObjectHeaderMax {
+		return storage.Invalid(op, "metadata_too_large", "header", "at most 2048 bytes in x-amz-meta- headers, and 8192 in all that are stored")
+	}
+	return nil
+}
+
+// denied is the error for a caller who must not see or change something.
+func denied(op string) error {
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+}
+
+func missing(op, code string) error {
+	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
+}
+
+// takenDown replaces the error for blocked content by access_denied.
+func takenDown(op string, err error) error {
+	if storage.CodeOf(err) == "content_blocked" {
+		return denied(op)
+	}
+	return err
+}
+
+// limited returns access_denied with a message that lists the buckets and prefixes to which the key is restricted.
+func limited(op string, r meta.ObjectRights) error {
+	return &storage.Error{
+		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
+		Text: "This key is only for " + strings.Join(r.Buckets, ", ") + ". A list needs a prefix within these places",
+	}
+}
+
+// able checks that the caller's key allows at least one of the actions in `acts`, regardless of the
+// bucket. If not, it returns the error code access_denied or append_only.
+func (s *Service) able(op string, c accounts.Caller, acts meta.ObjectActs) error {
+	r := c.Objects()
+	switch {
+	case r.Allow(acts):
+		s.accounts.CountUse(c)
+		return nil
+	case r.Acts == 0:
+		return denied(op)
+	case r.Allow(meta.ActLocks):
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
+	}
+	return &storage.Error{
+		Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the scope for that: " + strings.Join(meta.ScopesFor(acts), " or "),
+	}
+}
+
+// may checks that the caller's key allows at least one of the actions in `acts`, on all object
+// names in the bucket that begin with prefix. If not, it returns the error code access_denied or
+// append_only. An empty prefix stands for the whole bucket and its settings.
+func (s *Service) may(op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
+	if err := s.able(op, c, acts); err != nil {
+		return err
+	}
+	if r := c.Objects(); !r.Reach(bucket, prefix) {
+		return limited(op, r)
+	}
+	return nil
+}
+
+// mayEnter checks that the caller's key allows at least one of the actions in `acts`, on at least
+// some object names in the bucket. If not, it returns the error code access_denied or append_only.
+func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, bucket string) error {
+	if err := s.able(op, c, acts); err != nil {
+		return err
+	}
+	if r := c.Objects(); !r.Enter(bucket) {
+		return limited(op, r)
+	}
+	return nil
+}
+
+// reader prepares a read. It checks that the caller's key allows one of `acts` on the bucket and prefix.
+// It then waits until this node has applied everything committed before the call (invariant I4).
+func (s *Service) reader(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
+	if err := s.may(op, c, acts, bucket, prefix); err != nil {
+		return err
+	}
+	return s.state.CatchUp(ctx)
+}
+
+// owned returns the error for a bucket that does not exist, or that another account owns.
+func owned(op string, c accounts.Caller, b meta.Bucket) error {
+	switch {
+	case b.Name == "":
+		return missing(op, "no_such_bucket")
+	case b.Account != c.Account:
+		return denied(op)
+	}
+	return nil
+}
+
+// Buckets returns the buckets of the caller's account in which the caller's key has access to
+// at least some names. There are at most 1000, sorted by name.
+func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]Bucket, error) {
+	if err := s.able("node.Buckets", c, meta.ActList); err != nil {
+		return nil, err
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	all, err := s.state.Applied.Buckets(c.Account)
+	return slices.DeleteFunc(all, func(b Bucket) bool { return !c.Objects().Enter(b.Name) }), err
+}
+
+// HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
+func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
+	_, err := s.shared(ctx, "node.HasBucket", c, meta.ActGet|meta.ActList, name)
+	return err
+}
+
+// Bucket returns a bucket of the caller's account with its settings.
+func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (Bucket, error) {
+	const op = "node.Bucket"
+	if err := s.reader(ctx, op, c, meta.ActGet|meta.ActList, name, ""); err != nil {
+		return Bucket{}, err
+	}
+	b, _, err := s.state.Applied.Bucket(name)
+	if err == nil {
+		err = owned(op, c, b)
+	}
+	if err != nil {
+		return Bucket{}, err
+	}
+	return b, nil
+}
+
+// NewBucket describes a bucket for CreateBucket.
+type NewBucket struct {
+	Name   string
+	Public bool   // everybody can read its objects
+	Lock   bool   // it keeps versions, which clients can lock
+	Tags   []byte // the bucket's tags as a document (see TextTags), or nil
+}
+
+// CreateBucket makes a bucket for the caller's account.
+func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (Bucket, error) {
+	const op = "node.CreateBucket"
+	if err := s.mayEnter(op, c, meta.ActAdd, b.Name); err != nil {
+		return Bucket{}, err
+	}
+	if b.Public || b.Lock || b.Tags != nil {
+		if err := s.may(op, c, meta.ActManage, b.Name, ""); err != nil {
+			return Bucket{}, err
+		}
+	}
+	if err := checkBucketName(op, b.Name); err != nil {
+		return Bucket{}, err
+	}
+	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, Lock: b.Lock, Tags: b.Tags})
+}
+
+// DeleteBucket removes a bucket without objects. Its unfinished uploads end with it.
+func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
+	const op = "node.DeleteBucket"
+	if err := s.may(op, c, meta.ActManage, name, ""); err != nil {
+		return err
+	}
+	return s.state.RunFor(ctx, c, meta.DeleteBucket{Name: name})
+}
+
+// SetPublic lets everybody read the objects of a bucket, or only its owner.
+func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
+	if err := s.may("node.SetPublic", c, meta.ActManage, bucket, ""); err != nil {
+		return err
+	}
+	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public})
+}
+
+// SetRules replaces the rules by which objects of a bucket expire. They hold for existing
+// objects, too. It returns KindInvalid (upload_days) for a rule that keeps unfinished
+// uploads for longer than the cluster does.
+func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []Rule) error {
+	const op = "node.SetRules"
+	if err := s.may(op, c, meta.ActManage, bucket, ""); err != nil {
+		return err
+	}
+	days := s.state.Settings().UploadDays()
+	for _, r := range rules {
+		if r.UploadDays > days {
+			return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, because no unfinished upload is kept for longer", days))
+		}
+	}
+	rules = append([]Rule{}, rules...) // not nil, which would leave the bucket's rules unchanged
+	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
+}
+
+// BucketAt reports whether host is the S3 API's domain or a subdomain of it. For a subdomain
+// it also returns the bucket name in it. host may have a port. domain is in lower case, or ""
+// if none is configured.
+func BucketAt(host, domain string) (bucket string, at bool) {
+	if domain == "" {
+		return "", false
+	}
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if host == domain {
+		return "", true
+	}
+	if bucket, at = strings.CutSuffix(host, "."+domain); !at {
+		return "", false
+	}
+	return bucket, true
+}
+
+// IndexName is the name of the object that is served when an anonymous client requests a folder.
+const IndexName = "index.html"

@@ -1,0 +1,51 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
+)
+
+// Kinds of configurations that a bucket keeps as text.
+const (
+	TextCORS   = meta.TextCORS
+	TextTags   = meta.TextTags
+	TextPolicy = meta.TextPolicy // only SetPolicy writes it
+)
+
+// Text returns one of a bucket's configuration documents, such as its CORS rules. It returns nil if the
+// bucket has no document of this kind.
+func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error) {
+	b, err := s.Bucket(ctx, c, bucket)
+	if err != nil {
+		return nil, err
+	}
+	return s.state.Applied.BucketText(b, kind)
+}
+
+// SetText replaces one of a bucket's configuration documents, such as its CORS rules. An empty text removes it.
+func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error {
+	if err := s.may("node.SetBucketText", c, meta.ActManage, bucket, ""); err != nil {
+		return err
+	}
+	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
+}
+
+// CORS returns a bucket's CORS configuration, or nil. It needs no authentication, because the rules
+// are public: browsers apply them.
+func (s *Service) CORS(bucket string) ([]byte, error) {
+	b, found, err := s.state.Applied.Bucket(bucket)
+	if err != nil || !found {
+		return nil, err
+	}
+	return s.state.Applied.BucketText(b, TextCORS)
+}
+
+// LatestCORS is like CORS, but first waits until this node has applied all writes committed before the call.
+func (s *Service) LatestCORS(ctx context.Context, bucket string) ([]byte, error) {
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return s.CORS(bucket)
+}

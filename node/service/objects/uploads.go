@@ -1,0 +1,492 @@
+package objects
+
+import (
+	"context"
+	"crypto/md5" //nolint:gosec // ETags of S3 are MD5 sums, which clients compare with their files
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	gohash "hash"
+	"io"
+	"slices"
+	"time"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Limits of multipart uploads.
+const (
+	partBytesMin    = 5 << 20 // of all parts but the last
+	uploadIDSymbols = 24
+	completeTries   = 5 // attempts to complete an upload while other requests change its parts
+)
+
+// Limits on how many parts a node reads for copying at the same time.
+const (
+	copiesMax  = 32
+	copiesEach = 4           // of one account
+	copiesWait = time.Minute // longest wait for a slot; SDKs wait as long for a response
+)
+
+// Begin starts a multipart upload. It ignores w.Condition: pass the condition to [Service.Complete]
+// instead.
+func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (Upload, error) {
+	if err := s.checkWrite("node.BeginUpload", c, w); err != nil {
+		return Upload{}, err
+	}
+	b, _, err := s.state.Applied.Bucket(w.Bucket)
+	if err != nil {
+		return Upload{}, err
+	}
+	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.traits(w, b)}
+	if s.state.Applied.Level() >= meta.LevelDates {
+		cmd.Sums = w.Sums
+	}
+	u, err := state.Submit[meta.Upload](ctx, s.state, c, cmd)
+	return u, content.ExplainQuota(err)
+}
+
+// checkUpload returns no_such_upload if u is not an upload to this bucket and key. It returns the
+// same error if the caller's account is allowed none of the actions in `acts` on the upload.
+func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
+	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
+		return missing(op, "no_such_upload")
+	}
+	if u.Upload.Account == c.Account {
+		return nil
+	}
+	b, _, err := s.state.Applied.Bucket(bucket)
+	if err == nil && !b.AllowsUpload(c.Actor(), acts, u.Upload) {
+		err = missing(op, "no_such_upload")
+	}
+	return err
+}
+
+// checkUnfinished is like checkUpload, and also returns no_such_upload if the upload is
+// complete.
+func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
+	if u.Upload.Ends == 0 {
+		return missing(op, "no_such_upload")
+	}
+	return s.checkUpload(op, c, u, bucket, key, acts)
+}
+
+// checkChange is like checkUnfinished, and also returns append_only if the caller's key is
+// append-only and did not begin the upload.
+func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
+	err := s.checkUnfinished(op, c, u, bucket, key, acts)
+	if err == nil && !c.Objects().Allow(meta.ActReplace) && !u.Upload.OpenTo(c.Key) {
+		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
+	}
+	return err
+}
+
+// checkPart validates a new part of a multipart upload before its body is read. It returns the quota to charge, and the
+// kind of checksum that the upload uses. size is the announced size of the part in bytes, or negative if unknown.
+//
+//nolint:revive // the arguments name one part; a struct of them would have no other use
+func (s *Service) checkPart(
+	ctx context.Context, op string, c accounts.Caller, bucket, key, upload string, number int, size int64,
+) (content.Claim, Sums, error) {
+	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+		return content.Claim{}, Sums{}, err
+	}
+	if number < 1 || number > meta.PartsMax {
+		return content.Claim{}, Sums{}, storage.Invalid(op, "invalid_parameter", "partNumber", "1 to 10000")
+	}
+	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
+		u, err := s.state.Applied.Upload(upload, int64(number)-1, 1)
+		return u, u.Found, err
+	})
+	if err == nil {
+		err = s.checkChange(op, c, u, bucket, key, meta.ActAdd)
+	}
+	if err != nil {
+		return content.Claim{}, Sums{}, err
+	}
+	claim := content.Claim{Account: u.Upload.Account}
+	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].Taken {
+		claim.Replaces = &u.Parts[0].CID
+	}
+	return claim, u.Upload.Sums, s.content.CheckRoom(ctx, claim, size)
+}
+
+func writtenPart(number int, w meta.ObjectWritten) Part {
+	return Part{Number: number, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: w.Checksum}
+}
+
+// PutPart reads a part of an upload to its end and stores it in place of an earlier part with
+// that number. The arguments size, body and finish work as in [Service.Put].
+//
+//nolint:revive // the arguments name one part and its body; a struct of them would have no other use
+func (s *Service) PutPart(
+	ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish func() (string, Checksum, error),
+) (Part, error) {
+	const op = "node.PutPart"
+	claim, _, err := s.checkPart(ctx, op, c, bucket, key, upload, number, size)
+	if err != nil {
+		return Part{}, err
+	}
+	in, err := s.receive(ctx, size, body, finish)
+	if err != nil {
+		return Part{}, err
+	}
+	defer in.Close()
+	written, err := commit(ctx, s, c, claim, in, func(r []storage.Receipt) meta.Command {
+		return meta.PutPart{Upload: upload, Number: int64(number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r}
+	})
+	if err != nil {
+		return Part{}, takenDown(op, err)
+	}
+	return writtenPart(number, written), nil
+}
+
+// CopyPart copies a byte range of an object into a part of a multipart upload. It returns KindRange (invalid_range) if
+// the range exceeds the object. If the range is exactly one stored blob, CopyPart usually reuses that blob without
+// reading it. It transfers bytes only if the nodes that should store them lack them.
+//
+//nolint:revive // the arguments are those of one request; a struct of them would have no other use
+func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
+	const op = "node.CopyPart"
+	found, err := s.find(ctx, op, c, from.Name)
+	source := found.Object
+	if err == nil {
+		err = from.check(op, source)
+	}
+	if err != nil {
+		return Part{}, err
+	}
+	length := from.Length
+	if length == 0 {
+		length = source.Size - from.Offset
+	}
+	if from.Offset < 0 || length < 0 || from.Offset > source.Size-length {
+		return Part{}, &storage.Error{Op: op, Kind: storage.KindRange, Code: "invalid_range", Details: map[string]any{"size_bytes": source.Size}}
+	}
+	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, length); err != nil {
+		return Part{}, err
+	}
+	claim, sums, err := s.checkPart(ctx, op, c, bucket, key, upload, number, length)
+	if err != nil {
+		return Part{}, err
+	}
+	open := func(ctx context.Context) (io.ReadCloser, error) { return s.openRange(ctx, found, from.Offset, length) }
+	known, err := s.wholeContent(found, from.Offset, length)
+	if known.sum.Algorithm != sums.Algorithm {
+		known.sum = Checksum{}
+	}
+	// Read the bytes if their ETag is unknown, or if the client wants a whole-object checksum and this part's checksum
+	// is unknown. A composite checksum (one made of the parts' checksums) is not worth a read. Without a read,
+	// the part has no checksum, and neither has the object.
+	if err == nil && (known.etag == "" || sums.Whole && known.sum.Value == "") {
+		known, err = s.sum(ctx, length, sums.Algorithm, open)
+	}
+	if err != nil {
+		return Part{}, err
+	}
+	done, err := s.content.AcquireUpload(ctx)
+	if err != nil {
+		return Part{}, err
+	}
+	defer done()
+	stored, release, err := s.content.StoreKnown(ctx, claim, known.cid, open)
+	if err != nil {
+		return Part{}, err
+	}
+	defer release()
+	written, _, err := content.CommitStored[meta.ObjectWritten](ctx, s.content, c, stored, nil, func(r []storage.Receipt) meta.Command {
+		return meta.PutPart{Upload: upload, Number: int64(number), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
+	})
+	if err != nil {
+		return Part{}, takenDown(op, err)
+	}
+	return writtenPart(number, written), nil
+}
+
+// summed is the CID, ETag and checksum of some content. etag is empty if they are not known.
+type summed struct {
+	cid  storage.CID
+	etag string
+	sum  Checksum
+}
+
+// wholeContent returns the CID, ETag and checksum of a byte range that is exactly one stored
+// blob: the whole object or one part. Otherwise it returns the zero value.
+func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed, error) {
+	if o.Object.Upload == "" {
+		if length == o.Object.Size {
+			return summed{o.Object.CID, o.Object.ETag, o.Object.Checksum}, nil
+		}
+		return summed{}, nil
+	}
+	end := int64(0)
+	at := slices.IndexFunc(o.Parts, func(part storage.CID) bool {
+		end += part.Size()
+		return end >= offset+length
+	})
+	if at < 0 || end != offset+length || o.Parts[at].Size() != length {
+		return summed{}, nil
+	}
+	// Fetch the part's record, assuming that the part numbers have no gaps. With gaps this may fetch another part,
+	// which nearly always has a different CID. In that case return the zero value, so that the caller reads the bytes.
+	u, err := s.state.Applied.Upload(o.Object.Upload, int64(at), 1)
+	if err != nil || len(u.Parts) == 0 || u.Parts[0].CID != o.Parts[at] {
+		return summed{}, err
+	}
+	return summed{u.Parts[0].CID, u.Parts[0].ETag, u.Parts[0].Checksum}, nil
+}
+
+// openRange returns a reader for a byte range of an object.
+func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, length int64) (io.ReadCloser, error) {
+	bytes := s.open(ctx, o)
+	if _, err := bytes.Seek(offset, io.SeekStart); err != nil {
+		return nil, errors.Join(err, bytes.Close())
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.LimitReader(bytes, length), bytes}, nil
+}
+
+// sum reads length bytes and computes their CID and ETag, plus their checksum if algorithm is set. It limits each
+// account to a few concurrent calls, because one small copy request can make the nodes read 5 GiB.
+func (s *Service) sum(
+	ctx context.Context, length int64, algorithm string, open func(context.Context) (io.ReadCloser, error),
+) (known summed, err error) {
+	release, err := s.copies.Take(ctx, "node.CopyPart", 1, copiesWait)
+	if err != nil {
+		return summed{}, err
+	}
+	defer release()
+	body, err := open(ctx)
+	if err != nil {
+		return summed{}, err
+	}
+	hash, sum := storage.NewHasher(), md5.New() //nolint:gosec // see the import
+	all := []io.Writer{hash, sum}
+	var chosen gohash.Hash
+	if create := Hashes[algorithm]; create != nil {
+		chosen = create()
+		all = append(all, chosen)
+	}
+	n, err := io.Copy(io.MultiWriter(all...), body)
+	if err == nil && n != length {
+		err = storage.E("node.CopyPart", storage.KindInternal, io.ErrUnexpectedEOF)
+	}
+	if err = errors.Join(err, body.Close()); err != nil {
+		return summed{}, err
+	}
+	known.etag = hex.EncodeToString(sum.Sum(nil))
+	if chosen != nil {
+		known.sum = Checksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(chosen.Sum(nil))}
+	}
+	known.cid, err = hash.CID()
+	return known, err
+}
+
+// Parts returns up to limit parts of an unfinished upload with numbers above `after`. The
+// result `more` reports whether further parts follow.
+//
+//nolint:revive // the arguments are those of one request; a struct of them would have no other use
+func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u Upload, parts []Part, more bool, err error) {
+	const op = "node.Parts"
+	if err := s.reader(ctx, op, c, meta.ActList, bucket, key); err != nil {
+		return Upload{}, nil, false, err
+	}
+	found, err := s.state.Applied.Upload(upload, int64(after), min(limit, listMax))
+	if err == nil {
+		err = s.checkUnfinished(op, c, found, bucket, key, meta.ActListParts)
+	}
+	if err != nil {
+		return Upload{}, nil, false, err
+	}
+	return found.Upload, partsOf(found.Parts), found.More, nil
+}
+
+// Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix, sorted
+// by key and id. The page begins after all uploads to the object key afterKey. If afterID is set,
+// it begins after the upload with that key and id instead.
+//
+//nolint:revive // the arguments are those of one request; a struct of them would have no other use
+func (s *Service) Uploads(
+	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
+) ([]Upload, bool, error) {
+	const op = "node.Uploads"
+	if err := s.reader(ctx, op, c, meta.ActList, bucket, prefix); err != nil {
+		return nil, false, err
+	}
+	b, uploads, more, err := s.state.Applied.Uploads(meta.UploadList{
+		Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: min(limit, listMax),
+	})
+	if err == nil {
+		err = permitted(op, c, b, meta.ActListUploads, prefix)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	return uploads, more, nil
+}
+
+// Complete joins the listed parts of a multipart upload into an object, in the given order. On success it deletes the
+// parts that are not listed. A repeated call returns the same result as the first, as long as the object exists.
+//
+//nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
+func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
+	const op = "node.CompleteUpload"
+	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+		return Object{}, err
+	}
+	for try := 1; ; try++ {
+		if err := s.state.CatchUp(ctx); err != nil {
+			return Object{}, err
+		}
+		u, err := s.state.Applied.Upload(upload, 0, meta.PartsMax)
+		if err == nil {
+			err = s.checkUpload(op, c, u, bucket, key, meta.ActAdd)
+		}
+		if err != nil {
+			return Object{}, err
+		}
+		etag, err := etagOf(op, parts)
+		if err != nil {
+			return Object{}, err
+		}
+		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.match()}
+		if u.Upload.Ends != 0 { // it is not complete yet
+			if err := s.prepare(ctx, c, u, parts, cond, &cmd); err != nil {
+				return Object{}, err
+			}
+		}
+		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
+		if err == nil {
+			return writtenObject(bucket, key, u.Upload.Header, written), nil
+		}
+		if storage.CodeOf(err) != "upload_changed" || try == completeTries {
+			return Object{}, err
+		}
+	}
+}
+
+// prepare compares the client's list of parts with the parts that the upload has. It also checks
+// the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
+// parts to drop.
+func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
+	const op = "node.CompleteUpload"
+	kept, unnamed, err := comparedParts(op, s.partBytesMin, parts, u.Parts)
+	if err != nil {
+		return err
+	}
+	size := int64(0)
+	for _, p := range kept {
+		size += p.Size
+	}
+	if cond.Size != nil && *cond.Size != size {
+		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "size_mismatch", Details: map[string]any{"size_bytes": size}}
+	}
+	cmd.Size = size
+	if cmd.Checksum, err = JoinedChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
+		return err
+	}
+	if s.state.Applied.Level() >= meta.LevelDates {
+		cmd.Drop = unnamed
+		return nil
+	}
+	// Nodes of older releases can't drop unlisted parts in the command that completes the upload, so drop them first.
+	// Before that, check the write's precondition: if it fails, the upload must keep all its parts.
+	old, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
+	if err == nil {
+		err = cmd.Match.Check(old)
+	}
+	if err != nil {
+		return err
+	}
+	for numbers := range slices.Chunk(unnamed, meta.DropPartsMax) {
+		if err := s.state.RunFor(ctx, c, meta.DropParts{Upload: u.Upload.ID, Numbers: numbers}); err != nil {
+			return err
+		}
+		cmd.Revision++
+	}
+	return nil
+}
+
+// etagOf returns the ETag of a multipart object: the MD5 of its parts' MD5 sums, a hyphen, and the
+// number of parts. It returns invalid_part_order unless the numbers of the parts rise.
+func etagOf(op string, parts []Part) (string, error) {
+	if len(parts) == 0 || len(parts) > meta.PartsMax {
+		return "", storage.Invalid(op, "invalid_part", "parts", "1 to 10000 parts")
+	}
+	sum := md5.New() //nolint:gosec // see the import
+	for i, p := range parts {
+		if i > 0 && p.Number <= parts[i-1].Number {
+			return "", storage.Invalid(op, "invalid_part_order", "parts", "rising numbers")
+		}
+		b, err := hex.DecodeString(p.ETag)
+		if err != nil || len(b) != md5.Size {
+			return "", invalidPart(op, p.Number)
+		}
+		_, _ = sum.Write(b) // a hash never fails
+	}
+	return fmt.Sprintf("%x-%d", sum.Sum(nil), len(parts)), nil
+}
+
+func invalidPart(op string, number int) error {
+	return &storage.Error{
+		Op: op, Kind: storage.KindInvalid, Code: "invalid_part", Field: "parts", Details: map[string]any{"part": int64(number)},
+		Text: fmt.Sprintf("The upload has no part %d with this ETag: send the part again", number),
+	}
+}
+
+// comparedParts checks the client's list of parts (`named`) against the parts that were uploaded (`has`). Each
+// listed part except the last must have at least `least` bytes. It returns the listed parts, and the numbers of the
+// uploaded parts that are not listed.
+func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
+	for _, p := range partsOf(has) {
+		if len(named) == 0 || named[0].Number > p.Number {
+			unnamed = append(unnamed, int64(p.Number))
+			continue
+		}
+		if named[0].Number < p.Number || named[0].ETag != p.ETag || !agree(named[0].Checksum, p.Checksum) {
+			return nil, nil, invalidPart(op, named[0].Number)
+		}
+		if named = named[1:]; len(named) > 0 && p.Size < least {
+			return nil, nil, &storage.Error{
+				Op: op, Kind: storage.KindInvalid, Code: "part_too_small", Field: "parts", Details: map[string]any{"part": int64(p.Number), "size_bytes": p.Size},
+				Text: fmt.Sprintf("Part %d is below 5 MiB, which only the last part may be", p.Number),
+			}
+		}
+		kept = append(kept, p)
+	}
+	if len(named) > 0 {
+		return nil, nil, invalidPart(op, named[0].Number)
+	}
+	return kept, unnamed, nil
+}
+
+// agree reports whether two checksums are equal, or can't be compared because their algorithms
+// differ.
+func agree(a, b Checksum) bool { return a.Algorithm != b.Algorithm || a.Value == b.Value }
+
+// Abort ends an unfinished upload without making an object.
+func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error {
+	const op = "node.AbortUpload"
+	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+		return err
+	}
+	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
+		u, err := s.state.Applied.Upload(upload, 0, 0)
+		return u, u.Found, err
+	})
+	if err == nil {
+		err = s.checkChange(op, c, u, bucket, key, meta.ActAbort)
+	}
+	if err != nil {
+		return err
+	}
+	return s.state.RunFor(ctx, c, meta.AbortUpload{Upload: upload})
+}

@@ -1,0 +1,136 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage/meta"
+)
+
+type (
+	// Versioning says whether a bucket keeps old versions.
+	Versioning = meta.Versioning
+	// LockMode is the mode of an S3 object lock (governance or compliance). It decides who may shorten the lock.
+	LockMode = meta.LockMode
+)
+
+// Values of Versioning and LockMode, and related constants. Package meta describes them.
+const (
+	VersionsNever     = meta.VersionsNever
+	VersionsEnabled   = meta.VersionsEnabled
+	VersionsSuspended = meta.VersionsSuspended
+	VersionNull       = meta.VersionNull
+	LockNone          = meta.LockNone
+	LockGovernance    = meta.LockGovernance
+	LockCompliance    = meta.LockCompliance
+	OldKeptMax        = meta.OldKeptMax
+)
+
+// IsVersionID reports whether a text can be the id of a version.
+func IsVersionID(id string) bool { return meta.IsVersionID(id) }
+
+// VersionList selects a page of the versions in a bucket.
+type VersionList struct {
+	Bucket, Prefix string
+	Delimiter      string // as in [List]
+	AfterKey       string // begin after all versions of this name, or after AfterVersion if that is set
+	AfterVersion   string
+	Limit          int // versions and common prefixes together, at most 1000
+}
+
+// VersionListing is one page of object versions, sorted by object name and then from newest to oldest.
+type VersionListing struct {
+	Versions []Version
+	Prefixes []string
+	More     bool
+	LastKey  string // AfterKey of the next page
+	Last     string // AfterVersion of the next page
+	Owner    string // account that owns the bucket
+}
+
+// Version is a version of an object in a list.
+type Version struct {
+	Object
+
+	Latest bool // it is the newest one
+	Marker bool // it is a delete marker
+}
+
+// Versions returns a page of the versions in a bucket.
+func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
+	const op = "node.ObjectVersions"
+	if err := s.reader(ctx, op, c, meta.ActList, l.Bucket, l.Prefix); err != nil {
+		return VersionListing{}, err
+	}
+	page, err := s.state.Applied.ObjectVersions(meta.VersionList{
+		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, AfterKey: l.AfterKey, AfterVersion: l.AfterVersion,
+		Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
+	})
+	if err == nil {
+		err = permitted(op, c, page.Bucket, meta.ActListVersions, l.Prefix)
+	}
+	if err != nil {
+		return VersionListing{}, err
+	}
+	listing := VersionListing{
+		Versions: make([]Version, len(page.Versions)), Prefixes: page.Prefixes, More: page.More, LastKey: page.LastKey, Last: page.Last,
+		Owner: page.Bucket.Account,
+	}
+	for i, v := range page.Versions {
+		listing.Versions[i] = Version{Object: objectOf(page.Bucket, v.Object), Latest: v.Latest, Marker: v.Marker}
+		listing.Versions[i].Version = v.ID
+	}
+	return listing, nil
+}
+
+// SetVersioning enables or suspends versioning for a bucket. While it is suspended, existing
+// versions stay and new writes replace each other. SetVersioning returns KindConflict
+// (bucket_state) on an attempt to suspend it in a bucket with object lock.
+func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error {
+	to := meta.VersionsSuspended
+	if enabled {
+		to = meta.VersionsEnabled
+	}
+	return s.update(ctx, "node.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
+}
+
+// SetLock enables object lock for a bucket, and sets the default lock for new versions. It
+// returns KindConflict (bucket_state) unless the bucket keeps versions.
+func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l BucketLock) error {
+	l.On = true
+	return s.update(ctx, "node.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
+}
+
+func (s *Service) update(ctx context.Context, op string, c accounts.Caller, cmd meta.UpdateBucket) error {
+	if err := s.may(op, c, meta.ActManage, cmd.Name, ""); err != nil {
+		return err
+	}
+	return s.state.RunFor(ctx, c, cmd)
+}
+
+// Change is a change of a version's lock, tags or ACL. Fields that are nil stay unchanged.
+type Change struct {
+	Retention *Lock // its mode and date
+	Hold      *bool
+	Tags      *[]meta.Tag
+	Access    *meta.ObjectAccess
+	Bypass    bool // allow shortening a lock in governance mode
+}
+
+// Update changes the lock, tags or ACL of an object version, and returns the version's id.
+func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
+	if err := s.may("node.UpdateObject", c, meta.ActReplace|meta.ActLocks, n.Bucket, n.Key); err != nil {
+		return "", err
+	}
+	if change.Tags != nil {
+		if err := CheckTags("node.UpdateObject", *change.Tags, ObjectTagsMax); err != nil {
+			return "", err
+		}
+	}
+	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, meta.UpdateObject{
+		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
+		Access: change.Access, Bypass: change.Bypass,
+	})
+	return written.Version, err
+}

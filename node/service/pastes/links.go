@@ -1,0 +1,198 @@
+package pastes
+
+import (
+	"context"
+	"crypto/sha256"
+	"strings"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/lists"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// linkIDSymbols is the length of a short link's id in characters, unless its owner chose it.
+const linkIDSymbols = 6
+
+// Length limits of an "ending", which is a custom id that the owner chose for a short link.
+const (
+	endingMin = 3
+	endingMax = 64
+)
+
+// IsEnding reports whether id is valid as the custom id of a short link, the last part of the link's URL.
+func IsEnding(id string) bool {
+	return len(id) >= endingMin && len(id) <= endingMax && ids.IsAlphanumeric(strings.NewReplacer("-", "", "_", "").Replace(id))
+}
+
+// NewLink describes a short link to be made.
+type NewLink struct {
+	Target, Title string
+	Ending        string // the id that the owner chose; "": a random id
+	Expiry        Expiry
+	Reserved      func(id string) bool // reports ids that must not be used; may be nil
+}
+
+// CreateLink makes a short link for the caller's account and returns it with its delete key, which
+// can't be shown again. It returns KindUnauthenticated (auth_missing) if the caller has no account.
+// It returns KindInvalid if the expiry is not valid (expiry_invalid) or not in the future
+// (expiry_not_future). A custom id (l.Ending) goes to the first caller who asks for it. Later
+// callers get KindConflict (ending_taken), even after the link is gone.
+func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) (meta.Link, string, error) {
+	const op = "node.CreateLink"
+	if err := accounts.RequireAccount(op, c); err != nil {
+		return meta.Link{}, "", err
+	}
+	if err := accounts.Require(op, c, accounts.Change); err != nil {
+		return meta.Link{}, "", err
+	}
+	now := state.Second(s.state.Now())
+	expires, err := linkEnd(l.Expiry, now)
+	if err != nil {
+		return meta.Link{}, "", err
+	}
+	deleteKey := ids.Random(deleteKeySymbols)
+	create := func(id string) (meta.Link, error) {
+		made, err := state.Submit[meta.Link](ctx, s.state, c, meta.CreateLink{
+			ID: id, Account: c.Account, Target: l.Target, Title: l.Title, Created: now, Expires: expires,
+			DeleteKey: sha256.Sum256([]byte(deleteKey)), Chosen: l.Ending != "",
+		})
+		return made, content.ExplainQuota(err)
+	}
+	var made meta.Link
+	if l.Ending == "" {
+		made, err = ids.Draw(op, linkIDSymbols, l.Reserved, create)
+	} else {
+		made, err = chosen(op, l, create)
+	}
+	if err != nil {
+		return meta.Link{}, "", err
+	}
+	s.counts.LinksMade.Add(1)
+	return made, deleteKey, nil
+}
+
+// chosen creates a link under the custom id in l.Ending.
+func chosen(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
+	if !IsEnding(l.Ending) {
+		return made, &storage.Error{
+			Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: "ending",
+			Text: "An ending has 3 to 64 letters, digits, hyphens and underscores",
+		}
+	}
+	taken := &storage.Error{Op: op, Kind: storage.KindConflict, Code: "ending_taken", Text: "This ending is taken, or was: choose another one"}
+	if l.Reserved != nil && l.Reserved(l.Ending) {
+		return made, taken
+	}
+	if made, err = create(l.Ending); storage.CodeOf(err) == "id_taken" {
+		return made, taken
+	}
+	return made, err
+}
+
+// Link returns a short link so that a visitor can follow it. It returns KindNotFound
+// (not_found) if there is no such link, or if the link is hidden because it was
+// reported.
+func (s *Service) Link(ctx context.Context, id string) (meta.Link, error) {
+	const op = "node.Link"
+	return s.findLink(ctx, op, id, func(owned) error { return s.checkShown(op, meta.ItemLink, id) })
+}
+
+func (s *Service) findLink(ctx context.Context, op, id string, allowed func(owned) error) (meta.Link, error) {
+	if !IsEnding(id) {
+		return meta.Link{}, state.NotFound(op)
+	}
+	return find(ctx, s, op, id, s.state.Applied.Link, func(l meta.Link) error { return allowed(ofLink(l)) })
+}
+
+func ofLink(l meta.Link) owned { return owned{account: l.Account, deleteKey: l.DeleteKey} }
+
+// OwnLink returns a short link if the caller owns it, and an error otherwise.
+func (s *Service) OwnLink(ctx context.Context, c accounts.Caller, id string) (meta.Link, error) {
+	return s.managedLink(ctx, "node.OwnLink", c, id, "", accounts.See)
+}
+
+// managedLink finds a short link that the caller may change, as its owner or with
+// its delete key.
+func (s *Service) managedLink(ctx context.Context, op string, c accounts.Caller, id, deleteKey string, act accounts.Act) (meta.Link, error) {
+	return s.findLink(ctx, op, id, func(l owned) error { return l.manage(op, c, deleteKey, act) })
+}
+
+// CheckLinkKey returns a short link if the delete key is right. It changes nothing.
+// CheckLinkKey returns KindNotFound (not_found) if there is no such link, and
+// KindUnauthenticated (delete_key_invalid) if the delete key is wrong.
+func (s *Service) CheckLinkKey(ctx context.Context, id, deleteKey string) (meta.Link, error) {
+	return s.managedLink(ctx, "node.CheckLinkKey", accounts.Caller{}, id, deleteKey, accounts.Change)
+}
+
+// SetLinkExpiry changes when a short link expires. A link may also never expire.
+func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, deleteKey string, e Expiry) (meta.Link, error) {
+	const op = "node.SetLinkExpiry"
+	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
+		return meta.Link{}, err
+	}
+	if !e.given() {
+		return meta.Link{}, expiryInvalid(op)
+	}
+	expires, err := linkEnd(e, state.Second(s.state.Now()))
+	if err != nil {
+		return meta.Link{}, err
+	}
+	return state.Submit[meta.Link](ctx, s.state, c, meta.SetLinkExpiry{ID: id, Expires: expires})
+}
+
+// UpdateLink changes a short link's target and title; a nil argument leaves its field unchanged. It returns
+// KindConflict (link_reported) while an abuse report about the link awaits the operator's decision.
+func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteKey string, target, title *string) (meta.Link, error) {
+	const op = "node.UpdateLink"
+	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
+		return meta.Link{}, err
+	}
+	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: target, Title: title})
+	if storage.CodeOf(err) == "link_reported" {
+		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: "link_reported", Text: "This link was reported: it can change once the operator has decided"}
+	}
+	return l, content.ExplainQuota(err)
+}
+
+// DeleteLink deletes a short link. The caller must own it or have its delete key.
+func (s *Service) DeleteLink(ctx context.Context, c accounts.Caller, id, deleteKey string) error {
+	if _, err := s.managedLink(ctx, "node.DeleteLink", c, id, deleteKey, accounts.Change); err != nil {
+		return err
+	}
+	return s.state.RunFor(ctx, c, meta.DeleteLink{ID: id})
+}
+
+// Links returns a page of the caller's short links, and the number of links on all
+// pages.
+func (s *Service) Links(ctx context.Context, c accounts.Caller, o ListOrder) (page []meta.Link, total int, err error) {
+	if err := accounts.RequireSee("node.Links", c); err != nil {
+		return nil, 0, err
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, 0, err
+	}
+	now := s.state.Now()
+	return lists.Page(o, lists.Links, func(each func(meta.Listed)) error { return s.state.Applied.ListLinks(c.Account, now, each) },
+		func(id string) (meta.Link, bool, error) { return s.state.Applied.Link(id, now) })
+}
+
+// LinkStats is a short link with the numbers of its clicks.
+type LinkStats struct {
+	Link meta.Link
+	Days []meta.LinkDay // in the order of time; days without clicks are left out
+}
+
+// LinkStats returns a short link's clicks per day, for the days in the interval [from, to]. The caller must own the
+// link. Days are counted from 1970-01-01 in UTC.
+func (s *Service) LinkStats(ctx context.Context, c accounts.Caller, id string, from, to int32) (LinkStats, error) {
+	l, err := s.OwnLink(ctx, c, id)
+	if err != nil {
+		return LinkStats{}, err
+	}
+	days, err := s.state.Applied.LinkDays(id, from, to)
+	return LinkStats{Link: l, Days: days}, err
+}

@@ -1,0 +1,133 @@
+// Package pastes manages the pastes and short links of Paste69. It decides who may
+// make, read, change and delete them, and how long they are kept.
+package pastes
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"io"
+
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/counters"
+	"ringbin/node/service/lists"
+	"ringbin/node/service/spool"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Service manages pastes and short links.
+type Service struct {
+	state    *state.State
+	accounts *accounts.Service
+	content  *content.Service
+	counts   *counters.Counts
+	store    *storage.Store
+}
+
+// New returns a Service. It uses store, this node's blob store, only for statistics.
+func New(st *state.State, a *accounts.Service, c *content.Service, n *counters.Counts, store *storage.Store) *Service {
+	return &Service{state: st, accounts: a, content: c, counts: n, store: store}
+}
+
+// Keep wraps a body in a reader that keeps the bytes in this node's spool, so that they can be read
+// twice. The caller closes the reader.
+func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
+	return s.content.Keep(ctx, body)
+}
+
+//revive:disable:exported the aliased types are documented in package meta
+
+// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
+// in Unix milliseconds.
+type (
+	Paste   = meta.Paste
+	Link    = meta.Link
+	LinkDay = meta.LinkDay
+)
+
+//revive:enable:exported
+
+// ListOrder selects a page of a list and its order.
+type ListOrder = lists.Order
+
+// deleteKeySymbols is the length of a delete key in characters. That gives 190 random bits.
+const deleteKeySymbols = 32
+
+// owned has the fields of a paste or short link that decide who may change it.
+type owned struct {
+	account   string // empty: it has no owner
+	deleteKey [32]byte
+	private   bool
+}
+
+// ownedBy reports whether the caller's account is the owner, and the caller's key or login may see
+// the account's data.
+func (p owned) ownedBy(c accounts.Caller) bool {
+	return p.account != "" && p.account == c.Account && c.May(accounts.See)
+}
+
+func (p owned) matches(deleteKey string) bool {
+	hash := sha256.Sum256([]byte(deleteKey))
+	return subtle.ConstantTimeCompare(hash[:], p.deleteKey[:]) == 1
+}
+
+// manage returns nil if the caller may manage a paste or short link. The caller needs the right delete key,
+// or must be the owner with credentials that allow the action. Other callers get an error, which is
+// not_found if the paste is private.
+func (p owned) manage(op string, c accounts.Caller, deleteKey string, act accounts.Act) error {
+	switch {
+	case deleteKey != "" && p.matches(deleteKey):
+		return nil
+	case p.account != "" && p.account == c.Account:
+		return accounts.Require(op, c, act)
+	case p.private:
+		return state.NotFound(op)
+	case deleteKey != "":
+		return accounts.Unauthenticated(op, "delete_key_invalid")
+	case c.Account != "":
+		return accounts.NotAuthorized(op)
+	}
+	return accounts.Unauthenticated(op, "auth_missing")
+}
+
+// KeyInfo describes a key to its owner.
+type KeyInfo struct {
+	Name, Email      string
+	EmailVerified    bool
+	Created          int64 // Unix milliseconds
+	MaxUpload        int64 // bytes
+	MinDays, MaxDays int64 // retention of the largest and of the smallest pastes
+}
+
+// KeyInfo returns a description of the caller's key and of the limits that apply to it.
+// It returns KindUnauthenticated (auth_missing) if the caller has no account, and
+// KindNotFound (not_found) if the account or the key does not exist.
+func (s *Service) KeyInfo(_ context.Context, c accounts.Caller) (KeyInfo, error) {
+	const op = "node.KeyInfo"
+	if err := accounts.RequireAccount(op, c); err != nil {
+		return KeyInfo{}, err
+	}
+	a, err := s.accounts.ByID(c.Account)
+	if err != nil {
+		return KeyInfo{}, err
+	}
+	keys, err := s.state.Applied.Keys(c.Account, accounts.APIPaste69)
+	if err != nil {
+		return KeyInfo{}, err
+	}
+	for _, k := range keys {
+		if k.ID != c.Key {
+			continue
+		}
+		info := KeyInfo{Name: k.Name, Email: a.Email, EmailVerified: a.Email != "", Created: k.Created, MaxUpload: s.UploadLimit(c)}
+		if a.Email == "" {
+			info.Email = a.UnverifiedEmail
+		}
+		info.MinDays, info.MaxDays = retentionDays(s.state.Settings().Paste69, true)
+		return info, nil
+	}
+	return KeyInfo{}, state.NotFound(op)
+}
