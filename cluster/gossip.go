@@ -16,7 +16,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/memberlist"
 
-	"ringbin/cluster/admission"
+	"ringbin/cluster/internal/admission"
 	"ringbin/storage"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"ringbin/cluster/admission"
+	"ringbin/cluster/internal/admission"
 	"ringbin/storage"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"ringbin/cluster/admission"
+	"ringbin/cluster/internal/admission"
 )
 
 // The protocols that share the RPC port. ALPN selects one.

@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ringbin/cluster/admission"
+	"ringbin/cluster/internal/admission"
 )
 
 // pipeListener is a net.Listener in memory.

@@ -21,7 +21,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/cluster/admission"
+	"ringbin/cluster/internal/admission"
 	"ringbin/storage"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 
-	"ringbin/storage/directfile"
+	"ringbin/storage/internal/directfile"
 )
 
 // blobTable writes the table file of one large blob, in a format that Pebble reads. Pebble's own

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/storage/directfile"
+	"ringbin/storage/internal/directfile"
 )
 
 // writeBlobTable writes a table with the given values. Their keys are their

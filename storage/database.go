@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
-	_ "ringbin/storage/largepages" // for the memtables
+	_ "ringbin/storage/internal/largepages" // for the memtables
 	"ringbin/storage/manifest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"hash/crc32"
 	iofs "io/fs"
 
-	"ringbin/storage/rowfilter"
+	"ringbin/storage/internal/rowfilter"
 )
 
 // Keys of a blob in the database:

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"ringbin/storage/directfile"
+	"ringbin/storage/internal/directfile"
 )
 
 // Put reads body to its end, verifies it against cid and stores it. It returns after the fsync. If

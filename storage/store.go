@@ -14,7 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/storage/rowfilter"
+	"ringbin/storage/internal/rowfilter"
 )
 
 // storeFormat is the Pebble format of new stores. Older stores are upgraded to it. An upgrade can't be

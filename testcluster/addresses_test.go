@@ -7,7 +7,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster"
-	"ringbin/testcluster/simnet"
+	"ringbin/testcluster/internal/simnet"
 )
 
 // TestSimAllAddressesChange restarts all nodes of a cluster at new addresses. The

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ringbin/storage"
-	"ringbin/testcluster/replay"
+	"ringbin/testcluster/internal/replay"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )

@@ -22,7 +22,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/leaks"
+	"ringbin/testcluster/internal/leaks"
 	"ringbin/testcluster/links"
 	"ringbin/testcluster/simdisk"
 	"ringbin/testcluster/wait"

@@ -7,9 +7,9 @@ import (
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/history"
+	"ringbin/testcluster/internal/replay"
 	"ringbin/testcluster/links"
 	"ringbin/testcluster/processes"
-	"ringbin/testcluster/replay"
 	"ringbin/testcluster/simdisk"
 	"ringbin/testcluster/workload"
 )

@@ -26,8 +26,8 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/datadir"
+	"ringbin/testcluster/internal/simnet"
 	"ringbin/testcluster/links"
-	"ringbin/testcluster/simnet"
 )
 
 // Simulate runs a test in virtual time. Clusters that the test starts consist of

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster/simnet"
+	"ringbin/testcluster/internal/simnet"
 )
 
 // historyMax is the most events that a history keeps. When it is full, the older

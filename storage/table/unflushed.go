@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"ringbin/storage/rowfilter"
+	"ringbin/storage/internal/rowfilter"
 )
 
 // Most keys that a batch looks up are new. The bloom filters of sstables show cheaply

@@ -26,7 +26,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/leaks"
+	"ringbin/testcluster/internal/leaks"
 	"ringbin/testcluster/links"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"

@@ -11,7 +11,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/replay"
+	"ringbin/testcluster/internal/replay"
 	"ringbin/testcluster/workload"
 )
 
