@@ -16,7 +16,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"ringbin/api/paste69/encrypted"
+	"ringbin/api/web/encrypted"
 )
 
 // The script of the pages decrypts the test vectors of package encrypted.

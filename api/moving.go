@@ -1,10 +1,10 @@
 package api
 
 import (
-	"ringbin/api/dashboard"
-	"ringbin/api/operator"
 	"ringbin/api/paste69"
 	"ringbin/api/site"
+	"ringbin/api/site/dashboard"
+	"ringbin/api/site/operator"
 )
 
 // ownPaths returns a function that reports whether a paste id is reserved, because the path /<id>

@@ -14,10 +14,10 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/jsonbin/schema"
-	"ringbin/api/paste69/naming"
-	"ringbin/api/paste69/weburl"
 	"ringbin/api/web"
+	"ringbin/api/web/naming"
 	"ringbin/api/web/rawjson"
+	"ringbin/api/web/weburl"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/transfer"

@@ -5,11 +5,11 @@ import (
 	"net/url"
 	"strings"
 
-	"ringbin/api/highlight"
-	"ringbin/api/paste69/encrypted"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
+	"ringbin/api/site/highlight"
 	"ringbin/api/web"
+	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/pastes"

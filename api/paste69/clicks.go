@@ -8,7 +8,7 @@ import (
 
 	"github.com/mileusna/useragent"
 
-	"ringbin/api/paste69/naming"
+	"ringbin/api/web/naming"
 )
 
 // Limits on the request headers that are read to count a click on a short link.

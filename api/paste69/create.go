@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/paste69/expiry"
-	"ringbin/api/paste69/naming"
 	"ringbin/api/web"
+	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
+	"ringbin/api/web/naming"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"

@@ -3,10 +3,10 @@ package paste69
 import (
 	"net/http"
 
-	"ringbin/api/paste69/expiry"
-	"ringbin/api/paste69/naming"
-	"ringbin/api/paste69/weburl"
 	"ringbin/api/web"
+	"ringbin/api/web/expiry"
+	"ringbin/api/web/naming"
+	"ringbin/api/web/weburl"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/counters"
 	"ringbin/node/service/limits"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/paste69/expiry"
 	"ringbin/api/web"
+	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/pastes"
 )

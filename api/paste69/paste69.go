@@ -9,10 +9,10 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"ringbin/api/highlight"
 	"ringbin/api/paste69/fetch"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
+	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/paste69/naming"
 	"ringbin/api/web"
+	"ringbin/api/web/naming"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"

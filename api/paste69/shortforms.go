@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/paste69/naming"
-	"ringbin/api/paste69/weburl"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
+	"ringbin/api/web/naming"
+	"ringbin/api/web/weburl"
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"ringbin/api/paste69/weburl"
+	"ringbin/api/web/weburl"
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )

@@ -4,7 +4,7 @@ import (
 	"path"
 	"strings"
 
-	"ringbin/api/highlight"
+	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 )
 

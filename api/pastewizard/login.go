@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/api/dashboard"
 	"ringbin/api/site"
+	"ringbin/api/site/dashboard"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"

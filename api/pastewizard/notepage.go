@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/api/highlight"
-	"ringbin/api/paste69/encrypted"
 	"ringbin/api/site"
+	"ringbin/api/site/highlight"
+	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"

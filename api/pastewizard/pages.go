@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/highlight"
-	"ringbin/api/paste69/encrypted"
-	"ringbin/api/paste69/markdown"
 	"ringbin/api/site"
+	"ringbin/api/site/highlight"
+	"ringbin/api/site/markdown"
+	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/requestlog"
 )

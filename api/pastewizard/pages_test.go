@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/net/html"
 
-	"ringbin/api/highlight"
 	"ringbin/api/site"
+	"ringbin/api/site/highlight"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/requestlog"
 	"ringbin/storage/meta"

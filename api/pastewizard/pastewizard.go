@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/api/highlight"
+	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"

@@ -3,7 +3,7 @@ package site
 import (
 	"strings"
 
-	"ringbin/api/highlight"
+	"ringbin/api/site/highlight"
 )
 
 // Preview is the summary that chat apps show for a link to a page. A page has one only if anybody with the link

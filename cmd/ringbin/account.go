@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/quantity"
 	"ringbin/node"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 )
 
 // TestTellWaiting checks the line that a command prints while it goes on trying.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"

@@ -23,7 +23,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node"

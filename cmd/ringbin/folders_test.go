@@ -18,7 +18,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"ringbin/api/paste69/encrypted"
+	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node"
 	"ringbin/storage"

@@ -18,8 +18,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
-	"ringbin/api/paste69/encrypted"
+	"ringbin/api/client"
+	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/storage"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/storage"
 )

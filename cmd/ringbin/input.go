@@ -12,7 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"ringbin/api/paste69/encrypted"
+	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/storage"
 )

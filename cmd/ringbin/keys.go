@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 )
 
 // credential is a key, token or login as the API returns it.

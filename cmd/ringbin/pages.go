@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 )
 
 // pages fetches all pages of a list. member is the JSON member of

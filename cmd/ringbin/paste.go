@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
-	"ringbin/api/paste69/encrypted"
+	"ringbin/api/client"
+	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/exitcode"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
 	"ringbin/storage/meta"

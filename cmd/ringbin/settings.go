@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/cmd/ringbin/quantity"
 )

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/api/hashbin/client"
-	"ringbin/api/paste69/encrypted"
+	"ringbin/api/client"
+	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/api/s3"
 )
 

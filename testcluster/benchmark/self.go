@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cluster/layout"
 	"ringbin/node"

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/paste69/weburl"
+	"ringbin/api/web/weburl"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
 )

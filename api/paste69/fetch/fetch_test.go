@@ -20,7 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ringbin/api/paste69/weburl"
+	"ringbin/api/web/weburl"
 	"ringbin/storage"
 )
 

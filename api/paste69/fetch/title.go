@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/charset"
 
-	"ringbin/api/paste69/naming"
 	"ringbin/api/web"
+	"ringbin/api/web/naming"
 )
 
 // Limits of Title.

@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"strings"
 
-	"ringbin/api/highlight"
-	"ringbin/api/paste69/markdown"
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
+	"ringbin/api/site/highlight"
+	"ringbin/api/site/markdown"
 )
 
 // siteName is this site's name in the setup files for other programs, such as ShareX.

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/net/html"
 
-	"ringbin/api/highlight"
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
+	"ringbin/api/site/highlight"
 	"ringbin/testcluster/browser"
 )
 

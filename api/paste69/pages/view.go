@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/api/highlight"
-	"ringbin/api/paste69/encrypted"
 	"ringbin/api/site"
+	"ringbin/api/site/highlight"
+	"ringbin/api/web/encrypted"
 )
 
 // TextMax is how many bytes of a paste's text a page shows. The page links to the

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"ringbin/api/highlight"
+	"ringbin/api/site/highlight"
 	"ringbin/testcluster/browser"
 )
 

@@ -10,7 +10,7 @@ import (
 	"net"
 	"net/http"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/storage"
 )

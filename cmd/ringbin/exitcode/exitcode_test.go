@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/storage"
 )
 

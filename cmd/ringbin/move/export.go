@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )

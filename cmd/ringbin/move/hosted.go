@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node/service/transfer"

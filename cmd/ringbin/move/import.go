@@ -14,7 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cmd/ringbin/exitcode"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"

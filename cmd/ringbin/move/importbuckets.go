@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 )
 

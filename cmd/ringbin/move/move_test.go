@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 )
 

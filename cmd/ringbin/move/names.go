@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"ringbin/api/paste69/naming"
+	"ringbin/api/web/naming"
 )
 
 // nameMax is the maximum length of a file name in bytes. It leaves room for a suffix such as " (2)"

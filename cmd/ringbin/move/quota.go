@@ -8,7 +8,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/cmd/ringbin/exitcode"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 )
 

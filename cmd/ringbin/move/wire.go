@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/api/hashbin/client"
+	"ringbin/api/client"
 )
 
 // Limits of answers that are read into memory, in bytes.

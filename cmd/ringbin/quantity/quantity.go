@@ -12,7 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/pflag"
 
-	"ringbin/api/paste69/expiry"
+	"ringbin/api/web/expiry"
 )
 
 const day = 24 * time.Hour

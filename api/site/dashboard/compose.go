@@ -8,11 +8,11 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"ringbin/api/paste69/expiry"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
+	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"

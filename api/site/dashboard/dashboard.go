@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/highlight"
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
+	"ringbin/api/site/highlight"
 	"ringbin/api/web/fields"
 	"ringbin/node"
 	"ringbin/node/service/accounts"

@@ -3,9 +3,9 @@ package dashboard
 import (
 	"time"
 
-	"ringbin/api/paste69/expiry"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/api/web/expiry"
 	"ringbin/node/service/notes"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/state"

@@ -28,7 +28,7 @@ import (
 	mdtext "github.com/yuin/goldmark/text"
 	"github.com/yuin/goldmark/util"
 
-	"ringbin/api/highlight"
+	"ringbin/api/site/highlight"
 )
 
 // headingPrefix starts the ids of a document's headings, so that they never equal

@@ -10,10 +10,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"ringbin/api/highlight"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
