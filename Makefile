@@ -143,7 +143,7 @@ BENCH_RUNS ?= 3
 
 bench: build ## measures a cluster of its own on spare ports BENCH_RUNS times, and writes the medians into docs/performance.md
 	set -e; for run in $$(seq $(BENCH_RUNS)); do ./bin/ringbin bench --self --output json; done > bin/bench.json
-	$(GO) run ./testcluster/benchmark/figures docs/performance.md $$(git rev-parse --short HEAD) < bin/bench.json
+	$(GO) run ./cmd/ringbin/internal/bench/figures docs/performance.md $$(git rev-parse --short HEAD) < bin/bench.json
 
 fuzz: ## each fuzzer for FUZZTIME
 	@set -e; for p in $$($(GO) list ./...); do \

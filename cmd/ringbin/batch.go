@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 const (

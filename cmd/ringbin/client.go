@@ -17,8 +17,8 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/exitcode"
-	"ringbin/cmd/ringbin/quantity"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/quantity"
 	"ringbin/node/optionfile"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/bench"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/benchmark"
 )
 
 // completeWithin is the timeout for fetching names from the cluster during shell completion.
@@ -33,7 +33,7 @@ var flagValues = map[string][]string{
 	"api":        apis,
 	"scopes":     {"read", "write", "admin", "append", "get", "list", "put", "delete", "bypass"},
 	"keys":       {"uniform", "zipf"},
-	"workloads":  benchmark.Workloads(),
+	"workloads":  bench.Workloads(),
 }
 
 // Options for which the shell completes file names or directory names.

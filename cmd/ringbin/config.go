@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/api/web/fields"
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 // envPrefix begins the name of every environment variable that sets an option:

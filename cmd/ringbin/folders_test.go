@@ -19,7 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ringbin/api/web/encrypted"
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/meta"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"syscall"
 
-	"ringbin/cmd/ringbin/exitcode"
-	_ "ringbin/cmd/ringbin/mallocpolicy" // freed memtables leave the process
-	_ "ringbin/cmd/ringbin/timerslack"   // fewer wake-ups
+	"ringbin/cmd/ringbin/internal/exitcode"
+	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
+	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups
 	"ringbin/storage"
 )
 

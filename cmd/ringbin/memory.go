@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"ringbin/cmd/ringbin/exitcode"
-	"ringbin/cmd/ringbin/quantity"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/quantity"
 )
 
 // memoryOptions set the garbage collector's trade-off between memory and CPU time.

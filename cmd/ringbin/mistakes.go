@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 // synonyms maps command names that users know from other programs to the equivalent ringbin commands.

@@ -22,7 +22,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringbin/api/hashbin"
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/exitcode"
-	"ringbin/cmd/ringbin/loglines"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/loglines"
 )
 
 // streams are a command's standard input, output and error output.

@@ -13,7 +13,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web/encrypted"
-	"ringbin/cmd/ringbin/exitcode"
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )

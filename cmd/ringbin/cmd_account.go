@@ -1,0 +1,286 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/node/service/accounts"
+)
+
+func adminCommand() *cobra.Command {
+	token := tokenCommand("Print the operator's token", (*cluster.Trust).AdminToken)
+	return group("admin", "The operator's token, and what only the operator does", token, adminRemove(), adminReports())
+}
+
+// tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
+func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
+	var o clientOptions
+	cmd := &cobra.Command{
+		Use: "token", Short: short, Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.secret+o.secretFile == "" {
+				return exitcode.Usagef("cluster-secret-file: required")
+			}
+			trust, err := o.trust()
+			if err != nil {
+				return err
+			}
+			t := of(trust)
+			return show(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
+		},
+	}
+	secretVar(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	cmd.Flags().StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
+	return cmd
+}
+
+// account is an account as the API returns it.
+type account struct {
+	ID           string    `json:"id"`
+	Email        string    `json:"email"`
+	Name         string    `json:"name"`
+	BalanceCents int64     `json:"balance_cents"`
+	Disabled     bool      `json:"disabled"`
+	Role         string    `json:"role"`
+	Number       int64     `json:"number"` // the owner's number in PasteWizard; 0: none yet
+	Created      time.Time `json:"created"`
+}
+
+func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
+
+func accountCommand() *cobra.Command {
+	return group("account", "Accounts (operator), and moving them in and out", accountCreate(), accountList(), accountDeposit(), accountDisable(), accountRole(),
+		accountQuota(), accountExport(), accountFetch(), accountImport())
+}
+
+func accountCreate() *cobra.Command {
+	var in struct {
+		Email        string `json:"email"`
+		Name         string `json:"name"`
+		BalanceCents int64  `json:"balance_cents,omitempty"`
+	}
+	cmd := &cobra.Command{Use: "create", Short: "Make an account", Args: cobra.NoArgs}
+	o := bindOperator(cmd)
+	cmd.Flags().StringVar(&in.Email, "email", "", "mail address that identifies the account (required); it need not exist")
+	cmd.Flags().StringVar(&in.Name, "name", "", "name; default: the address up to its @")
+	onlyGiven(cmd.Flags(), "name")
+	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		if in.Email == "" {
+			return exitcode.Usagef("email: required. It identifies the account and need not exist, for example: --email backup@example.com")
+		}
+		if in.Name == "" {
+			in.Name, _, _ = strings.Cut(in.Email, "@")
+		}
+		return answer(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) { _, _ = fmt.Fprintln(w, a.ID) })
+	})
+	return cmd
+}
+
+func accountList() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List accounts", Args: cobra.NoArgs}
+	o := bindOperator(cmd)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := pages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
+		if err != nil {
+			return err
+		}
+		return showTable(cmd, all, "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE", func(a account) []any {
+			state := "active"
+			if a.Disabled {
+				state = "disabled"
+			}
+			return []any{a.ID, a.Email, a.Name, dollars(a.BalanceCents), a.Role, state}
+		})
+	})
+	return cmd
+}
+
+func accountDeposit() *cobra.Command {
+	var in struct {
+		AmountCents int64  `json:"amount_cents"`
+		Reference   string `json:"reference"`
+	}
+	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Credit an account, once for each reference", Args: cobra.ExactArgs(1)}
+	o := bindOperator(cmd)
+	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
+	cmd.Flags().StringVar(&in.Reference, "reference", "", "the payment's own id: used once for ever (required)")
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		type deposit struct {
+			ID           string    `json:"id"`
+			AccountID    string    `json:"account_id"`
+			AmountCents  int64     `json:"amount_cents"`
+			BalanceAfter int64     `json:"balance_after_cents"`
+			Reference    string    `json:"reference"`
+			CreatedAt    time.Time `json:"created_at"`
+		}
+		return answer(cmd, c, http.MethodPost, "/api/admin/accounts/"+url.PathEscape(args[0])+"/deposit", in, func(w io.Writer, d deposit) {
+			credited := "credited"
+			if c.Replayed() {
+				credited = "was credited before:"
+			}
+			_, _ = fmt.Fprintf(w, "%s %s %s; balance %s\n", d.ID, credited, dollars(d.AmountCents), dollars(d.BalanceAfter))
+		})
+	})
+	return cmd
+}
+
+func accountDisable() *cobra.Command {
+	var enable bool
+	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Stop an account's keys at once", Args: cobra.ExactArgs(1)}
+	o := bindOperator(cmd)
+	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	cmd.Flags().BoolVar(&enable, "undo", false, "enable it again")
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		var a account
+		in := map[string]bool{"disabled": !enable}
+		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
+			return err
+		}
+		return show(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s disabled: %t\n", a.ID, a.Disabled) })
+	})
+	return cmd
+}
+
+func accountRole() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "role ACCOUNT admin|user", Short: "Say whether an account administers PasteWizard's pages and tokens", Args: cobra.ExactArgs(2),
+	}
+	o := bindOperator(cmd)
+	ids := o.complete(o.operator, false, accountNames)
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(args) == 1 {
+			return []cobra.Completion{"admin", "user"}, cobra.ShellCompDirectiveNoFileComp
+		}
+		return ids(cmd, args, typed)
+	}
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		var a account
+		in := map[string]string{"role": args[1]}
+		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
+			return err
+		}
+		return show(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s role: %s\n", a.ID, a.Role) })
+	})
+	return cmd
+}
+
+// apiKey is a key as the API returns it. Key is set only in the response to the request
+// that creates the key.
+type apiKey struct {
+	ID       string     `json:"id"`
+	Key      string     `json:"key,omitempty"`
+	Name     string     `json:"name"`
+	Created  time.Time  `json:"created"`
+	Expires  *time.Time `json:"expires"` // nil: never
+	LastUsed *time.Time `json:"lastUsed,omitempty"`
+}
+
+func keyCommand() *cobra.Command {
+	return group("key", "API keys", keyCreate(), keyList(), keyRevoke())
+}
+
+// secretGood is the recommended minimum length of an S3 secret, in characters. keyCreate warns of shorter ones.
+const secretGood = 20
+
+// keyCreate returns the command that creates an API key. The request needs another key
+// of the same account, or the operator's token.
+func keyCreate() *cobra.Command {
+	var in struct {
+		Name   string   `json:"name"`
+		Days   *int     `json:"expiresInDays,omitempty"`
+		API    string   `json:"api,omitempty"`
+		Scopes []string `json:"scopes,omitempty"`
+		Rate   *int64   `json:"rate_limit_per_minute,omitempty"`
+
+		AccessKey string   `json:"access_key,omitempty"`
+		Secret    string   `json:"secret,omitempty"`
+		Buckets   []string `json:"buckets,omitempty"`
+	}
+	var accountID, secretFile string
+	var days int
+	var rate int64
+	cmd := &cobra.Command{Use: "create", Short: "Make a key and print it, this once; for s3 its id and the secret", Args: cobra.NoArgs}
+	o := bindEither(cmd)
+	f := cmd.Flags()
+	f.StringVar(&accountID, "account", "", "the account's id, with the operator's token")
+	f.StringVar(&in.Name, "name", "", "name (required for hashbin, paste69 and s3)")
+	onlyGiven(f, "name")
+	quantity.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
+	f.StringVar(&in.API, "api", "hashbin", "API that it is for, with the operator's token: hashbin, paste69, jsonbin, where it replaces the account's master key, pastewizard, or s3")
+	f.StringSliceVar(&in.Scopes, "scopes", nil, "what the key may do, for pastewizard: read, write, admin; for s3: read, write, or append, which adds objects but does not replace or delete any, or get, list, put, delete, bypass; when left out, read and write")
+	f.StringVar(&in.AccessKey, "access-key", "", "access key id for s3, of 3 to 128 letters, digits and ._@-; when left out, a random one")
+	f.StringVar(&secretFile, "secret-file", "", "file with the secret for s3, of 8 to 128 characters; when left out, a random one")
+	f.StringSliceVar(&in.Buckets, "bucket", nil, "place that a key for s3 is for, BUCKET or BUCKET/PREFIX, up to 20 times; when left out, all buckets of the account")
+	f.Int64Var(&rate, "rate-limit", 0, "requests a minute of a token of pastewizard; 0: any number; when left out, as the settings say")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		path := "/api/auth/apikeys"
+		c, err := o.client()
+		if err == nil {
+			in.Secret, err = secretOr("", "secret-file", secretFile)
+		}
+		switch {
+		case err != nil:
+			return err
+		case accountID != "": // --account takes precedence, even if RINGBIN_KEY is set
+			path = "/api/admin/accounts/" + url.PathEscape(accountID) + "/apikeys"
+			c, err = o.operator()
+		case c.Key == "":
+			return exitcode.Usagef("account: required with the operator's token")
+		case in.API != "hashbin" || in.Scopes != nil || cmd.Flags().Changed("rate-limit") || in.AccessKey != "" || in.Secret != "" || in.Buckets != nil:
+			return exitcode.Usagef("account: required, with the operator's token, for a key of another API, with scopes or with a limit")
+		default:
+			in.API = ""
+		}
+		if err != nil {
+			return err
+		}
+		if days != 0 {
+			in.Days = &days
+		}
+		if cmd.Flags().Changed("rate-limit") {
+			in.Rate = &rate
+		}
+		if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: the secret has %d characters. Anybody who sees one signed URL can guess a short secret offline: use %d random characters or more\n", n, secretGood)
+		}
+		var k apiKey
+		if err := c.CallOnce(cmd.Context(), http.MethodPost, path, in, &k); client.Unclear(err) {
+			return fmt.Errorf("%w. The key may have been made: see \"ringbin key list\"", err)
+		} else if err != nil {
+			return err
+		}
+		return show(cmd, k, func(w io.Writer) {
+			if in.API == accounts.APIS3 { // clients need the id as well
+				_, _ = fmt.Fprint(w, k.ID, " ")
+			}
+			_, _ = fmt.Fprintln(w, k.Key)
+		})
+	}
+	return cmd
+}
+
+func balanceCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "balance", Short: "Print the account's balance", Args: cobra.NoArgs}
+	o := bindClient(cmd)
+	o.run(o.account, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		type balance struct {
+			Cents     int64  `json:"balance_cents"`
+			Formatted string `json:"balance_formatted"`
+		}
+		return answer(cmd, c, http.MethodGet, "/api/balance", nil, func(w io.Writer, b balance) { _, _ = fmt.Fprintln(w, b.Formatted) })
+	})
+	return cmd
+}

@@ -1,0 +1,242 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/transfer"
+)
+
+// Defaults of "ringbin account fetch". They keep the load on a third-party service low.
+const (
+	fetchPerMinute = 30
+	fetchTimeout   = 10 * time.Minute
+)
+
+// leftOutShown is the maximum number of skipped items that the text form of a report lists.
+const leftOutShown = 20
+
+// bindMove adds the options that the account commands export, fetch and import share. It returns a
+// function that builds their transfer.Options, with progress going to standard error.
+func bindMove(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
+	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "the most requests in a minute, retries included; 0: any number")
+	return func(dir string, c *client.Client) transfer.Options {
+		return transfer.Options{Dir: dir, Client: c, PerMinute: int(perMinute), Progress: func(items int) {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%d items so far\n", items)
+		}}
+	}
+}
+
+// showMove prints the report of an export, fetch or import that ended with err. It also returns an
+// error if items were skipped, so that a script does not go on to delete the source.
+func showMove(cmd *cobra.Command, r transfer.Report, err error) error {
+	if err != nil && len(r.Kinds)+len(r.Remarks) == 0 {
+		return err
+	}
+	printed := show(cmd, r, func(w io.Writer) {
+		if len(r.Kinds) > 0 {
+			table(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
+		}
+		for _, l := range r.LeftOut[:min(len(r.LeftOut), leftOutShown)] {
+			_, _ = fmt.Fprintln(w, printable(fmt.Sprintf("left out: %s %s: %s", l.Kind, l.ID, l.Reason)))
+		}
+		if more := len(r.LeftOut) - leftOutShown; more > 0 {
+			_, _ = fmt.Fprintf(w, "and %d more, which --output json lists\n", more)
+		}
+		for _, remark := range r.Remarks {
+			_, _ = fmt.Fprintln(w, printable(remark))
+		}
+		if r.CostCents > 0 {
+			_, _ = fmt.Fprintln(w, "the files cost", dollars(r.CostCents))
+		}
+	})
+	switch {
+	case err != nil && len(r.Kinds) > 0:
+		return fmt.Errorf("%w. The same command goes on from here", err)
+	case err == nil && len(r.LeftOut) > 0:
+		return fmt.Errorf("items that were left out: %d. All others are copied", len(r.LeftOut))
+	}
+	return cmp.Or(err, printed)
+}
+
+func accountExport() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "export DIR", Short: "Write everything of the key's account into a directory", Args: cobra.ExactArgs(1),
+		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
+			"A second run downloads only what is new. The exit status is 1 if something was left out.",
+	}
+	o, options := bindClient(cmd), bindMove(cmd, 0)
+	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		report, err := transfer.Export(cmd.Context(), options(args[0], c))
+		return showMove(cmd, report, err)
+	})
+	return cmd
+}
+
+func accountImport() *cobra.Command {
+	var in transfer.ImportOptions
+	cmd := &cobra.Command{
+		Use: "import DIR", Short: "Write a directory of export or fetch into the key's account", Args: cobra.ExactArgs(1),
+		Long: "Add to the key's account what DIR has and the account lacks. Pastes, short links, notes and bins keep their ids, " +
+			"which takes the operator's token beside the key. Files are paid for from the account's balance. Nothing is stored " +
+			"if the quota or the balance is too small. The exit status is 1 if something was left out.",
+	}
+	o, options := bindEither(cmd), bindMove(cmd, 0)
+	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the quota and the balance, and print what the import would add and cost")
+	onlyGiven(cmd.Flags(), "dry-run")
+	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
+			return err
+		}
+		in.Options = options(args[0], c)
+		report, err := transfer.Import(cmd.Context(), in)
+		return showMove(cmd, report, err)
+	})
+	return cmd
+}
+
+func accountFetch() *cobra.Command {
+	var from, key, keyFile, idsFile string
+	cmd := &cobra.Command{
+		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Write an account on a hosted service into a directory", Args: cobra.ExactArgs(2),
+		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
+			"A run that was interrupted goes on where it was. The exit status is 1 if something was left out.",
+	}
+	// Do not call bindClient here. It would load the URLs and keys of the user's own cluster, and those
+	// keys must not be sent to a third-party service.
+	o, options, f := &clientOptions{cmd: cmd}, bindMove(cmd, fetchPerMinute), cmd.Flags()
+	f.StringVar(&from, "from", "", "URL of the service (required)")
+	secretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
+	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
+	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), or the XL bins of jsonbin")
+	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) to trust besides the system's")
+	quantity.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to go on trying one request")
+	onlyGiven(f, "from")
+	onlyGiven(f, "ids")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		base, err := sourceURL(from)
+		if err != nil {
+			return err
+		}
+		ids, err := readIDs(idsFile)
+		if err != nil {
+			return err
+		}
+		o.urls = []string{base}
+		c, err := o.client()
+		if err == nil {
+			c.Key, err = secretOr(key, "from-key-file", keyFile)
+		}
+		if err != nil {
+			return err
+		}
+		if c.Key == "" {
+			return exitcode.Usagef("from-key-file: required, or RINGBIN_FROM_KEY: the account's key at the service")
+		}
+		c.Waiting = func(last error, left time.Duration) {
+			o.once.Do(func() {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, printable(last.Error()), quantity.TimeText(left))
+			})
+		}
+		report, err := transfer.Fetch(cmd.Context(), options(args[1], c), args[0], ids)
+		return showMove(cmd, report, err)
+	}
+	return cmd
+}
+
+// sourceURL returns the base URL of a service. It strips the API path (/v3, /api/v1), which users often include.
+func sourceURL(text string) (string, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery+u.Fragment != "" {
+		return "", exitcode.Usagef("from: required: the URL of the service, such as https://paste.example, without a key in it")
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(strings.TrimRight(text, "/"), "/v3"), "/api/v1"), nil
+}
+
+// readIDs parses the file that the --ids flag names. It returns nil if file is "".
+func readIDs(file string) (ids []string, err error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(file)
+	if err == nil {
+		ids, err = transfer.ParseIDs(text)
+	}
+	if err != nil {
+		return nil, exitcode.Usagef("ids: %w", err)
+	}
+	return ids, nil
+}
+
+func accountQuota() *cobra.Command {
+	var more transfer.Load
+	var own int64
+	cmd := &cobra.Command{
+		Use: "quota [ACCOUNT]", Short: "Show the account's quotas, check whether a move fits, or set one", Args: cobra.MaximumNArgs(1),
+		Long: "Show the quotas of the key's account. With --bytes or --items, fail with status 5 if so many objects, pastes or bins do " +
+			"not fit. The operator names an ACCOUNT and gives it a quota of its own with --set.",
+	}
+	o, f := bindEither(cmd), cmd.Flags()
+	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	quantity.SizeVar(f, &more.Bytes, "bytes", 0, "size of a move, to check whether it fits")
+	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins of a move, to check whether they fit")
+	quantity.SizeVar(f, &own, "set", 0, "quota of the ACCOUNT, in place of those in the settings; 0: those again")
+	for _, option := range []string{"bytes", "items", "set"} {
+		onlyGiven(f, option)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if f.Changed("set") != (len(args) == 1) {
+			return exitcode.Usagef("ACCOUNT and --set go together. Without them, the command shows the quotas of the key's account")
+		}
+		if len(args) == 1 {
+			return setQuota(cmd, o, args[0], own)
+		}
+		c, err := o.account()
+		if err != nil {
+			return err
+		}
+		limits, err := transfer.ReadLimits(cmd.Context(), c)
+		if err != nil {
+			return err
+		}
+		return cmp.Or(show(cmd, limits, func(w io.Writer) { printQuotas(w, limits.Quotas) }), limits.Check(more, transfer.Load{}))
+	}
+	return cmd
+}
+
+func printQuotas(w io.Writer, all []transfer.Quota) {
+	if len(all) == 0 {
+		_, _ = fmt.Fprintln(w, "the account has no quota")
+		return
+	}
+	table(w, "QUOTA\tSIZE\tUSED\tITEMS\tUSED", all, func(q transfer.Quota) []any {
+		return []any{q.Name(), humanize.IBytes(uint64(q.Bytes)), humanize.IBytes(uint64(q.UsedBytes)), q.Items, q.UsedItems}
+	})
+}
+
+func setQuota(cmd *cobra.Command, o *clientOptions, id string, size int64) error {
+	c, err := o.operator()
+	if err != nil {
+		return err
+	}
+	return answer(cmd, c, http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
+		quota := "as in the settings"
+		if size != 0 {
+			quota = quantity.SizeText(size)
+		}
+		_, _ = fmt.Fprintf(w, "%s quota: %s\n", a.ID, quota)
+	})
+}

@@ -1,0 +1,174 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// reported is an item that was reported as abuse, as the API returns it.
+type reported struct {
+	shown
+
+	Hidden  bool     `json:"hidden"` // strangers can't see it until the operator decides
+	Reports []report `json:"reports"`
+}
+
+type report struct {
+	At      time.Time `json:"at"`
+	Reason  string    `json:"reason"`
+	Contact string    `json:"contact,omitempty"`
+}
+
+const reportsPath = "/api/admin/reports"
+
+// adminReports returns the command that lists items reported as abuse. An item is listed
+// until the operator has decided about its reports.
+func adminReports() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "reports", Short: "List what was reported as abuse (operator)", Args: cobra.NoArgs,
+		Long: `List what strangers have reported as abuse, the most reported first. Decide about
+each with "ringbin admin rm LINK" or "ringbin admin reports dismiss LINK". A report
+also goes when its thing is deleted, expires or is taken down.`,
+	}
+	o := bindOperator(cmd)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := pages[reported](cmd.Context(), c, reportsPath, "reported")
+		if err != nil {
+			return err
+		}
+		slices.SortFunc(all, func(a, b reported) int {
+			return cmp.Or(len(b.Reports)-len(a.Reports), a.Reports[0].At.Compare(b.Reports[0].At), strings.Compare(a.Link, b.Link))
+		})
+		return showTable(cmd, all, "LINK\tREPORTS\tSINCE\tHIDDEN\tLAST REASON", func(r reported) []any {
+			return []any{r.Link, len(r.Reports), r.Reports[0].At.Format(time.RFC3339), r.Hidden, firstLine(r.Reports[len(r.Reports)-1].Reason)}
+		})
+	})
+	cmd.AddCommand(reportsShow(), reportsDismiss())
+	return cmd
+}
+
+// firstLine returns the beginning of a text, for a table.
+func firstLine(text string) string {
+	const charsMax = 60
+	line, rest, _ := strings.Cut(text, "\n")
+	if cut := []rune(line); len(cut) > charsMax {
+		line, rest = string(cut[:charsMax]), "..."
+	}
+	if rest != "" {
+		line += "..."
+	}
+	return line
+}
+
+// reportsShow returns the command that prints an item's abuse reports and the beginning of its content.
+func reportsShow() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "show LINK", Short: "Print the reports of a thing, and how its content begins", Args: cobra.ExactArgs(1),
+	}
+	o := bindOperator(cmd)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		var page struct {
+			Reported []reported `json:"reported"`
+		}
+		if err := c.Call(cmd.Context(), http.MethodGet, reportsPath+"?link="+url.QueryEscape(args[0]), nil, &page); err != nil {
+			return err
+		}
+		if len(page.Reported) == 0 {
+			return exitcode.With(exitcode.NotFound, fmt.Errorf("%s: nobody has reported it", args[0]))
+		}
+		r := page.Reported[0]
+		begins, err := preview(cmd, c, r.CID)
+		if err != nil {
+			return err
+		}
+		return show(cmd, r, func(w io.Writer) { tellReported(w, r, begins) })
+	})
+	return cmd
+}
+
+func tellReported(w io.Writer, r reported, begins string) {
+	_, _ = fmt.Fprintf(w, "%s %s\n", r.Kind, r)
+	for _, fact := range [][2]string{{"name", r.Name}, {"account", r.Account}} {
+		if fact[1] != "" {
+			_, _ = fmt.Fprintf(w, "%s: %s\n", fact[0], printable(fact[1]))
+		}
+	}
+	for _, one := range r.Reports {
+		_, _ = fmt.Fprintf(w, "\n%s", one.At.Format(time.RFC3339))
+		if one.Contact != "" {
+			_, _ = fmt.Fprintf(w, ", from %s", printable(one.Contact))
+		}
+		_, _ = fmt.Fprintf(w, "\n%s", indented(one.Reason))
+	}
+	if begins != "" {
+		_, _ = fmt.Fprintf(w, "\nThe content begins with\n%s", indented(begins))
+	}
+}
+
+// indented returns a text that a person entered, with each line indented.
+func indented(text string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString("    " + printable(strings.TrimRight(line, "\r\n")) + "\n")
+	}
+	return b.String()
+}
+
+// preview returns the beginning of some content, or "" if there is none or it is not text.
+func preview(cmd *cobra.Command, c *client.Client, cid string) (string, error) {
+	if cid == "" {
+		return "", nil
+	}
+	const bytesMax = 1024
+	resp, err := c.Do(cmd.Context(), client.Request{
+		Method: http.MethodGet, Path: "/api/admin/backup/blobs/" + cid, Header: map[string]string{"Range": fmt.Sprintf("bytes=0-%d", bytesMax-1)},
+	})
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = resp.Body.Close() }() // it was only read, so an error does no harm
+	b, err := io.ReadAll(io.LimitReader(resp.Body, bytesMax))
+	if err != nil {
+		return "", err
+	}
+	for cut := 0; cut < utf8.UTFMax && len(b) > 0; cut++ { // the last character may be cut
+		if utf8.Valid(b) {
+			return string(b), nil
+		}
+		b = b[:len(b)-1]
+	}
+	return "", nil
+}
+
+func reportsDismiss() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "dismiss LINK...", Short: "Drop the reports of things, and leave them as they are", Args: cobra.MinimumNArgs(1),
+	}
+	o := bindOperator(cmd)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		all := make([]shown, len(args))
+		for i, link := range args {
+			if err := c.Call(cmd.Context(), http.MethodPost, reportsPath+"/dismiss", map[string]string{"link": link}, &all[i]); err != nil {
+				return fmt.Errorf("%s: %w", link, err)
+			}
+		}
+		return show(cmd, all, func(w io.Writer) {
+			for _, s := range all {
+				_, _ = fmt.Fprintln(w, "dismissed:", s)
+			}
+		})
+	})
+	return cmd
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// takedown is an entry in the list of takedowns, as the API returns it.
+type takedown struct {
+	CID     string    `json:"cid,omitempty"`
+	Target  string    `json:"target,omitempty"` // of short links
+	Blocked bool      `json:"blocked"`
+	Reason  string    `json:"reason"`
+	At      time.Time `json:"at"`
+	Index   uint64    `json:"index"`
+}
+
+// shown is the API's description of the item that a link points to.
+type shown struct {
+	Link    string     `json:"link"`
+	Kind    string     `json:"kind"`
+	CID     string     `json:"cid,omitempty"`
+	Target  string     `json:"target,omitempty"` // of a short link
+	Name    string     `json:"name,omitempty"`
+	Account string     `json:"account_id,omitempty"`
+	Created *time.Time `json:"created"`
+	Expires *time.Time `json:"expires"` // nil: never
+	Private bool       `json:"private"`
+	Blocked bool       `json:"blocked"`
+}
+
+// String describes the item in one line.
+func (s shown) String() string {
+	switch s.Kind {
+	case "content":
+		return s.CID
+	case "link":
+		return s.Link + ", which leads to " + printable(s.Target)
+	}
+	return s.Link + ", with content " + s.CID
+}
+
+// adminRemove returns the command that takes down the item behind a link. No node serves or
+// accepts the item after that.
+func adminRemove() *cobra.Command {
+	var undo, list bool
+	var reason string
+	cmd := &cobra.Command{
+		Use:   "rm LINK --reason TEXT | rm LINK --undo | rm --list",
+		Short: "Take down for all what a link shows (operator)",
+		Long: `Take down what a link shows. LINK is a CID, or any link that the cluster hands
+out: to a paste, a short link, a bin or a file, with or without host. From now on
+no node serves these bytes or takes them in again. Of a short link, the target is
+refused, so that all short links to it are gone. Of a bin, only the version that the
+link shows is taken down.
+
+After the grace (setting deletion_grace_seconds) references to the bytes go, without
+a refund, and the bytes are erased. With --undo all is allowed again: within the
+grace it is as it was, later it can be uploaded afresh. Short links come back at any
+time. Both are written into a record that --list prints.`,
+		Args: cobra.MaximumNArgs(1),
+	}
+	o := bindOperator(cmd)
+	cmd.Flags().StringVar(&reason, "reason", "", "why, for the record (required to take down)")
+	cmd.Flags().BoolVar(&undo, "undo", false, "allow it again")
+	cmd.Flags().BoolVar(&list, "list", false, "print the record of what was taken down and allowed again")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case list && (len(args) > 0 || undo):
+			return exitcode.Usagef("list: takes neither a link nor --undo")
+		case !list && len(args) == 0:
+			return exitcode.Usagef("a link or a CID is required")
+		case !list && !undo && strings.TrimSpace(reason) == "":
+			return exitcode.Usagef("reason: required")
+		}
+		c, err := o.operator()
+		if err != nil {
+			return err
+		}
+		if list {
+			return listTakedowns(cmd, c)
+		}
+		in := struct {
+			Link   string `json:"link"`
+			Block  bool   `json:"block"`
+			Reason string `json:"reason,omitempty"`
+		}{args[0], !undo, reason}
+		return answer(cmd, c, http.MethodPost, "/api/admin/takedowns", in, func(w io.Writer, s shown) {
+			if s.Blocked {
+				_, _ = fmt.Fprintln(w, "taken down:", s)
+			} else {
+				_, _ = fmt.Fprintln(w, "allowed again:", s)
+			}
+		})
+	}
+	return cmd
+}
+
+func listTakedowns(cmd *cobra.Command, c *client.Client) error {
+	all, err := pages[takedown](cmd.Context(), c, "/api/admin/takedowns", "takedowns")
+	if err != nil {
+		return err
+	}
+	return showTable(cmd, all, "TIME\tINDEX\tWHAT\tCID OR TARGET\tREASON", func(t takedown) []any {
+		what := "allowed again"
+		if t.Blocked {
+			what = "taken down"
+		}
+		return []any{t.At.Format(time.RFC3339), t.Index, what, t.CID + t.Target, cell(t.Reason)}
+	})
+}

@@ -1,0 +1,341 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringbin/api/client"
+	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/node"
+	"ringbin/node/offline"
+	"ringbin/storage"
+)
+
+func backupCommand() *cobra.Command {
+	token := tokenCommand("Print the token that only reads backups", (*cluster.Trust).BackupToken)
+	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
+--admin-token-file, and needs neither the cluster secret nor the operator's token.`
+	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupList(), backupVerify(), backupRestore(), backupKey(), token)
+}
+
+// accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
+// server and the backup commands share these options, so a node's configuration file works for both.
+func accessFlags(f *pflag.FlagSet, a *offline.Access) {
+	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
+	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: the store is asked")
+	f.StringVar(&a.CAFile, "backup-ca-file", "", "certificate (PEM) to trust for the backup's store, besides those of the system")
+}
+
+// scheduleFlags adds the options for a node's scheduled backups.
+func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
+	f.StringVar(&s.To, "backup-to", "", "while this node leads, it makes backups to this directory or s3:https://HOST/BUCKET/PREFIX")
+	quantity.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
+	quantity.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
+	accessFlags(f, &s.Access)
+}
+
+// aboutPlaces is the last paragraph in the help of commands that take a backup location.
+const aboutPlaces = `
+
+DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.`
+
+func backupKey() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "key", Short: "Make a key for encrypted backups", Args: cobra.NoArgs,
+		Long: `Make a key for encrypted backups, and print it or write it to a file that only
+this user can read. Keep a copy outside the cluster: without it nobody can read
+the backup.`,
+	}
+	var file string
+	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default: standard output")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		key, err := offline.NewBackupKey()
+		if err != nil {
+			return err
+		}
+		if file == "" {
+			return show(cmd, map[string]string{"key": key}, func(w io.Writer) { _, _ = fmt.Fprintln(w, key) })
+		}
+		if _, err := os.Lstat(file); err == nil {
+			return fmt.Errorf("%s exists, and may hold the key of a backup: name another file", file)
+		}
+		return writeSecret(file, key, false)
+	}
+	return cmd
+}
+
+// blobTimeout is how long a backup tries to fetch one blob. Blobs that no node can read
+// must not delay the rest of the backup.
+const blobTimeout = 15 * time.Second
+
+// errBackupIncomplete makes the command exit with a failure status when a backup lacks
+// some content.
+var errBackupIncomplete = errors.New("the backup is not complete: some content has no copy that can be read; its manifest lists it")
+
+// nodeSource fetches the data of a backup from the cluster's API, at any node that
+// answers.
+type nodeSource struct {
+	o *clientOptions
+
+	mu   sync.Mutex       // protects free
+	free []*client.Client // a client serves one call at a time
+}
+
+func (s *nodeSource) take() (*client.Client, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := len(s.free); n > 0 {
+		c := s.free[n-1]
+		s.free = s.free[:n-1]
+		return c, nil
+	}
+	return s.o.operator()
+}
+
+func (s *nodeSource) give(c *client.Client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.free = append(s.free, c)
+}
+
+func (s *nodeSource) get(ctx context.Context, path string, within time.Duration) (*http.Response, error) {
+	c, err := s.take()
+	if err != nil {
+		return nil, err
+	}
+	defer s.give(c)
+	c.Timeout = within
+	for range c.Nodes() {
+		var resp *http.Response
+		resp, err = c.Do(ctx, client.Request{Method: http.MethodGet, Path: path})
+		if e, ok := errors.AsType[*client.Error](err); !ok || e.Status != http.StatusUnauthorized {
+			return resp, err
+		}
+		c.Skip() // nodes of an older version don't know the backup token
+	}
+	return nil, err
+}
+
+// Snapshot implements node.BackupSource.
+func (s *nodeSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
+	resp, err := s.get(ctx, "/api/admin/backup/snapshot", s.o.timeout)
+	if err != nil {
+		return nil, "", err
+	}
+	return resp.Body, resp.Header.Get("X-Cluster-Id"), nil
+}
+
+// Blob implements node.BackupSource.
+func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
+	resp, err := s.get(ctx, "/api/admin/backup/blobs/"+cid.String(), min(s.o.timeout, blobTimeout))
+	switch e, answered := errors.AsType[*client.Error](err); {
+	case err == nil:
+		return resp.Body, nil
+	case answered && e.Code() == "content_not_found":
+		return nil, storage.E("backup", storage.KindGone, err)
+	case answered && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
+		return nil, storage.E("backup", storage.KindNotFound, err)
+	}
+	return nil, err
+}
+
+func backupCreate() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "create DIR", Short: "Make a backup, or bring one up to date", Args: cobra.ExactArgs(1),
+		Long: `Make a backup of all metadata and all content, or bring the one in DIR up to
+date: only content that is not there yet is fetched. The backup in DIR stays
+what it was until the new one is complete, and a sample of it was read back. A
+run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
+	}
+	o := bindOperator(cmd)
+	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token of \"ringbin backup token\", or with the operator's"
+	var b offline.BackupOptions
+	accessFlags(cmd.Flags(), &b.Access)
+	cmd.Flags().BoolVar(&b.Check, "check", false, "hash the content that is there already, and fetch bad files again")
+	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots, and content that nothing refers to any more")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		source := &nodeSource{o: o}
+		c, err := source.take() // reports wrong options before any file is created
+		if err != nil {
+			return err
+		}
+		b.Dir, b.Source, b.Logger = args[0], source, offlineLogger(cmd)
+		r, err := offline.CreateBackup(cmd.Context(), b)
+		if err != nil {
+			return err
+		}
+		if len(r.Missing) == 0 {
+			// Report the finished backup to the cluster. A failure does not harm the backup; older
+			// nodes refuse the call.
+			if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil {
+				b.Logger.Error("the cluster does not know of this backup", "err", err)
+			}
+		}
+		if err := show(cmd, r, func(w io.Writer) {
+			printManifest(w, r.Manifest)
+			_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
+			if r.Damaged > 0 {
+				_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
+			}
+			_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
+			if b.Prune {
+				_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
+			}
+			if r.VersionsKept != "" {
+				_, _ = fmt.Fprintln(w, "warning  ", r.VersionsKept)
+			}
+		}); err != nil {
+			return err
+		}
+		if len(r.Missing) > 0 {
+			return errBackupIncomplete
+		}
+		if r.NotPruned != "" {
+			return errors.New("the backup is complete, but pruning failed: " + r.NotPruned)
+		}
+		return nil
+	}
+	return cmd
+}
+
+func printManifest(w io.Writer, m offline.Manifest) {
+	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	line("cluster   %s", m.Cluster)
+	line("index     %d of term %d, cluster time %s", m.Index, m.Term, m.Time.Format(time.RFC3339))
+	line("holds     %d accounts, %d keys, %d references, %d ledger entries", m.Counts.Accounts, m.Counts.Keys, m.Counts.References, m.Counts.Entries)
+	line("content   %d blobs (%d bytes)", m.Blobs, m.BlobBytes)
+	for _, cid := range m.Missing {
+		line("missing   %s", cid)
+	}
+}
+
+// selectFlags adds the options that select one of the backups at a target.
+func selectFlags(f *pflag.FlagSet, name *string, index *uint64) {
+	f.StringVar(name, "backup-name", "", "the backup with this name in \"ringbin backup list\", instead of the newest complete one")
+	f.Uint64Var(index, "index", 0, "the backup at this Raft index, instead of the newest complete one")
+}
+
+// printSkipped prints the newer backups that a command has passed over.
+func printSkipped(w io.Writer, skipped []string) {
+	for _, s := range skipped {
+		_, _ = fmt.Fprintf(w, "skipped   the newer backup %s\n", s)
+	}
+}
+
+func backupList() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list DIR", Short: "List the backups at a target, oldest first", Args: cobra.ExactArgs(1),
+		Long: `List the backups at a target, oldest first. "verify" and "restore" use the one
+that is marked as the default, unless --backup-name or --index selects another.` + aboutPlaces,
+	}
+	var access offline.Access
+	accessFlags(cmd.Flags(), &access)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		backups, err := offline.ListBackups(cmd.Context(), args[0], access)
+		if err != nil {
+			return err
+		}
+		return show(cmd, map[string][]offline.ListedBackup{"backups": backups}, func(w io.Writer) {
+			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
+			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
+			for _, l := range backups {
+				state := cmp.Or(l.Fault(), "complete")
+				if l.Default {
+					state += " (default)"
+				}
+				if l.Problem != "" {
+					_, _ = fmt.Fprintf(w, row, l.Name, "-", "-", l.Index, "-", state)
+					continue
+				}
+				_, _ = fmt.Fprintf(w, row, l.Name, l.Created.Format(time.RFC3339), l.Epoch, l.Index, l.Blobs, state)
+			}
+		})
+	}
+	return cmd
+}
+
+func backupVerify() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1),
+		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutPlaces,
+	}
+	var o offline.VerifyOptions
+	accessFlags(cmd.Flags(), &o.Access)
+	selectFlags(cmd.Flags(), &o.Name, &o.Index)
+	cmd.Flags().IntVar(&o.Sample, "sample", 0, "read only so many blobs, chosen at random; 0: all")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		o.Dir, o.Logger = args[0], offlineLogger(cmd)
+		r, err := offline.VerifyBackup(cmd.Context(), o)
+		if err != nil {
+			return err
+		}
+		if err := show(cmd, r, func(w io.Writer) {
+			printManifest(w, r.Manifest)
+			printSkipped(w, r.Skipped)
+			for _, p := range r.Problems {
+				_, _ = fmt.Fprintln(w, "PROBLEM  ", p)
+			}
+			_, _ = fmt.Fprintf(w, "checked   %d blobs (%d bytes): %d problems\n", r.Checked, r.CheckedBytes, len(r.Problems))
+		}); err != nil {
+			return err
+		}
+		switch {
+		case len(r.Problems) > 0:
+			return fmt.Errorf("the backup is damaged: %d problems", len(r.Problems))
+		case len(r.Missing) > 0:
+			return errBackupIncomplete
+		}
+		return nil
+	}
+	return cmd
+}
+
+func backupRestore() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "restore DIR", Short: "Make the first node of a new cluster from a backup", Args: cobra.ExactArgs(1),
+		Long: `Make the data directory of a cluster of one node, with everything that the
+backup in DIR holds. Start that node as any other, and let others join it: they
+fill up by themselves. The new cluster has an id of its own; keep the old secret
+file for it, if there is one, and clients' keys, balances and content are as
+they were.` + aboutPlaces,
+	}
+	var o offline.RestoreOptions
+	accessFlags(cmd.Flags(), &o.Access)
+	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "directory to make (required)")
+	selectFlags(cmd.Flags(), &o.Name, &o.Index)
+	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore what there is when content of the backup is missing or bad")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		o.Dir, o.Logger = args[0], offlineLogger(cmd)
+		r, err := offline.RestoreBackup(cmd.Context(), o)
+		if err != nil {
+			return err
+		}
+		return show(cmd, r, func(w io.Writer) {
+			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
+			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
+			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
+			printSkipped(w, r.Skipped)
+			for _, cid := range r.Lost {
+				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
+			}
+			if len(r.PausedTargets) > 0 {
+				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
+					strings.Join(r.PausedTargets, ", "))
+			}
+		})
+	}
+	return cmd
+}

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+)
+
+// Times for waiting until a member has left.
+const (
+	leaveLook    = time.Second      // between two queries
+	leaveSilence = 10 * time.Second // longest time without an answer from any URL
+)
+
+func clusterLeave() *cobra.Command {
+	var force, wait bool
+	cmd := &cobra.Command{
+		Use: "leave [ID|NAME]", Short: "Drain a living member and take it out", Args: cobra.MaximumNArgs(1),
+		Long: "Drain a living member, by default the node that answers: its partitions are handed over, then its vote and\n" +
+			"its leadership, and its process ends. The others do the work; it goes on through restarts and new leaders.",
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "even if there will be fewer copies, or voters of whom none may be lost")
+	cmd.Flags().BoolVar(&wait, "wait", false, "return when it has left")
+	o := bindOperator(cmd)
+	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := memberID(cmd, c, args)
+		if err != nil {
+			return err
+		}
+		var l node.Leaving
+		if err := c.Call(cmd.Context(), http.MethodPost, leavePath(id), map[string]bool{"force": force}, &l); err != nil {
+			return err
+		}
+		if wait {
+			if err := waitGone(cmd, c, id); err != nil {
+				return err
+			}
+		}
+		return show(cmd, l, func(w io.Writer) {
+			for _, text := range l.Warnings {
+				_, _ = fmt.Fprintln(w, "note:", text)
+			}
+			if wait {
+				_, _ = fmt.Fprintln(w, id, "has left")
+				return
+			}
+			_, _ = fmt.Fprintln(w, id, "is leaving: ringbin cluster status shows how far it is")
+		})
+	})
+	return cmd
+}
+
+func leavePath(id string) string { return "/api/admin/cluster/nodes/" + url.PathEscape(id) + "/leave" }
+
+// memberID returns the id of the member with the given id or name. If args is empty, it
+// returns the id of the node that answers.
+func memberID(cmd *cobra.Command, c *client.Client, args []string) (string, error) {
+	var s node.ClusterStatus
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
+		return "", err
+	}
+	if len(args) == 0 {
+		return s.Node, nil
+	}
+	m, err := findMember(s, args[0])
+	return m.ID, err
+}
+
+// noMemberError reports an id or name that no member has.
+type noMemberError string
+
+// Error implements error.
+func (e noMemberError) Error() string {
+	return fmt.Sprintf("no member has the id or the name %q", string(e))
+}
+
+// findMember returns the member with an id or a name.
+func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
+	var found []node.MemberStatus
+	for _, n := range s.Nodes {
+		if n.ID == ref {
+			return n, nil
+		}
+		if n.Name == ref {
+			found = append(found, n)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return node.MemberStatus{}, exitcode.With(exitcode.NotFound, noMemberError(ref))
+	case 1:
+		return found[0], nil
+	}
+	ids := make([]string, len(found))
+	for i, n := range found {
+		ids[i] = n.ID
+	}
+	return node.MemberStatus{}, fmt.Errorf("several members have the name %q: give an id of %s", ref, strings.Join(ids, ", "))
+}
+
+// waitGone polls the cluster's status until the member with this id has left. A member that has left stops
+// answering, so the client then tries its other URLs. If none answers, waitGone still succeeds, provided
+// that the last status showed the member leaving with no partitions left.
+func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
+	c.Timeout = min(c.Timeout, leaveSilence)
+	c.Waiting = nil // print no retry notice: a member that has left stops answering
+	empty := false
+	for {
+		var s node.ClusterStatus
+		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
+			if empty {
+				return nil // the member has left
+			}
+			return err
+		}
+		there := false
+		for _, n := range s.Nodes {
+			if n.ID == id {
+				there, empty = true, n.Leaving && n.Partitions == 0
+			}
+		}
+		if !there {
+			return nil
+		}
+		select {
+		case <-cmd.Context().Done():
+			return cmd.Context().Err()
+		case <-time.After(leaveLook):
+		}
+	}
+}
+
+func clusterAbortLeave() *cobra.Command {
+	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Keep a member that was to leave", Args: cobra.ExactArgs(1)}
+	o := bindOperator(cmd)
+	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := memberID(cmd, c, args)
+		if err != nil {
+			return err
+		}
+		return answer(cmd, c, http.MethodDelete, leavePath(id), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, id, "stays") })
+	})
+	return cmd
+}
+
+func clusterHold(hold bool) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "abort-move", Short: "Drop the ring change under way and have none begun", Args: cobra.NoArgs,
+		Long: "Drop the ring change under way and have no other one begun, until resume-move or until the members change.\n" +
+			"Partitions that were handed over stay with their new owners; all content keeps its copies.",
+	}
+	said := "ring changes are held"
+	if !hold {
+		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Let ring changes go on after abort-move", "", "ring changes go on"
+	}
+	o := bindOperator(cmd)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		type held struct {
+			Held bool `json:"held"`
+		}
+		return answer(cmd, c, http.MethodPost, "/api/admin/cluster/moves", map[string]bool{"hold": hold}, func(w io.Writer, _ held) { _, _ = fmt.Fprintln(w, said) })
+	})
+	return cmd
+}

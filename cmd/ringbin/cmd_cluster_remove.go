@@ -1,0 +1,131 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+)
+
+func clusterRemove() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "remove ID|NAME", Short: "Take a dead member out for ever", Args: cobra.ExactArgs(1),
+		Long: `Take a member out for ever: its disk is refused, should it come back. It is for
+the dead; "ringbin cluster leave" empties a living member first. On a terminal
+the command asks before it removes a member that answers.`,
+	}
+	var yes bool
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask, even if the member answers")
+	o := bindOperator(cmd)
+	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		var s node.ClusterStatus
+		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
+			return err
+		}
+		m, err := findMember(s, args[0])
+		if _, unknown := errors.AsType[noMemberError](err); unknown {
+			m.ID = args[0] // the node that answered may not know the newest members, so the request below checks the id
+		} else if err != nil {
+			return err
+		}
+		if m.Alive && !yes && interactive(cmd) {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (%s, %s) answers. Removed, it never comes back with this disk;\n\"ringbin cluster leave %s\" lets it hand over its content first.\nRemove it all the same? [y/N] ",
+				m.Name, m.ID, m.RPC, m.ID)
+			err := interruptible(cmd.Context(), func() error {
+				if !confirmed(cmd.InOrStdin()) {
+					return errors.New("nothing was removed")
+				}
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+		}
+		why := noMajority(s)
+		if why != nil && len(o.urls) == 1 { // with several URLs, another node may still reach a majority
+			return why
+		}
+		if err := remove(cmd, c, m.ID); why == nil || !errors.Is(err, client.ErrTimeout) {
+			return err
+		}
+		return why
+	})
+	return cmd
+}
+
+// noMajority returns an error that explains why no member can be removed, or nil if a majority of the
+// voters answers.
+func noMajority(s node.ClusterStatus) error {
+	voters, answer := 0, 0
+	var down []string
+	for _, n := range s.Nodes {
+		switch {
+		case !n.Voter:
+		case n.Alive:
+			voters, answer = voters+1, answer+1
+		default:
+			voters++
+			down = append(down, n.Name)
+		}
+	}
+	if voters == 0 || answer > voters/2 {
+		return nil
+	}
+	return exitcode.With(exitcode.Unavailable, fmt.Errorf(
+		"%d of %d voters answer, and without a majority no member can be removed: start %s. If a majority is lost for ever: \"ringbin cluster recover\" on a survivor",
+		answer, voters, strings.Join(down, ", ")))
+}
+
+func remove(cmd *cobra.Command, c *client.Client, id string) error {
+	var r struct {
+		ID      string `json:"id"`
+		Removed bool   `json:"removed"`
+	}
+	if err := c.Call(cmd.Context(), http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(id), nil, &r); err != nil {
+		return err
+	}
+	return show(cmd, r, func(w io.Writer) {
+		_, _ = fmt.Fprintln(w, "removed", r.ID)
+		var s node.ClusterStatus
+		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
+			return // the member is removed, even if the cluster's status can't be read
+		}
+		voters := 0
+		for _, n := range s.Nodes {
+			if n.Voter {
+				voters++
+			}
+		}
+		_, _ = fmt.Fprintf(w, "%d members, %d of them vote: %d may be lost at a time\n", len(s.Nodes), voters, max(voters-1, 0)/2)
+	})
+}
+
+// interactive reports whether a person uses the command: input and output are
+// terminals.
+func interactive(cmd *cobra.Command) bool {
+	for _, stream := range []any{cmd.InOrStdin(), cmd.OutOrStdout()} {
+		if f, ok := stream.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
+			return false
+		}
+	}
+	return true
+}
+
+// confirmed reads one line and reports whether it is y or yes.
+func confirmed(in io.Reader) bool {
+	line, _ := bufio.NewReader(in).ReadString('\n') // an end of input means no
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
+}

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+)
+
+// packagedConfig is where the OS packages install the configuration file of the ringbin service.
+const packagedConfig = "/etc/ringbin/ringbin.toml"
+
+func configCommand() *cobra.Command {
+	check := &cobra.Command{
+		Use: "check [FILE]", Short: "Check a configuration file without starting a node", Args: cobra.MaximumNArgs(1),
+		Long: `Check the names and values of all options in a configuration file. If it has options of
+a node, also check what "ringbin serve" would with this file and the present variables:
+that the options fit together, and that the secret, the certificate and other files can
+be read. The command opens no port and no data directory, so the node may be running.
+
+FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
+		// Do not load this command's own options from the file that it checks.
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return exitcode.With(exitcode.Usage, errors.Join(apply(cmd, nil, os.LookupEnv), checkOutput(cmd)))
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			path := cmp.Or(append(args, cmd.Flag("config").Value.String(), packagedConfig)...)
+			for _, warning := range mistypedVariables(cmd.Root(), os.Environ()) {
+				warn(cmd, "%s", warning)
+			}
+			file, err := readOptions(path)
+			if err != nil {
+				return exitcode.Usagef("config %s: %w", path, err)
+			}
+			if len(file) == 0 {
+				return exitcode.Usagef("%s sets no option: a node needs data-dir at least", path)
+			}
+			ofNode, err := checkOptions(cmd, file)
+			if err != nil {
+				return exitcode.Usagef("%s: %s", path, oneLine(err))
+			}
+			return show(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
+				if ofNode {
+					_, _ = fmt.Fprintf(w, "%s is valid\n", path)
+				} else {
+					_, _ = fmt.Fprintf(w, "%s is valid for clients; it has no options of a node\n", path)
+				}
+			})
+		},
+	}
+	return group("config", "The configuration file", check)
+}
+
+// checkOptions validates a configuration file. The result ofNode reports whether the file configures a node.
+func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err error) {
+	root := newRoot(streams{in: cmd.InOrStdin(), out: io.Discard, err: io.Discard}) // a scratch command tree
+	faults := []error{unknownKeys(root, file)}
+	for _, key := range slices.Sorted(maps.Keys(file)) {
+		users := commandsWith(root, key)
+		if len(users) == 0 {
+			continue
+		}
+		ofNode = ofNode || key == "data-dir" || len(users) == 1 && users[0].Name() == "serve"
+		var fault error
+		for _, user := range users { // commands may use one option name with different types
+			if fault = applySource(user, map[string]any{key: file[key]}, func(option string) string { return option }); fault == nil {
+				break
+			}
+		}
+		faults = append(faults, fault)
+	}
+	if err := errors.Join(faults...); err != nil || !ofNode {
+		return ofNode, err
+	}
+	serve := nodeCommand(func(_ context.Context, _ io.Writer, cfg node.Config) error { return cfg.Check() })
+	root.AddCommand(serve)
+	serve.SetContext(cmd.Context())
+	if err := apply(serve, file, os.LookupEnv); err != nil {
+		return true, err
+	}
+	return true, serve.RunE(serve, nil)
+}
+
+// commandsWith returns the commands in cmd's tree that can read the given option from a configuration file.
+func commandsWith(cmd *cobra.Command, option string) (users []*cobra.Command) {
+	if f := cmd.LocalFlags().Lookup(option); f != nil && f.Annotations[annotationGiven] == nil {
+		users = append(users, cmd)
+	}
+	for _, sub := range cmd.Commands() {
+		users = append(users, commandsWith(sub, option)...)
+	}
+	return users
+}

@@ -1,0 +1,627 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+	"ringbin/node/datadir"
+	"ringbin/node/offline"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+// Limits and names of a development cluster. Node i has a block of ten ports:
+// first the public one, then RPC, gossip and admin.
+const (
+	portsPerNode = 10
+	gossipOffset = 2
+	adminOffset  = 3
+	devReady     = 60 * time.Second
+
+	devNodesMax = 9
+	devFile     = "dev.json"
+	devLockFile = "dev.lock"
+	devBalance  = 10_000 // cents
+
+	devHTTPPort  = 8080 // public port of the first node, if it is free
+	devPortsStep = 100  // between two blocks of ports that are tried
+	devPortsEnd  = 30_000
+)
+
+// hello is the text that the printed curl commands upload. It has more than 64 bytes, because
+// shorter content is embedded in its content identifier (CID), and no node would store it.
+const hello = "Hello, ring of nodes! This text is long enough to lie on three disks."
+
+// devState is the state that the next run of "ringbin dev" needs to resume the same cluster. It is
+// stored in a file beside the nodes' data.
+type devState struct {
+	Nodes int `json:"nodes"`
+	// HTTPPort is the public port of the first node in the previous run. It is 0 if the first
+	// release of ringbin wrote the file.
+	HTTPPort int `json:"http_base_port,omitempty"`
+
+	Secret  string `json:"secret"`
+	Account string `json:"account,omitempty"`
+	Key     string `json:"key,omitempty"`
+	// PasteKey is the account's Paste69 key, BinKey its JSONBin master key, and
+	// WizardKey its PasteWizard token.
+	PasteKey  string `json:"paste_key,omitempty"`
+	BinKey    string `json:"bin_key,omitempty"`
+	WizardKey string `json:"wizard_key,omitempty"`
+	// S3ID and S3Secret are the two parts of the account's S3 key.
+	S3ID     string `json:"s3_id,omitempty"`
+	S3Secret string `json:"s3_secret,omitempty"`
+	// OpenKeys records that "ringbin dev" has already turned on the setting that lets anybody request
+	// a Paste69 key. Later runs then leave that setting alone, since the user may have changed it.
+	OpenKeys bool `json:"open_keys,omitempty"`
+}
+
+// keys maps each API's name to the field that holds the account's key for it. [devCluster.ready] fills the empty ones.
+func (s *devState) keys() map[string]*string {
+	return map[string]*string{
+		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
+		accounts.APIS3: &s.S3Secret,
+	}
+}
+
+type devOptions struct {
+	nodes    int
+	dir      string
+	httpPort int // 0: use 8080 if it is free, else the previous run's port or another free port
+	level    string
+}
+
+func devCommand() *cobra.Command {
+	var o devOptions
+	cmd := &cobra.Command{
+		Use: "dev", Short: "Run a whole cluster on loopback, to try things", Args: noSuchCommand,
+		Long: `Run N nodes, each in a process of its own, with an account and keys. It prints export
+lines for the shell in which you try things. There "ringbin dev stop n2" kills a node,
+and "ringbin dev start n2" brings it back.
+
+Ctrl-C stops all nodes; the next start goes on with the same data, also when other
+programs have taken its ports and it finds new ones. A node that was removed, or whose
+directory was deleted, is a new node at the next start.`,
+	}
+	cmd.AddCommand(devStop(), devStart(), devServe())
+	f := cmd.Flags()
+	f.IntVar(&o.nodes, "nodes", 3, "number of nodes of a new cluster, 1 to 9")
+	f.StringVar(&o.dir, "data-dir", "./dev", "directory of all nodes' data")
+	f.IntVar(&o.httpPort, "http-base-port", 0, "public port of the first node; node i uses the four ports from base + 10 i; default: 8080 or, if ports are taken, other ones")
+	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return runDev(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	}
+	return cmd
+}
+
+func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
+	if _, err := logger(errOut, "text", o.level); err != nil {
+		return err
+	}
+	d := &devCluster{o: o, errOut: errOut, changed: make(chan struct{}, 1)}
+	if err := d.load(); err != nil {
+		return err
+	}
+	lock, err := vfs.Default.Lock(filepath.Join(o.dir, devLockFile))
+	if err != nil {
+		return exitcode.With(exitcode.Refused, fmt.Errorf("data directory %s is used by another process: %w", o.dir, err))
+	}
+	orders := make(chan devOrder)
+	stop, err := d.listenForOrders(ctx, orders)
+	if err != nil {
+		return errors.Join(err, lock.Close())
+	}
+	if err = d.begin(ctx); err == nil {
+		d.tell(out)
+		d.supervise(ctx, orders)
+	}
+	stop()
+	return errors.Join(err, d.close(), lock.Close())
+}
+
+// devCluster is a running development cluster. One goroutine uses it.
+type devCluster struct {
+	o       devOptions
+	state   devState
+	token   string        // of the operator
+	nodes   []*devProcess // nil for a node that does not run
+	changed chan struct{} // signaled when a node reaches a startup stage or exits
+	errOut  io.Writer
+}
+
+// begin starts all nodes, and returns once the cluster and its account can be used.
+func (d *devCluster) begin(ctx context.Context) error {
+	trust, err := cluster.ParseTrust([]byte(d.state.Secret))
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.file(), err)
+	}
+	d.token = trust.AdminToken()
+	if err := d.choosePorts(ctx); err != nil {
+		return err
+	}
+	d.nodes = make([]*devProcess, d.state.Nodes)
+	members, err := d.members()
+	if err != nil {
+		return err
+	}
+	for _, i := range members {
+		if err := d.open(ctx, i, d.state.Nodes); err != nil {
+			return err
+		}
+	}
+	return d.ready(ctx)
+}
+
+// isMember reports whether the data directory of node i belongs to a cluster. The node must not be running.
+func (d *devCluster) isMember(i int) (bool, error) {
+	dir, err := datadir.Open(vfs.Default, d.dir(i))
+	if err != nil {
+		return false, err
+	}
+	return dir.Identity().Cluster != "", dir.Close()
+}
+
+// members returns the indexes of the nodes to start first: those whose data directory belongs to the cluster.
+// If there is no cluster yet, it returns all nodes. It does the same if all nodes have lost their data, and
+// then also forgets the saved account and its keys.
+func (d *devCluster) members() ([]int, error) {
+	var all, members []int
+	for i := range d.state.Nodes {
+		member, err := d.isMember(i)
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, i); member {
+			members = append(members, i)
+		}
+	}
+	if d.state.Account == "" { // no earlier run got as far as a ready cluster
+		return all, nil
+	}
+	if len(members) == 0 {
+		d.say("no node has its data any more: a new cluster begins, with a new account")
+		d.state = devState{Nodes: d.state.Nodes, Secret: d.state.Secret}
+		return all, d.save()
+	}
+	return members, nil
+}
+
+// open starts node i. The argument `found` is the number of founders, the nodes that form a new
+// cluster together. If it is 0, the node joins the existing cluster.
+func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
+	c := devNode{
+		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
+		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, adminOffset),
+	}
+	if d.state.Nodes > 1 {
+		c.Found = found
+		for j := range d.state.Nodes {
+			c.Join = append(c.Join, d.addr(j, 1))
+		}
+	}
+	d.nodes[i], err = startDevProcess(ctx, c, d.errOut, d.changed)
+	return err
+}
+
+// await waits until each of the given nodes has reached the startup stage, or has exited because it
+// is no longer a member. If a node exits for another reason, await returns that node's error.
+func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error {
+	for {
+		var late []string
+		for _, i := range nodes {
+			switch p := d.nodes[i]; {
+			case p == nil:
+			case p.hasEnded():
+				if gone, err := d.reap(i); !gone || err != nil {
+					return fmt.Errorf("%s: %w", nodeName(i), err)
+				}
+			case p.stage.Load() < stage:
+				late = append(late, nodeName(i))
+			}
+		}
+		if len(late) == 0 {
+			return nil
+		}
+		select {
+		case <-d.changed:
+		case <-ctx.Done():
+			return exitcode.With(exitcode.Unavailable, fmt.Errorf("%s did not get ready: %w", strings.Join(late, ", "), ctx.Err()))
+		}
+	}
+}
+
+// reap cleans up after the process of node i has exited. If the node exited because it was removed from the
+// cluster, reap resets its data directory, and returns gone = true and any error from the reset.
+// Otherwise it returns the reason for the exit as err.
+func (d *devCluster) reap(i int) (gone bool, err error) {
+	p := d.nodes[i]
+	d.nodes[i] = nil
+	if exitcode.Of(p.err) != exitcode.Removed {
+		return false, cmp.Or(p.err, errors.New("a signal stopped it"))
+	}
+	_, _, err = offline.Forget(d.dir(i))
+	return true, err
+}
+
+// renew starts node i, which is not a member, and lets it join as a new node. If the node's directory
+// was deleted, the cluster still lists a member with its name. That member is removed first.
+func (d *devCluster) renew(ctx context.Context, i int) error {
+	if len(d.running()) == 0 {
+		return fmt.Errorf("%s has no data, and no member runs that it could join: start the others first, or \"ringbin dev\" again", nodeName(i))
+	}
+	c, err := d.operator()
+	if err != nil {
+		return err
+	}
+	var status node.ClusterStatus
+	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &status); err != nil {
+		return err
+	}
+	why := "was removed"
+	for _, m := range status.Nodes {
+		if m.Name != nodeName(i) {
+			continue
+		}
+		why = "has no data any more"
+		if err := c.Call(ctx, http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(m.ID), nil, nil); err != nil {
+			return fmt.Errorf("%s %s, and the member of this name can't be removed: %w", nodeName(i), why, err)
+		}
+	}
+	if err := d.open(ctx, i, 0); err != nil {
+		return err
+	}
+	d.say("%s %s: it joins as a new node", nodeName(i), why)
+	if err := d.await(ctx, stageReady, []int{i}); err != nil || d.nodes[i] != nil {
+		return err
+	}
+	return fmt.Errorf("%s was removed while it joined", nodeName(i))
+}
+
+// operator returns a client of the running nodes with the operator's token. It uses their admin ports, which
+// no setting turns off.
+func (d *devCluster) operator() (*client.Client, error) {
+	var urls []string
+	for _, i := range d.running() {
+		urls = append(urls, "http://"+d.addr(i, adminOffset))
+	}
+	return client.New(urls, d.token, devReady)
+}
+
+// running returns the numbers of the nodes that have a process.
+func (d *devCluster) running() []int {
+	var all []int
+	for i, p := range d.nodes {
+		if p != nil {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+func (d *devCluster) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(d.errOut, "ringbin dev: "+format+"\n", args...) // an error here can't be reported anywhere
+}
+
+func (d *devCluster) dir(i int) string { return filepath.Join(d.o.dir, nodeName(i)) }
+
+func nodeName(i int) string { return "n" + strconv.Itoa(i+1) }
+
+func (d *devCluster) file() string { return filepath.Join(d.o.dir, devFile) }
+
+// load reads the state of an earlier run, or creates a new one.
+func (d *devCluster) load() error {
+	b, err := os.ReadFile(d.file())
+	if err == nil {
+		if err := json.Unmarshal(b, &d.state); err != nil {
+			return fmt.Errorf("%s: %w", d.file(), err)
+		}
+		return nil
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if d.o.nodes < 1 || d.o.nodes > devNodesMax {
+		return exitcode.Usagef("nodes: %d is not 1 to %d", d.o.nodes, devNodesMax)
+	}
+	d.state = devState{Nodes: d.o.nodes, Secret: cluster.NewSecret()}
+	return d.save()
+}
+
+func (d *devCluster) save() error { return d.saveJSON(devFile, d.state) }
+
+// saveJSON writes v to a file in the development cluster's directory. Only this user can read the file.
+func (d *devCluster) saveJSON(name string, v any) error {
+	if err := os.MkdirAll(d.o.dir, 0o700); err != nil {
+		return err
+	}
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(d.o.dir, name)
+	if err := os.WriteFile(path+".tmp", b, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(path+".tmp", path)
+}
+
+// portChoices returns the candidates for the cluster's first port, in the order to try them. The default port
+// comes first, because the manual uses it. Next is `last`, the port of the previous run. The two are swapped
+// if the user chose `last` explicitly.
+func portChoices(last int) []int {
+	choices := []int{devHTTPPort, last}
+	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // the user chose it
+		slices.Reverse(choices)
+	}
+	for port := devHTTPPort + devPortsStep; port <= devPortsEnd; port += devPortsStep {
+		choices = append(choices, port)
+	}
+	return choices
+}
+
+// choosePorts finds ports for the nodes.
+func (d *devCluster) choosePorts(ctx context.Context) error {
+	if d.o.httpPort != 0 { // chosen by the user; if a port is taken, its node reports that
+		return nil
+	}
+	for _, d.o.httpPort = range portChoices(d.state.HTTPPort) {
+		if d.o.httpPort != 0 && d.portsFree(ctx) {
+			return nil
+		}
+	}
+	return fmt.Errorf("no free ports from %d on: stop another program, or give --http-base-port", devHTTPPort)
+}
+
+// portsFree reports whether all ports of the nodes are free.
+func (d *devCluster) portsFree(ctx context.Context) bool {
+	var lc net.ListenConfig
+	for i := range d.state.Nodes {
+		for offset := range 4 {
+			l, err := lc.Listen(ctx, "tcp", d.addr(i, offset))
+			if err != nil {
+				return false
+			}
+			_ = l.Close() // nobody connected to it
+		}
+		p, err := lc.ListenPacket(ctx, "udp", d.addr(i, gossipOffset))
+		if err != nil {
+			return false
+		}
+		_ = p.Close() // as above
+	}
+	return true
+}
+
+func (d *devCluster) addr(i, offset int) string {
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.o.httpPort+portsPerNode*i+offset))
+}
+
+// allReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.
+func (d *devCluster) allReady(ctx context.Context) error {
+	err := d.await(ctx, stageReady, d.running())
+	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
+		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may be no majority: delete %s to begin anew", err, blank, d.o.dir)
+	}
+	for i, p := range d.nodes {
+		if err == nil && p == nil {
+			err = d.renew(ctx, i)
+		}
+	}
+	return err
+}
+
+// ready waits until all nodes are ready, and creates the account and its keys if they are missing.
+// It lets anybody request a Paste69 key, because a development cluster has no mail server to email
+// keys.
+func (d *devCluster) ready(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, devReady)
+	defer cancel()
+	if err := d.allReady(ctx); err != nil {
+		return err
+	}
+	missing := d.state.keys()
+	maps.DeleteFunc(missing, func(_ string, key *string) bool { return *key != "" })
+	moved := d.state.HTTPPort != d.o.httpPort
+	d.state.HTTPPort = d.o.httpPort
+	if len(missing) == 0 && d.state.OpenKeys {
+		if moved {
+			return d.save()
+		}
+		return nil
+	}
+	c, err := d.operator()
+	if err != nil {
+		return err
+	}
+	if !d.state.OpenKeys {
+		if err := c.Call(ctx, http.MethodPatch, "/api/admin/settings", json.RawMessage(`{"paste69": {"keys_mode": "open"}}`), nil); err != nil {
+			return err
+		}
+		d.state.OpenKeys = true
+	}
+	if d.state.Account, err = devAccount(ctx, c); err != nil {
+		return err
+	}
+	for dialect, key := range missing {
+		if err := d.createKey(ctx, c, dialect, key); err != nil {
+			return err
+		}
+	}
+	return d.save()
+}
+
+// devAccount returns the id of the developer's account, and creates the account if necessary. It may exist
+// already, if an earlier run was interrupted after creating it.
+func devAccount(ctx context.Context, c *client.Client) (string, error) {
+	const path, email = "/api/admin/accounts", "dev@localhost"
+	var found struct {
+		Accounts []account `json:"accounts"`
+	}
+	if err := c.Call(ctx, http.MethodGet, path+"?email="+url.QueryEscape(email), nil, &found); err != nil {
+		return "", err
+	}
+	if len(found.Accounts) > 0 {
+		return found.Accounts[0].ID, nil
+	}
+	var a account
+	err := c.Call(ctx, http.MethodPost, path, map[string]any{"email": email, "name": "Developer", "balance_cents": devBalance}, &a)
+	return a.ID, err
+}
+
+// createKey creates the account's key for an API. A cluster that was just upgraded can't create S3 keys
+// until its nodes have agreed on the new feature level. It answers 503 until then, and the client retries.
+func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect string, secret *string) error {
+	in := map[string]any{"api": dialect, "name": "dev"}
+	if dialect != accounts.APIS3 {
+		// Turn off the key's rate limit. In the first minutes of a new cluster, each node would allow
+		// a PasteWizard token only a small fraction of its limit.
+		in["rate_limit_per_minute"] = 0
+	}
+	var made struct {
+		ID  string `json:"id"`
+		Key string `json:"key"`
+	}
+	if err := c.Call(ctx, http.MethodPost, "/api/admin/accounts/"+d.state.Account+"/apikeys", in, &made); err != nil {
+		return err
+	}
+	if *secret = made.Key; dialect == accounts.APIS3 {
+		d.state.S3ID = made.ID
+	}
+	return nil
+}
+
+// devUses is the printed table that suggests an API for each use case.
+const devUses = `
+Which API is for what:
+
+  a log for a colleague     Paste69      ringbin paste build.log
+  a backup, a folder        S3           restic, rclone or aws, with the AWS_ variables
+  JSON of an app            JSONBin      POST /v3/b, with $MASTER
+  a file for years          HashBin      ringbin put report.pdf --days 1800
+  a secret for one reader   PasteWizard  POST /api/v1/paste_create.php, with $T
+`
+
+// tell prints the nodes' addresses, shell export lines for the API keys, and commands to try. The exported
+// variables have the same names as in the manual.
+func (d *devCluster) tell(out io.Writer) {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "\nringbin %s: %d nodes on loopback, data in %s\n\n", programVersion(), len(d.nodes), d.o.dir)
+	urls, pids := make([]string, len(d.nodes)), make([]string, len(d.nodes))
+	for i, p := range d.nodes {
+		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
+		fmt.Fprintf(&b, "  n%d  %s   admin http://%s\n", i+1, urls[i], d.addr(i, adminOffset))
+	}
+	dir, err := filepath.Abs(d.o.dir)
+	if err != nil {
+		dir = d.o.dir
+	}
+	fmt.Fprintf(&b, "\n  account         %s (balance $%d.%02d to begin with)\n", d.state.Account, devBalance/100, devBalance%100)
+	fmt.Fprintf(&b, "  API key         %s\n  of Paste69      %s\n  of JSONBin      %s\n  of PasteWizard  %s\n  of S3           %s, secret %s\n"+
+		"  pages           %s/\n  processes       %s\n%s\nIn another shell:\n\n",
+		d.state.Key, d.state.PasteKey, d.state.BinKey, d.state.WizardKey, d.state.S3ID, d.state.S3Secret, urls[0], strings.Join(pids, " "), devUses)
+	if _, err := exec.LookPath("ringbin"); err != nil {
+		if program, err := os.Executable(); err == nil {
+			fmt.Fprintf(&b, "  export PATH=\"$PATH:%s\"\n", filepath.Dir(program))
+		}
+	}
+	for _, v := range []struct{ name, value, comment string }{
+		{"KEY", d.state.Key, "the README and docs/api use these names"},
+		{"P69", d.state.PasteKey, ""},
+		{"MASTER", d.state.BinKey, ""},
+		{"T", d.state.WizardKey, ""},
+		{"ACCOUNT", d.state.Account, ""},
+		{"AWS_ACCESS_KEY_ID", d.state.S3ID, "programs for S3 use these"},
+		{"AWS_SECRET_ACCESS_KEY", d.state.S3Secret, ""},
+		{"AWS_ENDPOINT_URL", urls[0], ""},
+		{"AWS_REGION", "ringbin", ""},
+		{"AWS_DEFAULT_REGION", "ringbin", ""},
+		{"RINGBIN_URL", strings.Join(urls, ","), "the commands of ringbin use these"},
+		{"RINGBIN_KEY", d.state.Key, ""},
+		{"RINGBIN_PASTE_KEY", d.state.PasteKey, ""},
+		{"RINGBIN_ADMIN_TOKEN", d.token, ""},
+		{"RINGBIN_DEV_DIR", dir, ""},
+	} {
+		if v.comment != "" {
+			fmt.Fprintf(&b, "  # %s\n", v.comment)
+		}
+		fmt.Fprintf(&b, "  export %s='%s'\n", v.name, strings.ReplaceAll(v.value, "'", `'\''`))
+	}
+	at := func(i int) string { return urls[i%len(urls)] } // spreads the commands over up to three nodes
+	fmt.Fprintf(&b, `
+Then try:
+
+  curl -sS -w '\n' -H "Authorization: Bearer $KEY" -H 'Content-Type: text/plain' --data-binary '%s' '%s/api/content?retention_months=1'
+  curl -sS -w '\n' -H "Authorization: Bearer $KEY" %s/api/balance
+  curl -sS -w '\n' %s/%s.txt
+  rclone config create rb s3 provider=Other access_key_id=%s secret_access_key=%s endpoint=%s region=ringbin
+  ringbin dev stop %[9]s
+  ringbin cluster status
+  ringbin dev start %[9]s
+
+Ctrl-C stops it; the next start goes on with the same data.
+`, hello, at(0), at(1), at(2), storage.SumCID([]byte(hello)), d.state.S3ID, d.state.S3Secret, at(0), nodeName(1%len(urls)))
+	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
+}
+
+// supervise handles the requests of "ringbin dev stop" and "ringbin dev start" until ctx ends. If a
+// node exits for any reason, the others keep running.
+func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
+	for {
+		d.reportEnded()
+		select {
+		case <-ctx.Done():
+			return
+		case <-d.changed:
+		case o := <-orders:
+			d.reportEnded()
+			o.done <- d.carryOut(ctx, o)
+		}
+	}
+}
+
+func (d *devCluster) reportEnded() {
+	for i, p := range d.nodes {
+		if p == nil || !p.hasEnded() {
+			continue
+		}
+		name := nodeName(i)
+		if gone, err := d.reap(i); err != nil {
+			d.say("%s has ended: %s. \"ringbin dev start %s\" starts it again", name, oneLine(err), name)
+		} else if gone {
+			d.say("%s is no member any more and has ended; the others go on. \"ringbin dev start %s\" makes a new node of it", name, name)
+		}
+	}
+}
+
+// close ends the nodes one after the other, so that each can hand its work over.
+func (d *devCluster) close() error {
+	var errs []error
+	for _, i := range d.running() {
+		errs = append(errs, d.nodes[i].close())
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,226 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/api/web/encrypted"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/storage"
+)
+
+func getCommand() *cobra.Command {
+	var to string
+	cmd := &cobra.Command{
+		Use: "get WHAT", Short: "Download a file, a folder or a paste, verified as it is written", Args: cobra.ExactArgs(1),
+		Long: targetHelp + `
+
+A link is fetched from the host that it names. Every byte is checked against the CID:
+with -o, a wrong or incomplete file is never left behind. An encrypted paste is
+decrypted with the key in its link, the part after the #.
+
+The files of a folder are written into the folder of -o, which is made if it is missing.
+Files that differ are replaced. Equal ones are skipped, so the same command continues a
+download that broke off.`,
+	}
+	o := bindClient(cmd)
+	o.bindPasteKey()
+	parallel := bindParallel(cmd)
+	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
+	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default: standard output")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t, err := o.target(args[0])
+		switch {
+		case err != nil:
+			return err
+		case t.folder && to == "":
+			return exitcode.Usagef("%q is a folder with %s: give -o FOLDER, into which they are written", args[0], countFiles(len(t.files)))
+		case t.folder:
+			return getFolder(o, t, to, *parallel)
+		case to == "":
+			return fetch(cmd.Context(), t.client, t.download, cmd.OutOrStdout())
+		}
+		p := o.progress()
+		defer p.hide()
+		return getFile(cmd.Context(), t, to, p.task(t.baseName(), t.cid.Size()))
+	}
+	return cmd
+}
+
+// baseName returns the local file name for downloading t into a folder. It is the last path element of
+// t's file name in the cluster, or of t's URL. If t has neither, it is the CID.
+func (t target) baseName() string {
+	switch {
+	case t.files != nil:
+		return path.Base(t.files[0].Filename)
+	case t.link != nil:
+		return path.Base(t.link.Path)
+	}
+	return t.cid.String()
+}
+
+// fetch downloads content to w. It fails unless the bytes match the CID.
+func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error {
+	resp, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: d.path})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if !d.named {
+		if d.cid, err = storage.ParseCID(strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`)); err != nil {
+			return exitcode.With(exitcode.NotFound, errors.New("the link leads to a page, and not to content or to a paste of Paste69"))
+		}
+	}
+	body := bufio.NewReader(io.LimitReader(resp.Body, d.cid.Size()+1))
+	if head, _ := body.Peek(len(encrypted.Prefix)); !d.named && encrypted.Is(head) { // later reads report an error
+		return d.decrypt(body, w)
+	}
+	h := storage.NewHasher()
+	if _, err := io.Copy(io.MultiWriter(w, h), body); err != nil {
+		return exitcode.With(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
+	}
+	got, err := h.CID()
+	if err != nil {
+		return err
+	}
+	if got != d.cid {
+		return exitcode.With(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
+	}
+	return nil
+}
+
+// decrypt writes the content of an encrypted paste to w.
+func (d download) decrypt(body io.Reader, w io.Writer) error {
+	switch {
+	case d.key == "":
+		return exitcode.With(exitcode.Denied, errors.New("this paste is encrypted, and the link lacks its key: give the whole link with the part after the #, in quotes"))
+	case d.cid.Size() > encryptMax:
+		return exitcode.With(exitcode.Refused, fmt.Errorf("the encrypted paste is larger than %s", humanize.IBytes(encryptMax)))
+	}
+	text, err := io.ReadAll(body)
+	if err != nil {
+		return exitcode.With(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
+	}
+	if got := storage.SumCID(text); got != d.cid {
+		return exitcode.With(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
+	}
+	_, content, err := encrypted.Open(text, d.key)
+	if err != nil {
+		return exitcode.With(exitcode.Denied, err)
+	}
+	_, err = w.Write(content)
+	return err
+}
+
+// getFile downloads to the path that the user gave: a file, a device or a folder.
+func getFile(ctx context.Context, t target, name string, counted *task) error {
+	old, err := os.Stat(name)
+	switch {
+	case err == nil && old.IsDir(), name != "" && os.IsPathSeparator(name[len(name)-1]):
+		root, err := openFolder(name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = root.Close() }() // it only holds the folder open
+		return saveFile(ctx, t.client, t.download, root, t.baseName(), counted)
+	case err == nil && !old.Mode().IsRegular():
+		return getDevice(ctx, t.client, t.download, name)
+	case err == nil: // write to the target of a symbolic link, not over the link
+		if name, err = filepath.EvalSymlinks(name); err != nil {
+			return err
+		}
+	}
+	return saveFile(ctx, t.client, t.download, anywhere{}, name, counted)
+}
+
+// getDevice downloads directly into an existing pipe or device, such as /dev/null. Renaming a
+// temporary file, as for regular files, would replace the device.
+func getDevice(ctx context.Context, c *client.Client, d download, name string) error {
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(fetch(ctx, c, d, f), f.Close())
+}
+
+// fileTree is where files are saved. File names from a server are used only with an [os.Root], so
+// they can't escape the target folder.
+type fileTree interface {
+	Lstat(name string) (fs.FileInfo, error)
+	OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error)
+	Rename(from, to string) error
+	Remove(name string) error
+}
+
+// anywhere is a fileTree that is not confined to a folder. It is used for paths that the user gave.
+type anywhere struct{}
+
+func (anywhere) Lstat(name string) (fs.FileInfo, error) { return os.Lstat(name) }
+func (anywhere) Rename(from, to string) error           { return os.Rename(from, to) }
+func (anywhere) Remove(name string) error               { return os.Remove(name) }
+
+func (anywhere) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
+	return os.OpenFile(name, flag, perm)
+}
+
+// saveFile downloads into a temporary file in the destination's directory, and renames it to `name`
+// once its content is verified. After an incomplete or wrong download it tries the next node.
+func saveFile(ctx context.Context, c *client.Client, d download, tree fileTree, name string, counted *task) (err error) {
+	hidden := filepath.Join(filepath.Dir(name), ".ringbin-"+rand.Text())
+	// The user's umask decides the permissions of a new file. An old file keeps its own.
+	tmp, err := tree.OpenFile(hidden, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, tree.Remove(hidden))
+		}
+	}()
+	if old, missing := tree.Lstat(name); missing == nil && old.Mode().IsRegular() {
+		if err = tmp.Chmod(old.Mode().Perm()); err != nil {
+			return errors.Join(err, tmp.Close())
+		}
+	}
+	written := &attempt{task: counted}
+	for try := 1; ; try++ {
+		err = fetchInto(ctx, c, d, tmp, written)
+		if _, answered := errors.AsType[*client.Error](err); err == nil || answered || ctx.Err() != nil || try == c.Nodes() {
+			break
+		}
+		c.Skip()
+	}
+	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
+		return err
+	}
+	return tree.Rename(hidden, name)
+}
+
+// fetchInto replaces the content of a file by a download.
+func fetchInto(ctx context.Context, c *client.Client, d download, f *os.File, written *attempt) error {
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	if err := f.Truncate(0); err != nil {
+		return err
+	}
+	written.restart()
+	out := &resultWriter{Writer: f}
+	err := fetch(ctx, c, d, io.MultiWriter(out, written))
+	return cmp.Or(out.err, err) // report a write error, such as a full disk, first
+}

@@ -1,0 +1,220 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// metadata is what the API returns about content.
+type metadata struct {
+	CID         string    `json:"cid"`
+	Size        int64     `json:"size"`
+	Uploaded    time.Time `json:"uploaded"`
+	Expires     time.Time `json:"expires"`
+	Status      string    `json:"status"`
+	ContentType string    `json:"content_type"`
+	Filename    string    `json:"filename,omitempty"`
+	More        bool      `json:"more_filenames,omitempty"`
+}
+
+func (m metadata) label() string { return m.Filename }
+func (m metadata) alone() bool   { return m.Size >= largeFile }
+
+func totalSize(files []metadata) (bytes int64) {
+	for _, m := range files {
+		bytes += m.Size
+	}
+	return bytes
+}
+
+func lsCommand() *cobra.Command {
+	var pastes, names bool
+	cmd := &cobra.Command{
+		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: cobra.MaximumNArgs(1),
+		Long: `List what the account of the key has uploaded, newest first. With NAME, list that file,
+or all below that folder in the order of their names. A dot lists all files that have
+a name. Equal files have one CID, and a line for each of their names.
+
+Scripts read the CID from the end of each line. So in a pipe, plain "ringbin ls" prints
+one line for each upload, without its name. --names adds the names there, too.`,
+	}
+	o := bindClient(cmd)
+	o.bindPasteKey()
+	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
+	cmd.Flags().BoolVar(&pastes, "pastes", false, "list the pastes that were made with a key for pastes of your account")
+	onlyGiven(cmd.Flags(), "pastes")
+	cmd.Flags().BoolVar(&names, "names", false, "print a line for each name, also in a pipe")
+	onlyGiven(cmd.Flags(), "names")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if pastes && len(args) > 0 {
+			return exitcode.Usagef("pastes: they are in no folder, so leave out %q", args[0])
+		}
+		if pastes {
+			return listPastes(o)
+		}
+		c, err := o.account()
+		if err != nil {
+			return err
+		}
+		names = names || len(args) > 0 || isTerminal(cmd.OutOrStdout())
+		all, err := uploadsOf(cmd.Context(), c, args, names)
+		if err != nil {
+			return err
+		}
+		const head = "UPLOADED\tEXPIRES\tSIZE\tCID"
+		row := func(m metadata) []any {
+			return []any{m.Uploaded.Format(time.DateOnly), m.Expires.Format(time.DateOnly), humanize.IBytes(uint64(m.Size)), m.CID}
+		}
+		if !names {
+			return showTable(cmd, all, head, row)
+		}
+		return showTable(cmd, all, head+"\tNAME", func(m metadata) []any { return append(row(m), m.Filename) })
+	}
+	return cmd
+}
+
+// uploadsOf returns the uploads that "ringbin ls" lists for args. If eachName is true, an upload
+// appears once for each of its names.
+func uploadsOf(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
+	if len(args) > 0 {
+		t, err := named(ctx, c, args[0])
+		return t.files, err
+	}
+	uploads, err := pages[metadata](ctx, c, "/api/content", "items")
+	if err != nil || !eachName || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
+		return uploads, err
+	}
+	files, err := pages[metadata](ctx, c, filesPath(""), "items")
+	if err != nil {
+		return nil, err
+	}
+	byCID := map[string][]metadata{}
+	for _, m := range files {
+		byCID[m.CID] = append(byCID[m.CID], m)
+	}
+	var all []metadata
+	for _, m := range uploads {
+		if names := byCID[m.CID]; names != nil {
+			all = append(all, names...)
+		} else {
+			all = append(all, m)
+		}
+	}
+	return all, nil
+}
+
+// pasteInfo is a paste as the Paste69 API returns it.
+type pasteInfo struct {
+	ID       string     `json:"id"`
+	URL      string     `json:"url"`
+	Filename string     `json:"filename"`
+	Size     int64      `json:"size"`
+	Type     string     `json:"mime_type"`
+	Created  time.Time  `json:"created_at"`
+	Expires  *time.Time `json:"expires_at"` // nil: never
+	Private  bool       `json:"private"`
+	Views    int64      `json:"views"`
+}
+
+func (p pasteInfo) expires(layout string) string {
+	if p.Expires == nil {
+		return "never"
+	}
+	return p.Expires.Format(layout)
+}
+
+func listPastes(o *clientOptions) error {
+	c, err := o.client()
+	if err == nil {
+		c.Key, err = o.keyForPastes()
+	}
+	if err != nil {
+		return err
+	}
+	if c.Key == "" {
+		return errNoPasteKey
+	}
+	all, seen := []pasteInfo{}, map[string]bool{}
+	for number, more := 1, true; more; number++ {
+		var page struct {
+			Items []pasteInfo `json:"items"`
+			Total int         `json:"total"`
+			Limit int         `json:"limit"`
+		}
+		if err := c.Call(o.cmd.Context(), http.MethodGet, fmt.Sprintf("/p/list?limit=100&page=%d", number), nil, &page); err != nil {
+			return err
+		}
+		for _, p := range page.Items {
+			if !seen[p.ID] { // a paste created during paging makes others appear twice
+				all, seen[p.ID] = append(all, p), true
+			}
+		}
+		more = len(page.Items) > 0 && number*page.Limit < page.Total
+	}
+	return showTable(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
+		return []any{p.Created.Format(time.DateOnly), p.expires(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}
+	})
+}
+
+func statCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: targetHelp, Args: cobra.ExactArgs(1)}
+	o := bindClient(cmd)
+	o.bindPasteKey()
+	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t, err := o.target(args[0])
+		switch {
+		case err != nil:
+			return err
+		case t.folder:
+			return statFolder(cmd, t)
+		case t.files != nil:
+			return show(cmd, t.files[0], func(w io.Writer) { printMetadata(w, t.files[0]) })
+		case t.named:
+			return answer(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
+		}
+		return statPaste(cmd, t)
+	}
+	return cmd
+}
+
+func printMetadata(w io.Writer, m metadata) {
+	_, _ = fmt.Fprintf(w, "cid       %s\nsize      %d\ntype      %s\nuploaded  %s\nexpires   %s\nstatus    %s\n",
+		m.CID, m.Size, m.ContentType, m.Uploaded.Format(time.RFC3339), m.Expires.Format(time.RFC3339), m.Status)
+	if m.Filename != "" {
+		_, _ = fmt.Fprintf(w, "name      %s\n", printable(m.Filename))
+	}
+}
+
+func statFolder(cmd *cobra.Command, t target) error {
+	first := slices.MinFunc(t.files, func(a, b metadata) int { return a.Expires.Compare(b.Expires) })
+	v := struct {
+		Files   int       `json:"files"`
+		Size    int64     `json:"size"`
+		Expires time.Time `json:"expires"` // of the file that expires first
+	}{len(t.files), totalSize(t.files), first.Expires}
+	return show(cmd, v, func(w io.Writer) {
+		_, _ = fmt.Fprintf(w, "files     %d\nsize      %d\nexpires   %s (the first of them)\n", v.Files, v.Size, v.Expires.Format(time.RFC3339))
+	})
+}
+
+func statPaste(cmd *cobra.Command, t target) error {
+	id, _, err := t.paste()
+	if err != nil {
+		return err
+	}
+	return answer(cmd, t.client, http.MethodGet, "/p/"+id, nil, func(w io.Writer, p pasteInfo) {
+		_, _ = fmt.Fprintf(w, "link      %s\nsize      %d\ntype      %s\ncreated   %s\nexpires   %s\nprivate   %t\nviews     %d\nname      %s\n",
+			printable(p.URL), p.Size, printable(p.Type), p.Created.Format(time.RFC3339), p.expires(time.RFC3339), p.Private, p.Views, printable(p.Filename))
+	})
+}

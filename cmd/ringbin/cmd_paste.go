@@ -1,0 +1,152 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/api/web/encrypted"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// pastedMax is the maximum size, in bytes, of the response to a request that creates a paste.
+const pastedMax = 16 << 10
+
+// pasted has the links of a new paste.
+type pasted struct {
+	URL    string `json:"url"`
+	Delete string `json:"delete_url"`
+}
+
+// readPasted reads the links of a new paste from a response. `node` is the URL of the node that
+// sent it. Nodes of the first release answer with JSON, in which links may lack the host.
+func readPasted(resp *http.Response, node string) (pasted, error) {
+	text, err := io.ReadAll(io.LimitReader(resp.Body, pastedMax))
+	if err != nil {
+		return pasted{}, err
+	}
+	var old struct {
+		Data pasted `json:"data"`
+	}
+	if !json.Valid(text) {
+		return pasted{strings.TrimSpace(string(text)), resp.Header.Get("X-Url-Delete")}, nil
+	}
+	if err := json.Unmarshal(text, &old); err != nil {
+		return pasted{}, fmt.Errorf("the answer of %s can't be read: %w", node, err)
+	}
+	for _, link := range []*string{&old.Data.URL, &old.Data.Delete} {
+		if strings.HasPrefix(*link, "/") {
+			*link = node + *link
+		}
+	}
+	return old.Data, nil
+}
+
+var errNoPasteKey = exitcode.With(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
+	"The operator makes one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
+
+// pasteRefused adds advice for the user to the error of a paste that lacks a key or is too large.
+func pasteRefused(err error, key string) error {
+	e, _ := errors.AsType[*client.Error](err)
+	switch {
+	case e != nil && e.Status == http.StatusUnauthorized && key == "":
+		return errNoPasteKey
+	case e != nil && e.Status == http.StatusRequestEntityTooLarge:
+		return fmt.Errorf("%w. \"ringbin put\" takes larger files, usually up to 5 GiB; it needs an API key", err)
+	}
+	return err
+}
+
+// pasteQuery returns the options of a new paste as a query string.
+func pasteQuery(name, expires string, private bool) string {
+	wishes := url.Values{}
+	for option, v := range map[string]string{"filename": name, "expires_in": expires} {
+		if v != "" {
+			wishes.Set(option, v)
+		}
+	}
+	if private {
+		wishes.Set("private", "true")
+	}
+	return wishes.Encode()
+}
+
+func pasteCommand() *cobra.Command {
+	var name, expires string
+	var private, encrypt bool
+	cmd := &cobra.Command{
+		Use: "paste [FILE|-]", Short: "Make a paste of a file or of standard input, and print its link", Args: cobra.MaximumNArgs(1),
+		Long: `Make a paste of a file or of standard input, and print its link. A paste needs no
+key, unless the cluster wants one. With a key for pastes (--paste-key-file,
+RINGBIN_PASTE_KEY or "ringbin login") it belongs to your account, may be private, and
+may be kept for ever. On a terminal the command also prints the link that deletes it.
+
+With --encrypt, nobody can read the paste without the part of the link after the #.
+No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
+	}
+	o := bindNodes(cmd)
+	o.bindPasteKey()
+	f := cmd.Flags()
+	f.StringVar(&name, "name", "", "name of the paste, whose extension chooses the colours; default: the file's")
+	onlyGiven(f, "name")
+	f.StringVar(&expires, "expires", "", "how long to keep it, such as 1h, 7d or never; default: by its size")
+	f.BoolVar(&encrypt, "encrypt", false, "encrypt name and content; only the whole link opens the paste")
+	f.BoolVar(&private, "private", false, "only your account can read it; needs a key")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		apiKey, err := o.keyForPastes()
+		if err != nil {
+			return err
+		}
+		c, err := o.client()
+		if err != nil {
+			return err
+		}
+		c.Key = apiKey
+		bars := o.progress()
+		defer bars.hide()
+		in, err := readInput(cmd, append(args, stdinName)[0], bars)
+		if err != nil {
+			return err
+		}
+		defer in.remove()
+		name, key := cmp.Or(name, in.base()), ""
+		if encrypt {
+			if in, key, err = in.encrypted(cmd.Context(), name); err != nil {
+				return err
+			}
+			defer in.remove()
+			name = encrypted.Name
+		}
+		resp, err := send(cmd, c, in, client.Request{
+			Method: http.MethodPost, Path: "/p?" + pasteQuery(name, expires, private), Once: true,
+			Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
+		}, bars.task(inputLabel(in.name), in.cid.Size()))
+		bars.hide()
+		if err != nil {
+			return pasteRefused(err, apiKey)
+		}
+		defer func() { _ = resp.Body.Close() }()
+		p, err := readPasted(resp, c.URL())
+		if err != nil {
+			return err
+		}
+		if encrypt {
+			p.URL += "#" + key
+		}
+		return show(cmd, p, func(w io.Writer) {
+			_, _ = fmt.Fprintln(w, p.URL)
+			if isTerminal(w) {
+				_, _ = fmt.Fprintln(w, "to delete it:", p.Delete)
+			}
+		})
+	}
+	return cmd
+}

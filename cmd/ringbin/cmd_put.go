@@ -1,0 +1,229 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/storage/meta"
+)
+
+// stored is the API's answer to an upload.
+type stored struct {
+	File       string    `json:"file,omitempty"`
+	Filename   string    `json:"filename,omitempty"` // "": the cluster has kept no name
+	Former     string    `json:"former_cid,omitempty"`
+	CID        string    `json:"cid"`
+	Size       int64     `json:"size"`
+	CostCents  int64     `json:"cost_cents"`
+	Expiration time.Time `json:"expiration"`
+	URL        string    `json:"url"` // of the content, on the node that accepted the upload
+}
+
+func putCommand() *cobra.Command {
+	var days int
+	var name string
+	cmd := &cobra.Command{
+		Use: "put FILE|FOLDER...", Short: "Upload files and folders, and print their CIDs; - is standard input", Args: cobra.MinimumNArgs(1),
+		Long: `Upload files and folders, and print their CIDs. Each file keeps its name, which only
+your account sees: the path as you gave it, or from its last part on if it begins
+with / or "..". Permissions and times are not kept. Symbolic links inside a folder are
+left out. If a file fails, the others are still uploaded.
+
+FILE may be a pipe, and - is standard input: they are copied to the directory for
+temporary files ($TMPDIR) first, since an upload may have to be sent again. On a
+terminal the command also prints a URL for each file, and only a total for folders.`,
+	}
+	o := bindClient(cmd)
+	parallel := bindParallel(cmd)
+	quantity.DaysVar(cmd.Flags(), &days, "days", 30, "how long to keep them: a multiple of 30 days, such as 90 or 3mo")
+	cmd.Flags().StringVar(&name, "name", "", "another name for the one file or folder, or a name for standard input")
+	onlyGiven(cmd.Flags(), "name")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case days < 1 || days%30 != 0:
+			return exitcode.Usagef("days: %d is not a positive multiple of 30", days)
+		case name != "" && len(args) > 1:
+			return exitcode.Usagef("name: it is for one file or folder, and there are %d", len(args))
+		case name != "" && !meta.ValidFilename(name):
+			return exitcode.Usagef("name: %w", errBadName)
+		}
+		c, err := o.account()
+		if err != nil {
+			return err
+		}
+		found := findFiles(cmd, args, name)
+		u := &uploader{cmd: cmd, days: days, progress: o.progress()}
+		u.sending = u.progress.task(found.label(), found.bytes)
+		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.print}.run(c, found.files)
+		return errors.Join(err, u.summary(found.folders))
+	}
+	return cmd
+}
+
+// uploader uploads the files of one command.
+type uploader struct {
+	cmd      *cobra.Command
+	days     int
+	progress *progress
+	sending  *task
+
+	files, renamed, nameless int // uploads: all; those that took a name in use; those stored without their name
+	bytes, cents             int64
+}
+
+// expectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
+// body. For smaller uploads the wait takes longer than sending the body.
+const expectFrom = 64 << 10
+
+// put uploads a file. It sends the CID in the headers, so that the node can forward the bytes at
+// once to the nodes that store them.
+func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
+	if f.err != nil {
+		return stored{}, f.err
+	}
+	in, err := f.read(u.cmd, u.progress)
+	if err != nil {
+		return stored{}, err
+	}
+	defer in.remove()
+	u.sending.add(0, in.cid.Size()-f.size)
+	r := client.Request{
+		Method: http.MethodPost, Path: "/api/content", Write: true,
+		Header: map[string]string{"Content-Type": "application/octet-stream", "X-Content-Hash": in.cid.String(), "X-Retention-Days": strconv.Itoa(u.days)},
+	}
+	if f.name != "" {
+		r.Path += "?filename=" + url.QueryEscape(f.name) // nodes of older versions ignore it
+	}
+	if in.cid.Size() >= expectFrom {
+		r.Header["Expect"] = "100-continue"
+	}
+	resp, err := send(u.cmd, c, in, r, u.sending)
+	if err != nil {
+		return stored{}, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + extension(f.name)}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, answerMax)).Decode(&s); err != nil {
+		return stored{}, err
+	}
+	if s.CID != in.cid.String() {
+		return stored{}, exitcode.With(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
+	}
+	return s, nil
+}
+
+// print adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the name.
+func (u *uploader) print(f localFile, s stored) (err error) {
+	u.files, u.bytes, u.cents = u.files+1, u.bytes+s.Size, u.cents+s.CostCents
+	if s.Former != "" {
+		u.renamed++
+	}
+	if s.Filename != f.name {
+		u.nameless++
+	}
+	terminal := isTerminal(u.cmd.OutOrStdout())
+	write := func() {
+		err = show(u.cmd, s, func(w io.Writer) {
+			switch {
+			case f.inFolder:
+				_, _ = fmt.Fprintf(w, "%s  %s\n", s.CID, printable(f.name))
+			case terminal:
+				_, _ = fmt.Fprintf(w, "%s\n%s\n", s.CID, s.URL)
+			default:
+				_, _ = fmt.Fprintln(w, s.CID)
+			}
+		})
+	}
+	switch {
+	case !terminal:
+		write()
+	case !f.inFolder || wantsJSON(u.cmd):
+		u.progress.above(write)
+	}
+	return err
+}
+
+// summary prints the totals of the uploads. If a folder was uploaded and the cluster did not keep
+// the file names, it returns an error, because nobody can download the files as a folder.
+func (u *uploader) summary(folders bool) error {
+	if folders && u.files > 0 {
+		notice(u.cmd, "stored %s, %s, for %s", countFiles(u.files), humanize.IBytes(uint64(u.bytes)), dollars(u.cents))
+	}
+	if u.renamed > 0 {
+		notice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", countFiles(u.renamed))
+	}
+	if u.nameless == 0 {
+		return nil
+	}
+	err := fmt.Errorf("stored %s without a name, because a node still runs an older version. Repeat the command after the upgrade", countFiles(u.nameless))
+	if folders {
+		return err
+	}
+	notice(u.cmd, "%v", err)
+	return nil
+}
+
+// send sends a request with the input `in` as its body. If the file has grown since it was
+// hashed, as a log may, only the hashed part is sent.
+func send(cmd *cobra.Command, c *client.Client, in *input, r client.Request, t *task) (*http.Response, error) {
+	sent := &attempt{task: t}
+	r.Body = func() (io.ReadCloser, int64, error) {
+		f, err := os.Open(in.path)
+		if err != nil {
+			return nil, 0, err
+		}
+		sent.restart()
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.TeeReader(io.LimitReader(f, in.cid.Size()), sent), f}, in.cid.Size(), nil
+	}
+	resp, err := c.Do(cmd.Context(), r)
+	e, answered := errors.AsType[*client.Error](err)
+	switch {
+	case errors.Is(err, client.ErrChanged), answered && e.Code() == "hash_mismatch":
+		err = fmt.Errorf("%w. To upload what is there now: cat FILE | ringbin %s -", err, cmd.Name())
+	case answered && e.Status == http.StatusRequestEntityTooLarge:
+		err = exitcode.With(exitcode.Refused, tooLarge(e, in.cid.Size()))
+	}
+	return resp, err
+}
+
+// tooLarge explains an answer with the status 413.
+func tooLarge(e *client.Error, size int64) error {
+	if limit, ok := e.Detail("max_bytes").(float64); ok {
+		return fmt.Errorf("it has %s, and this cluster takes up to %s (413): split it, or ask the operator to raise max_upload_bytes",
+			humanize.IBytes(uint64(size)), humanize.IBytes(uint64(limit)))
+	}
+	if e.Foreign() {
+		return fmt.Errorf("a proxy in front of the node refuses %s (413): its operator has to raise its limit, client_max_body_size in nginx",
+			humanize.IBytes(uint64(size)))
+	}
+	return e
+}
+
+var plainExtension = regexp.MustCompile(`^\.[A-Za-z0-9]{1,16}$`)
+
+// extension returns a file name's extension, with the dot, or "" if nodes would reject it in a URL such as
+// /CID.ext. Nodes derive the Content-Type from that extension.
+func extension(name string) string {
+	if ext := filepath.Ext(name); plainExtension.MatchString(ext) {
+		return ext
+	}
+	return ""
+}

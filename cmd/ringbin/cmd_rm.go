@@ -1,0 +1,155 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// removal identifies one item that "ringbin rm" removes. The API's response is also decoded into it.
+type removal struct {
+	CID      string `json:"cid,omitempty"`
+	Filename string `json:"filename,omitempty"`
+	Paste    string `json:"paste,omitempty"`
+	Exists   bool   `json:"exists"`
+}
+
+// removalJob is a removal that has not been sent yet.
+type removalJob struct {
+	removal
+
+	host      *client.Client // the host in a paste's link; nil for content
+	deleteKey string
+}
+
+func (j removalJob) label() string {
+	if j.Filename != "" {
+		return j.Filename
+	}
+	return j.CID + j.Paste
+}
+
+func (removalJob) alone() bool { return false }
+
+func rmCommand() *cobra.Command {
+	var recursive bool
+	cmd := &cobra.Command{
+		Use: "rm WHAT...", Short: "Remove your files, folders or pastes", Args: cobra.MinimumNArgs(1),
+		Long: targetHelp + `
+
+A name removes that name, and the content only if it has no other name. A CID removes
+your content with all its names. Nothing is refunded. A paste needs your key for pastes,
+or the link that deletes it.`,
+	}
+	o := bindClient(cmd)
+	o.bindPasteKey()
+	parallel := bindParallel(cmd)
+	cmd.ValidArgsFunction = o.complete(o.account, true, contentNames)
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "remove folders with all their files")
+	onlyGiven(cmd.Flags(), "recursive")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		jobs, err := o.removals(args, recursive)
+		if err != nil {
+			return err
+		}
+		connect := o.client
+		if slices.ContainsFunc(jobs, func(j removalJob) bool { return j.host == nil }) {
+			connect = o.account
+		}
+		c, err := connect()
+		if err != nil {
+			return err
+		}
+		return batch[removalJob, removal]{
+			cmd: cmd, progress: o.progress(), parallel: *parallel,
+			work: func(c *client.Client, j removalJob) (removal, error) { return j.send(cmd, c) },
+			done: func(_ removalJob, r removal) error { return show(cmd, r, r.print) },
+		}.run(c, jobs)
+	}
+	return cmd
+}
+
+// removals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes
+// nothing, so a mistyped argument is found before anything is removed.
+func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJob, err error) {
+	type thing struct {
+		removal
+
+		host string // a paste that was moved has the same id on two hosts
+	}
+	seen := map[thing]bool{}
+	add := func(j removalJob) {
+		it := thing{removal: j.removal}
+		if j.host != nil {
+			it.host = j.host.URL()
+		}
+		if !seen[it] {
+			jobs, seen[it] = append(jobs, j), true
+		}
+	}
+	for _, arg := range args {
+		t, err := o.target(arg)
+		switch {
+		case err != nil:
+			return nil, err
+		case t.folder && !recursive:
+			return nil, exitcode.Usagef("%q is a folder with %s: give -r to remove them", arg, countFiles(len(t.files)))
+		case t.files != nil:
+			for _, m := range t.files {
+				add(removalJob{removal: removal{CID: m.CID, Filename: m.Filename}})
+			}
+		case t.named: // a link's host is not used here: it may serve content only
+			add(removalJob{removal: removal{CID: t.cid.String()}})
+		default:
+			j := removalJob{host: t.client}
+			if j.Paste, j.deleteKey, err = t.paste(); err != nil {
+				return nil, err
+			}
+			if j.deleteKey+t.client.Key == "" {
+				return nil, errNoDeleteKey
+			}
+			add(j)
+		}
+	}
+	return jobs, nil
+}
+
+var errNoDeleteKey = exitcode.With(exitcode.Denied, errors.New(`to remove a paste, give the link that deletes it, which "ringbin paste" showed. `+
+	`For a paste of your account, store a key for pastes for this host with "ringbin login"`))
+
+func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) {
+	r := j.removal
+	if j.host == nil {
+		path := "/api/content/" + url.PathEscape(j.CID)
+		if j.Filename != "" {
+			path += "?filename=" + url.QueryEscape(j.Filename)
+		}
+		err := c.Call(cmd.Context(), http.MethodDelete, path, nil, &r)
+		return r, err
+	}
+	request := client.Request{Method: http.MethodDelete, Path: "/delete/" + j.Paste, Once: true}
+	if j.deleteKey != "" {
+		request.Header = map[string]string{"X-Delete-Key": j.deleteKey} // errors would print it if it were in the URL
+	}
+	resp, err := j.host.Do(cmd.Context(), request)
+	if err != nil {
+		return r, err
+	}
+	return r, resp.Body.Close()
+}
+
+func (r removal) print(w io.Writer) {
+	if r.Exists && r.Filename == "" {
+		_, _ = fmt.Fprintf(w, "removed; %s stays readable by others' references\n", r.CID)
+		return
+	}
+	_, _ = fmt.Fprintln(w, "removed", printable(removalJob{removal: r}.label()))
+}

@@ -1,0 +1,364 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringbin/api"
+	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/loglines"
+	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/node"
+	"ringbin/node/datadir"
+	"ringbin/node/optionfile"
+	"ringbin/node/service/accounts"
+)
+
+// Time limits for stopping. A database that met a disk error may never close, so
+// the process ends after these times even if something still hangs.
+const (
+	closeWithin = 30 * time.Second // total time to stop
+	closeRest   = 5 * time.Second  // the last part of closeWithin, for closing files if requests did not finish
+	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
+)
+
+func serveCommand() *cobra.Command { return nodeCommand(serve) }
+
+// nodeCommand returns a command that reads a node's options and passes them to the function `use`.
+func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
+	var cfg node.Config
+	var format, level, raftLog, secret string
+	var memory memoryOptions
+	var proxies []string
+	var waits bool
+	cmd := &cobra.Command{
+		Use: "serve", Short: "Run a node", Args: cobra.NoArgs,
+		Long: "Run a node. Alone it is a cluster of one. With --join and --bootstrap-expect, the same on every node,\n" +
+			"the nodes make one cluster of exactly that many; later nodes need --join only.",
+	}
+	f := cmd.Flags()
+	f.SortFlags = false
+	inGroup(f, "This node", func(f *pflag.FlagSet) { nodeFlags(f, &cfg) })
+	inGroup(f, "Cluster", func(f *pflag.FlagSet) { clusterFlags(f, &cfg, &secret) })
+	inGroup(f, "Addresses", func(f *pflag.FlagSet) { addressFlags(f, &cfg) })
+	inGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
+		certificateFlags(f, &cfg)
+		f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "a TLS terminator stands in front: serve plain HTTP on any address, and trust proxies on private networks")
+		f.StringSliceVar(&proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For counts; default: none, or with behind-tls loopback and private networks")
+	})
+	inGroup(f, "S3", func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain of buckets: BUCKET.DOMAIN/KEY, and public buckets; it must differ from the host of the pages")
+	})
+	inGroup(f, "Links, countries and mail", func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "URL under which content is served, on a host of its own")
+		f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "URL that pastes and short links are handed out under; default: the request's")
+		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) that tells the countries of clicks")
+		mailFlags(f, &cfg.SMTP)
+	})
+	inGroup(f, "Logins through OpenID Connect", func(f *pflag.FlagSet) { providerFlags(f, &cfg.OIDC) })
+	inGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
+	inGroup(f, "Backups", func(f *pflag.FlagSet) { scheduleFlags(f, &cfg.Backup) })
+	inGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
+		memory.bind(f)
+		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "stretch Raft's timeouts on slow machines")
+	})
+	inGroup(f, "Logs", func(f *pflag.FlagSet) {
+		f.StringVar(&format, "log-format", "text", "text or json")
+		f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
+		f.BoolVar(&waits, "profile-waits", false, "note where goroutines wait, for pprof's mutex and block on the admin port; it costs a little")
+	})
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if cfg.DataDir == "" {
+			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
+		}
+		cfg.Secret = []byte(secret)
+		defaultPeerPorts(&cfg)
+		if isTrial(cmd, cfg.DataDir) {
+			cfg.BallastBytes = trialBallastBytes
+		}
+		var err error
+		if cfg.TrustedProxies, err = prefixes(proxies); err != nil {
+			return err
+		}
+		if cfg.SMTP.Password == "" {
+			if cfg.SMTP.Password, err = password(cfg.SMTP.PasswordFile); err != nil {
+				return err
+			}
+		}
+		lines := loglines.New(cmd.ErrOrStderr())
+		defer lines.Flush()
+		if cfg.Logger, err = nodeLogger(lines, format, logLevel(cmd, level)); err != nil {
+			return err
+		}
+		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
+			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
+		}
+		if err := cmp.Or(memory.set(), scaleDown(&cfg)); err != nil {
+			return err
+		}
+		cfg.Version = programVersion()
+		if waits {
+			profileWaits()
+		}
+		defer memory.paceCollector(cmd.Context())()
+		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
+	}
+	return cmd
+}
+
+// nodeFlags adds the options that describe the node itself.
+func nodeFlags(f *pflag.FlagSet, c *node.Config) {
+	f.StringVar(&c.DataDir, "data-dir", "", "directory of the node's data (required)")
+	f.StringVar(&c.Name, "name", "", "stable name; default: host and RPC port")
+	f.StringVar(&c.Zone, "zone", "", "failure domain: copies go to distinct ones")
+	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the bytes, relative to other nodes")
+}
+
+// clusterFlags adds the options that make a node a member of a cluster.
+func clusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
+	f.StringVar(&c.SecretFile, "cluster-secret-file", "", "file with the cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself; without one a node that runs alone makes its own")
+	secretVar(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes")
+	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "make a new cluster of exactly so many blank nodes")
+	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member whose place this new node takes when it joins")
+}
+
+func certificateFlags(f *pflag.FlagSet, cfg *node.Config) {
+	f.StringVar(&cfg.TLSCert, "tls-cert", "", "certificate of the public API; read again on SIGHUP")
+	f.StringVar(&cfg.TLSKey, "tls-key", "", "its key")
+	quantity.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert: browsers use only HTTPS for this host for so long after a visit; 0: a day (1d), -1s: don't ask them to")
+}
+
+// Sampling rates of the mutex and block profiles.
+const (
+	mutexNoted = 10      // one in this many contentions is recorded
+	waitNoted  = 100_000 // in nanoseconds: on average one wait is recorded per this much waiting time
+)
+
+func profileWaits() {
+	runtime.SetMutexProfileFraction(mutexNoted)
+	runtime.SetBlockProfileRate(waitNoted)
+}
+
+func prefixes(list []string) ([]netip.Prefix, error) {
+	var nets []netip.Prefix
+	for _, s := range list {
+		p, err := netip.ParsePrefix(s)
+		if err != nil {
+			return nil, exitcode.Usagef("trusted-proxies: %q is not a network such as 10.0.0.0/8", s)
+		}
+		nets = append(nets, p)
+	}
+	return nets, nil
+}
+
+// addressFlags adds the addresses on which a node listens and under which others
+// reach it.
+func addressFlags(f *pflag.FlagSet, c *node.Config) {
+	f.StringVar(&c.HTTP, "http", defaultHTTP, "address of the public API")
+	f.StringVar(&c.RPC, "rpc", "", "address of node-to-node RPC (mTLS); default: 0.0.0.0:8081, or 127.0.0.1:8081 for a node that runs alone")
+	f.StringVar(&c.Gossip, "gossip", "", "address of gossip, TCP and UDP (encrypted); default: 0.0.0.0:8082, or 127.0.0.1:8082 for a node that runs alone")
+	f.StringVar(&c.Admin, "admin", defaultAdmin, "address of metrics, pprof and health details; empty: off")
+	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes dial; default: the address or, for 0.0.0.0, this node's name in --join or an address of this machine")
+}
+
+// Default ports and addresses.
+const (
+	rpcPort      = "8081"
+	gossipPort   = "8082"
+	defaultHTTP  = "127.0.0.1:8080"
+	defaultAdmin = "127.0.0.1:8083"
+)
+
+// defaultPeerPorts fills in the RPC and gossip listen addresses if they were not given. A new node
+// listens on loopback, unless it has an option that implies a cluster: --rpc, --join or a cluster secret.
+//
+// A node that has already run with peers on other machines listens on all interfaces even without
+// these options. Earlier versions always did so, and its peers must still reach it after an upgrade.
+func defaultPeerPorts(c *node.Config) {
+	host := "127.0.0.1"
+	if c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0 || datadir.RanWithOthers(c.DataDir) {
+		host = "0.0.0.0"
+	}
+	c.RPC = cmp.Or(c.RPC, net.JoinHostPort(host, rpcPort))
+	c.Gossip = cmp.Or(c.Gossip, net.JoinHostPort(host, gossipPort))
+}
+
+// storeFlags adds the options of the blob store and its disk.
+func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
+	quantity.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "refuse uploads below so much free space; 0: 5 % or 2 GiB, -1: never")
+	quantity.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "reserve so much of the disk for the day when it is full; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
+	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
+	quantity.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "memory of the blob store for new and often read content; 0: 64 MiB")
+	quantity.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes each second that this node fetches for ring changes and repair; 0: no limit")
+	quantity.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "read and hash every stored copy within this time; 0: 14 days (14d), -1s: never")
+	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
+}
+
+// trialBallastBytes is the ballast of a trial node. It is enough for deletes on a full disk, and too small to be in the way.
+const trialBallastBytes = 16 << 20
+
+// isTrial reports whether the user is only trying ringbin out: no node option is set except the data directory.
+// A node that already has a larger ballast than a trial node gets is no trial.
+func isTrial(cmd *cobra.Command, dataDir string) bool {
+	trial := true
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		trial = trial && slices.Contains([]string{"data-dir", "config", "quiet", "verbose"}, f.Name)
+	})
+	ballast, err := os.Stat(filepath.Join(dataDir, datadir.Ballast))
+	return trial && (errors.Is(err, fs.ErrNotExist) || err == nil && ballast.Size() <= trialBallastBytes)
+}
+
+// mailFlags adds the options of the mail server.
+func mailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
+	f.StringVar(&c.Host, "smtp-host", "", "mail server that links to new keys are sent through; without one no mail is sent")
+	f.IntVar(&c.Port, "smtp-port", 0, "its port; 0: 587, 465 or 25, as smtp-tls is")
+	f.StringVar(&c.User, "smtp-user", "", "user name at the mail server; empty: none is told")
+	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the user's password; RINGBIN_SMTP_PASSWORD can hold the password itself")
+	secretVar(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
+	f.StringVar(&c.From, "smtp-from", "", "sender's address of mails")
+	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
+}
+
+// password reads a password from a file, without the line ending. No file means
+// no password.
+func password(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	text, err := optionfile.Read(file)
+	if err != nil {
+		return "", fmt.Errorf("smtp-password-file: %w", err)
+	}
+	return strings.TrimRight(text, "\r\n"), nil
+}
+
+// serve runs one node until ctx ends or the node fails.
+func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
+	// Register for SIGHUP before the node is visible to anyone: an unregistered
+	// SIGHUP ends the process.
+	hup := make(chan os.Signal, 1)
+	signal.Notify(hup, syscall.SIGHUP)
+	defer signal.Stop(hup)
+	n, err := node.Open(ctx, cfg, api.New)
+	if err != nil {
+		return err
+	}
+	banner(w, n, cfg)
+	debug.FreeOSMemory() // returns memory used during the start, which an idle node would otherwise keep for minutes
+	for {
+		select {
+		case <-hup:
+			if err := n.ReloadTLS(); err != nil {
+				cfg.Logger.Error("certificate not read again; the old one stays", "err", err)
+			} else {
+				cfg.Logger.Info("certificate read again")
+			}
+		case <-ctx.Done():
+			cfg.Logger.Info("stopping")
+			return closeNode(n, closeWithin-closeRest) //nolint:contextcheck // ctx has ended, and closing has its own timeout
+		case err := <-n.Failed():
+			if !errors.Is(err, node.ErrReopen) {
+				return ended(n, cfg.Logger, err) //nolint:contextcheck // as above
+			}
+			if err := closeNode(n, closeWithin-closeRest); err != nil || ctx.Err() != nil { //nolint:contextcheck // as above
+				return err
+			}
+			return serve(ctx, w, cfg)
+		}
+	}
+}
+
+// ended closes a node that has stopped for the reason err. It returns the error with which the process exits.
+func ended(n *node.Node, log *slog.Logger, err error) error {
+	if errors.Is(err, node.ErrLeft) {
+		log.Info("left the cluster: this node's data directory can be wiped")
+		return closeNode(n, closeWithin-closeRest)
+	}
+	if closeErr := closeNode(n, faultDrain); closeErr != nil {
+		log.Warn("not closed cleanly after the fault", "err", closeErr)
+	}
+	if errors.Is(err, node.ErrRemoved) {
+		return exitcode.With(exitcode.Removed, err)
+	}
+	return err
+}
+
+// errStillOpen means that a node did not close in time.
+var errStillOpen = errors.New("the node did not close in time: the process ends without waiting for it")
+
+// closeNode closes a node and gives running requests the duration `drain` to finish. It gives up
+// after drain+closeRest, because its callers end the process anyway.
+func closeNode(n *node.Node, drain time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), drain)
+	defer cancel()
+	closed := make(chan error, 1)
+	go func() { closed <- n.Close(ctx) }()
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(drain + closeRest):
+		return errStillOpen
+	}
+}
+
+// banner prints the addresses on which the node listens, and what protects each
+// of them.
+func banner(w io.Writer, n *node.Node, cfg node.Config) {
+	a := n.Addresses()
+	public := "plain HTTP, on loopback only"
+	switch {
+	case cfg.TLSCert != "":
+		public = "TLS; API keys and the operator's token"
+	case cfg.BehindTLS:
+		public = "plain HTTP: the TLS terminator in front has to protect it"
+	}
+	admin := "metrics, pprof; no authentication: keep it on loopback or a private network"
+	if a.Admin == "" {
+		a.Admin, admin = "off", ""
+	} else if host, _, err := net.SplitHostPort(a.Admin); err == nil && isLoopback(host) {
+		admin = "metrics, pprof; on loopback only"
+	}
+	rpc := "mutual TLS; certificates follow from the cluster secret"
+	if host, _, err := net.SplitHostPort(a.RPC); err == nil && isLoopback(host) {
+		rpc = "mutual TLS; on loopback only, so other machines can't join"
+	}
+	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", programVersion(), n.ID())
+	for _, row := range [][3]string{
+		{"public API", a.HTTP, public},
+		{"node RPC", a.RPC, rpc},
+		{"gossip", a.Gossip, "AES-256-GCM; the key follows from the cluster secret"},
+		{"admin", a.Admin, admin},
+		{"data", cfg.DataDir, "files are readable by this user only"},
+	} {
+		_, _ = fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-11s %-24s %s", row[0], row[1], row[2]), " "))
+	}
+	if full := n.Full(); full != "" {
+		_, _ = fmt.Fprintf(w, "  %-11s %s\n", "disk", full)
+	}
+}
+
+func isLoopback(host string) bool {
+	a, err := netip.ParseAddr(host)
+	return err == nil && a.IsLoopback()
+}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/quantity"
+)
+
+func settingsCommand() *cobra.Command {
+	get := &cobra.Command{
+		Use: "get [NAME...]", Short: "Print all settings, or some", Args: cobra.ArbitraryArgs,
+		Long: `Print all settings, or those that are named. NAME may also be the beginning of
+several names, such as paste69.rates. With one NAME of a single setting only its value
+is printed.`,
+		ValidArgsFunction: settingNames("", cobra.ShellCompDirectiveNoFileComp),
+	}
+	o := bindOperator(get)
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		return settings(cmd, c, args)
+	})
+	set := &cobra.Command{
+		Use: "set NAME=VALUE...", Short: "Change settings for all nodes", Args: cobra.MinimumNArgs(1),
+		Long: `Change settings for all nodes, and print their new values. With --output json the
+command prints all settings. Sizes and times may have a unit: quota_bytes=10GiB,
+deletion_grace_seconds=2d. Lists are separated by commas.`,
+		ValidArgsFunction: settingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
+	}
+	so := bindOperator(set)
+	so.run(so.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		in, changed := map[string]any{}, []string{}
+		for _, a := range args {
+			name, value, ok := strings.Cut(a, "=")
+			if !ok {
+				return exitcode.Usagef("%q is not NAME=VALUE", a)
+			}
+			changed = append(changed, name)
+			v, err := settingValue(name, value)
+			if err == nil {
+				err = nest(in, name, v)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return answer(cmd, c, http.MethodPatch, "/api/admin/settings", in, func(w io.Writer, all map[string]any) {
+			now := map[string]any{}
+			for _, name := range changed {
+				now[name], _ = settingAt(all, name)
+			}
+			tellSettings(w, "", now)
+		})
+	})
+	return group("settings", "The cluster's settings (operator)", get, set)
+}
+
+// nest sets a member of a nested object by its dotted name: a.b is member b of
+// object a.
+func nest(in map[string]any, name string, value any) error {
+	for {
+		first, rest, deeper := strings.Cut(name, ".")
+		if !deeper {
+			in[name] = value
+			return nil
+		}
+		if in[first] == nil {
+			in[first] = map[string]any{}
+		}
+		inner, ok := in[first].(map[string]any)
+		if !ok {
+			return exitcode.Usagef("%s is given a value and members", first)
+		}
+		in, name = inner, rest
+	}
+}
+
+// listSettings are the settings whose values are lists. Each entry is the last part of a dotted name.
+var listSettings = []string{"cors_origins", "fetch_ports", "fetch_deny"}
+
+// settingValue converts a value to JSON. Numbers, true and false keep their type,
+// and lists are split at commas. A size or a time with a unit becomes a number in the unit of the
+// setting.
+func settingValue(name, value string) (any, error) {
+	last := name[strings.LastIndexByte(name, '.')+1:]
+	if slices.Contains(listSettings, last) {
+		list := []any{}
+		for item := range strings.SplitSeq(value, ",") {
+			if item != "" {
+				list = append(list, scalar(item))
+			}
+		}
+		return list, nil
+	}
+	if _, err := strconv.ParseInt(value, 10, 64); err == nil {
+		return scalar(value), nil
+	}
+	var n int64
+	var err error
+	switch {
+	case strings.HasSuffix(last, "_bytes"), slices.Contains(sizeSettings, last):
+		n, err = quantity.Size(value)
+	case strings.HasSuffix(last, "_days"):
+		var days int
+		days, err = quantity.Days(value)
+		n = int64(days)
+	case strings.HasSuffix(last, "_seconds"):
+		n, err = wholeUnits(value, time.Second)
+	case strings.HasSuffix(last, "_millis"):
+		n, err = wholeUnits(value, time.Millisecond)
+	default:
+		return scalar(value), nil
+	}
+	if err != nil {
+		return nil, exitcode.Usagef("%s: %w", name, err)
+	}
+	return n, nil
+}
+
+// sizeSettings are the settings that count bytes although their names do not end in _bytes. Each
+// entry is the last part of a dotted name.
+var sizeSettings = []string{"max_upload", "max_upload_key", "retention_reference"}
+
+// wholeUnits parses a duration and returns it as a multiple of `unit`. A remainder is an error.
+func wholeUnits(text string, unit time.Duration) (int64, error) {
+	d, err := quantity.Time(text)
+	if err == nil && d%unit != 0 {
+		err = fmt.Errorf("%q is no whole number of %s", text, strings.TrimPrefix(unit.String(), "1"))
+	}
+	return int64(d / unit), err
+}
+
+func scalar(text string) any {
+	if json.Valid([]byte(text)) {
+		return json.RawMessage(text)
+	}
+	return text
+}
+
+// settings prints all settings, or those with the given names.
+func settings(cmd *cobra.Command, c *client.Client, names []string) error {
+	v := map[string]any{}
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &v); err != nil {
+		return err
+	}
+	if len(names) == 0 {
+		return show(cmd, v, func(w io.Writer) { tellSettings(w, "", v) })
+	}
+	found := map[string]any{}
+	for _, name := range names {
+		value, ok := settingAt(v, name)
+		if !ok {
+			return exitcode.With(exitcode.NotFound, fmt.Errorf("there is no setting %q: \"ringbin settings get\" lists them", name))
+		}
+		found[name] = value
+	}
+	return show(cmd, found, func(w io.Writer) {
+		value := found[names[0]]
+		if _, several := value.(map[string]any); len(names) > 1 || several {
+			tellSettings(w, "", found)
+			return
+		}
+		_, _ = fmt.Fprintln(w, settingText(value))
+	})
+}
+
+// settingAt looks up a dotted name, such as a.b, in nested objects.
+func settingAt(v map[string]any, name string) (any, bool) {
+	first, rest, deeper := strings.Cut(name, ".")
+	value, ok := v[first]
+	if !deeper || !ok {
+		return value, ok
+	}
+	inner, ok := value.(map[string]any)
+	if !ok {
+		return nil, false
+	}
+	return settingAt(inner, rest)
+}
+
+// settingText returns a value for scripts: strings without quotes, all else as JSON.
+func settingText(value any) string {
+	if s, ok := value.(string); ok {
+		return s
+	}
+	b, _ := json.Marshal(value) // the value was decoded from JSON
+	return string(b)
+}
+
+// tellSettings prints one line per setting. Members of objects have dotted names.
+func tellSettings(w io.Writer, prefix string, v map[string]any) {
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		if inner, ok := v[name].(map[string]any); ok {
+			tellSettings(w, prefix+name+".", inner)
+			continue
+		}
+		b, _ := json.Marshal(v[name]) // the value was decoded from JSON
+		_, _ = fmt.Fprintf(w, "%-28s %s\n", prefix+name, b)
+	}
+}

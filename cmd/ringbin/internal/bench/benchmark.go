@@ -1,0 +1,347 @@
+// Package bench measures a cluster under load. In the same run it measures the limits of this
+// machine. [Run] does both. The package contains a load generator, can start nodes itself, and
+// reads resource usage from the nodes' metrics.
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringbin/storage"
+)
+
+const (
+	kib = 1 << 10
+	mib = 1 << 20
+)
+
+// Names of the workloads. The workloads "balance" and "memory" ignore Options.Sizes.
+const (
+	workPut     = "put"
+	workGet     = "get"
+	workMixed   = "mixed"
+	workReread  = "reread"  // each operation is one put, followed by ten gets of the same content
+	workS3      = "s3"      // S3 puts and gets; needs Options.Self, since only then is there an S3 key
+	workBalance = "balance" // linearizable reads through a follower
+	workMemory  = "memory"  // memory use of idle nodes, and of nodes that receive large uploads
+)
+
+// Workloads returns the names that Options.Workloads may have.
+func Workloads() []string {
+	return []string{workPut, workGet, workMixed, workReread, workS3, workBalance, workMemory}
+}
+
+// Options are the options of the command "ringbin bench". Start from [Defaults].
+type Options struct {
+	// Program is the path of ringbin. Run also starts it as the bare HTTP server that the nodes are
+	// compared with.
+	Program string
+	// Progress, if not nil, receives one line of text as each workload starts.
+	Progress io.Writer
+
+	// URLs, AdminURLs and Key give access to a cluster that is already running. AdminURLs has the same order
+	// as URLs, or is empty. Without AdminURLs, the report lacks all values that come from the nodes' metrics.
+	URLs, AdminURLs []string
+	Key             string
+	// Self makes Run start its own cluster on spare ports and measure that instead of a running
+	// one. Nodes is the size of that cluster, and NodeArgs are additional flags for its nodes.
+	Self     bool
+	Nodes    int
+	NodeArgs []string
+
+	Workloads   []string
+	Sizes       []string      // of content, such as 64KiB; 65 bytes to 1 GiB
+	Duration    time.Duration // how long each workload runs for each size
+	Rate        float64       // requests a second; 0: a closed loop, each request follows an answer
+	Concurrency int           // concurrent requests; 0: a default that falls as the size grows
+	Reads       int           // percentage of gets in the mixed workload
+	Keys        string        // which content is read: uniform or zipf
+	// IdempotencyKeys adds an Idempotency-Key to each put.
+	IdempotencyKeys bool
+
+	s3 s3Key // set by Run if Self is true
+
+	Dir     string // directory for the fsync measurement and, if Self is true, the nodes' data
+	Profile string // directory for profiles of each node in each workload; "": none
+}
+
+// Defaults returns the default options. They suit a running cluster as well as one that Run
+// starts.
+func Defaults() Options {
+	return Options{
+		Nodes: goalNodes, Workloads: []string{workPut, workGet, workS3, workBalance, workMemory}, Sizes: []string{"1KiB", "64KiB", "1MiB", "16MiB"},
+		Duration: 5 * time.Second, Reads: 90, Keys: keysUniform, IdempotencyKeys: true, Dir: os.TempDir(),
+	}
+}
+
+// Run runs the benchmark. It checks the options before it starts anything. After an error, the
+// report has the rows that were completed. It is nil if no row was completed.
+func Run(ctx context.Context, o Options) (*Report, error) {
+	sizes, err := parseSizes(o.Sizes)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	if o.Profile != "" {
+		if err := os.MkdirAll(o.Profile, 0o700); err != nil {
+			return nil, err
+		}
+	}
+	if o.Progress == nil {
+		o.Progress = io.Discard
+	}
+	b := &bench{o: &o, sizes: sizes, client: newLoadClient()}
+	defer b.client.CloseIdleConnections()
+	if b.report.Machine, err = measureMachine(o.Dir); err != nil {
+		return nil, err
+	}
+	if b.report.Floors, err = b.floors(ctx); err != nil {
+		return nil, err
+	}
+	if !o.Self {
+		err = b.cluster(ctx)
+	} else {
+		err = withOwnCluster(ctx, &o, func(c *ownCluster) error {
+			o.URLs, o.AdminURLs, o.Key, o.s3 = c.urls, c.admins, c.key, c.s3
+			return b.cluster(ctx)
+		})
+	}
+	if err != nil && len(b.report.Rows) == 0 {
+		return nil, err
+	}
+	if b.report.Nodes = len(o.URLs); !o.Self || o.Nodes == goalNodes {
+		b.report.Goals = goalsOf(&b.report)
+	}
+	return &b.report, err
+}
+
+func (o *Options) check() error {
+	for _, w := range o.Workloads {
+		if !slices.Contains(Workloads(), w) {
+			return fmt.Errorf("workloads: %q is none of %s", w, strings.Join(Workloads(), ", "))
+		}
+	}
+	puts := slices.Contains(o.Workloads, workPut)
+	switch {
+	case o.Keys != keysUniform && o.Keys != keysZipf:
+		return fmt.Errorf("keys: %q is neither uniform nor zipf", o.Keys)
+	case o.Reads < 0 || o.Reads > 100:
+		return fmt.Errorf("reads: %d is not 0 to 100", o.Reads)
+	case o.Concurrency < 0 || o.Concurrency > concurrencyMax:
+		return fmt.Errorf("concurrency: %d is not 0 to %d", o.Concurrency, concurrencyMax)
+	case o.Rate < 0 || o.Rate > rateMax:
+		return fmt.Errorf("rate: %g is not 0 to %g", o.Rate, float64(rateMax))
+	case o.Nodes < 1 || o.Nodes > NodesMax:
+		return fmt.Errorf("nodes: %d is not 1 to %d", o.Nodes, NodesMax)
+	case o.Nodes != goalNodes && !o.Self:
+		return errors.New("nodes: only for --self")
+	case o.Duration <= 0:
+		return errors.New("duration: give more than 0")
+	case !puts && (slices.Contains(o.Workloads, workGet) || slices.Contains(o.Workloads, workMixed)):
+		return errors.New("workloads: get and mixed read what put has put")
+	case !o.Self && o.Key == "":
+		return errors.New("key: required")
+	case !o.Self && len(o.AdminURLs) > 0 && len(o.AdminURLs) != len(o.URLs):
+		return errors.New("admin-url: give one for each url")
+	case o.Profile != "" && !o.Self && len(o.AdminURLs) == 0:
+		return errors.New("profile: admin-url is required")
+	}
+	return nil
+}
+
+// bench is the state of one benchmark run.
+type bench struct {
+	o      *Options
+	sizes  []int64
+	client *loadClient
+	nodes  *nodes
+	report Report
+}
+
+// cluster runs all selected workloads against the cluster and adds their results to the report.
+func (b *bench) cluster(ctx context.Context) error {
+	b.nodes = &nodes{urls: b.o.AdminURLs}
+	wanted := func(w string) bool { return slices.Contains(b.o.Workloads, w) }
+	if wanted(workMemory) && b.nodes.known() {
+		var err error
+		if b.report.IdleBytes, b.report.IdleCPUs, err = b.nodes.idle(ctx); err != nil {
+			return err
+		}
+	}
+	for _, size := range b.sizes {
+		if err := b.size(ctx, size, wanted); err != nil {
+			return err
+		}
+	}
+	if wanted(workBalance) {
+		if err := b.strongReads(ctx); err != nil {
+			return err
+		}
+	}
+	if wanted(workMemory) && b.nodes.known() {
+		return b.largeUploads(ctx)
+	}
+	return nil
+}
+
+// size runs and measures the workloads for one content size.
+func (b *bench) size(ctx context.Context, size int64, wanted func(string) bool) error {
+	c := &content{size: size, o: b.o, client: b.client, template: newTemplate(size)}
+	objects := &content{size: size, o: b.o, client: b.client, template: c.template}
+	s3 := wanted(workS3) && b.o.s3.id != ""
+	for _, w := range []struct {
+		name   string
+		on     *content
+		op     func(*loadWorker) (send, error)
+		wanted bool
+	}{
+		{workPut, c, c.put, wanted(workPut)},
+		{workGet, c, c.get, wanted(workGet)},
+		{workMixed, c, c.mixed, wanted(workMixed)},
+		{workReread, c, c.reread, wanted(workReread)},
+		{workS3 + " " + workPut, objects, objects.putObject, s3},
+		{workS3 + " " + workGet, objects, objects.getObject, s3},
+	} {
+		if !w.wanted {
+			continue
+		}
+		w.on.freeze(b.o.Keys)
+		row, err := b.measure(ctx, w.name, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
+		if err != nil {
+			return err
+		}
+		b.report.Rows = append(b.report.Rows, row)
+	}
+	return nil
+}
+
+func (b *bench) concurrency(size int64) int {
+	switch {
+	case b.o.Concurrency > 0:
+		return b.o.Concurrency
+	case size <= kib:
+		return 64
+	case size <= 64*kib:
+		return 16
+	case size <= mib:
+		return 8
+	}
+	return 4
+}
+
+// measure runs one workload and reads the metrics of the nodes before and after.
+func (b *bench) measure(ctx context.Context, kind string, size int64, l load) (Row, error) {
+	_, _ = fmt.Fprintf(b.o.Progress, "%s %s, %d at once\n", kind, sizeText(size), l.concurrency)
+	stop := b.profile(ctx, strings.ReplaceAll(kind, " ", "-")+"-"+strings.ReplaceAll(sizeText(size), " ", ""))
+	before, err := b.nodes.sample(ctx)
+	if err != nil {
+		return Row{}, errors.Join(err, stop())
+	}
+	result, err := l.run(ctx)
+	if err != nil {
+		return Row{}, errors.Join(err, stop())
+	}
+	after, err := b.nodes.sample(ctx)
+	if err = errors.Join(err, stop()); err != nil {
+		return Row{}, err
+	}
+	if result.ops == 0 {
+		return Row{}, fmt.Errorf("no %s of %s worked: %w", kind, sizeText(size), result.firstErr)
+	}
+	row := newRow(kind, size, l, result)
+	row.use(before, after)
+	settled, err := b.nodes.settle(ctx)
+	if err != nil {
+		return Row{}, err
+	}
+	row.settle(before, after, settled)
+	return row, nil
+}
+
+// strongReads measures linearizable reads of a balance through a follower. Each read must see every
+// change that was committed before it.
+func (b *bench) strongReads(ctx context.Context) error {
+	follower, err := b.nodes.follower(ctx)
+	if err != nil {
+		return err
+	}
+	op := b.client.balance(b.o.URLs[follower], b.o.Key)
+	row, err := b.measure(ctx, workBalance, 0, load{concurrency: strongReaders, duration: b.o.Duration, rate: b.o.Rate, prepare: op})
+	if err != nil {
+		return err
+	}
+	b.report.Rows = append(b.report.Rows, row)
+	return nil
+}
+
+// largeUploads measures the memory of the nodes while they receive large uploads.
+func (b *bench) largeUploads(ctx context.Context) error {
+	c := &content{size: largeUpload, o: b.o, client: b.client, template: newTemplate(largeUpload)}
+	watch := b.nodes.watchMemory(ctx)
+	row, err := b.measure(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.put})
+	most, watchErr := watch()
+	if err = errors.Join(err, watchErr); err != nil {
+		return err
+	}
+	b.report.Rows = append(b.report.Rows, row)
+	b.report.BusyBytes = most
+	return nil
+}
+
+// Parameters of the balance and memory workloads.
+const (
+	strongReaders = 64
+	largeUploads  = 16
+	largeUpload   = 64 * mib
+	largeWithin   = 5 * time.Minute
+)
+
+func parseSizes(list []string) ([]int64, error) {
+	units := []struct {
+		suffix string
+		factor int64
+	}{{"KiB", kib}, {"MiB", mib}, {"GiB", 1 << 30}, {"", 1}}
+	var sizes []int64
+	for _, s := range list {
+		for _, u := range units {
+			digits, ok := strings.CutSuffix(s, u.suffix)
+			if !ok {
+				continue
+			}
+			n, err := strconv.ParseInt(digits, 10, 40)
+			if err != nil || n < 1 {
+				return nil, fmt.Errorf("sizes: %q is not a size such as 64KiB", s)
+			}
+			if n*u.factor <= storage.InlineMax || n*u.factor > sizeMax {
+				return nil, fmt.Errorf("sizes: %q is not 65 bytes to 1GiB: less is not stored, since it is its own CID", s)
+			}
+			sizes = append(sizes, n*u.factor)
+			break
+		}
+	}
+	return sizes, nil
+}
+
+// sizeMax limits the content size, because the benchmark keeps one whole content in memory.
+const sizeMax = 1 << 30
+
+func sizeText(n int64) string {
+	switch {
+	case n == 0:
+		return "-"
+	case n >= mib && n%mib == 0:
+		return fmt.Sprintf("%d MiB", n/mib)
+	case n >= kib && n%kib == 0:
+		return fmt.Sprintf("%d KiB", n/kib)
+	}
+	return fmt.Sprintf("%d B", n)
+}

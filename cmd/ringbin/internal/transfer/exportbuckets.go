@@ -1,0 +1,113 @@
+package transfer
+
+import (
+	"context"
+	"crypto/md5" //nolint:gosec // the checksum of S3
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"ringbin/api/client"
+	"ringbin/node/service/transfer"
+	"ringbin/storage"
+)
+
+// The headers of an object's lock.
+const (
+	lockMode  = "X-Amz-Object-Lock-Mode"
+	lockUntil = "X-Amz-Object-Lock-Retain-Until-Date"
+)
+
+// keptHeaders are the object headers that an export saves, in addition to those that begin with X-Amz-Meta-.
+var keptHeaders = []string{
+	"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Type", "Expires",
+	lockMode, lockUntil, "X-Amz-Object-Lock-Legal-Hold",
+}
+
+func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
+	buckets, err := listBuckets(ctx, c)
+	if err != nil || len(buckets) == 0 {
+		return err
+	}
+	return r.withS3(ctx, c, []string{"read"}, func(s3 *client.Client) error {
+		for _, b := range buckets {
+			if b.Settings, err = readSettings(ctx, s3, b.ID); err != nil {
+				return fmt.Errorf("bucket %s: %w", b.ID, err)
+			}
+			if err := r.describe(b); err != nil {
+				return err
+			}
+			versions, err := listVersions(ctx, s3, b.ID)
+			if err != nil {
+				return err
+			}
+			if err := each(ctx, r, s3, versions, r.exportObject); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersion) error {
+	if v.Deleted {
+		return r.describe(v.entry)
+	}
+	e, err := describeObject(ctx, s3, v)
+	if err != nil {
+		return r.miss(e, err)
+	}
+	if e.Size == 0 && strings.HasSuffix(e.ID, "/") {
+		return r.takeFolder(e)
+	}
+	return r.take(e, func(was entry) bool { return was.ETag == e.ETag && was.Size == e.Size }, func() error {
+		request := client.Request{Path: objectPath(e, url.Values{"versionId": {v.versionID}}), Header: map[string]string{"If-Match": e.ETag}}
+		return send(ctx, s3, request, func(_ *http.Response, body io.Reader) error {
+			sum := md5.New() //nolint:gosec // the checksum of S3
+			return r.dir.save(e, io.TeeReader(body, sum), func(cid storage.CID) bool {
+				inParts := strings.Contains(e.ETag, "-") // the ETag then depends on the sizes of the parts
+				return cid.Size() == e.Size && (inParts || e.ETag == etagOf(sum.Sum(nil)))
+			})
+		})
+	})
+}
+
+func etagOf(sum []byte) string { return fmt.Sprintf(`"%x"`, sum) }
+
+// describeObject returns the entry of a version with its headers, its tags and its privacy.
+func describeObject(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
+	e := v.entry
+	subresource := func(name string) client.Request {
+		return client.Request{Path: objectPath(e, url.Values{name: {""}, "versionId": {v.versionID}})}
+	}
+	head := client.Request{Method: http.MethodHead, Path: objectPath(e, url.Values{"versionId": {v.versionID}})}
+	_, h, err := call(ctx, s3, head)
+	if err != nil {
+		return e, err
+	}
+	e.Headers = map[string]string{}
+	for name := range h {
+		if slices.Contains(keptHeaders, name) || strings.HasPrefix(name, "X-Amz-Meta-") {
+			e.Headers[name] = h.Get(name)
+		}
+	}
+	if h.Get("X-Amz-Tagging-Count") != "" {
+		tagging, err := callXML[struct {
+			Tags []struct{ Key, Value string } `xml:"TagSet>Tag"`
+		}](ctx, s3, subresource("tagging"))
+		if err != nil {
+			return e, err
+		}
+		tags := url.Values{}
+		for _, tag := range tagging.Tags {
+			tags.Set(tag.Key, tag.Value)
+		}
+		e.Headers["X-Amz-Tagging"] = tags.Encode()
+	}
+	acl, _, err := call(ctx, s3, subresource("acl"))
+	e.Privacy = transfer.PrivacyOf(!isPublic(acl))
+	return e, err
+}

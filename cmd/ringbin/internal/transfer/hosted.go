@@ -1,0 +1,366 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringbin/api/client"
+	"ringbin/api/web/fields"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/service/transfer"
+	"ringbin/storage"
+)
+
+// The services that Fetch reads.
+const (
+	JSONBin     = "jsonbin"
+	Paste69     = "paste69"
+	PasteWizard = "pastewizard"
+)
+
+// listingsMax limits the attempts to read a Paste69 list that keeps changing between two pages.
+const listingsMax = 3
+
+// Fetch downloads an account from a third-party service into a directory, through the service's public API.
+// ids names the items that the API can't list: PasteWizard's pastes, or JSONBin's extra-large (XL) bins.
+// The report is valid even if Fetch returns an error.
+func Fetch(ctx context.Context, o Options, service string, ids []string) (Report, error) {
+	r := newRun(o)
+	var read func() error
+	switch {
+	case service == JSONBin:
+		read = func() error { return r.fetchJSONBin(ctx, ids) }
+	case service == Paste69 && len(ids) == 0:
+		read = func() error { return r.fetchPaste69(ctx) }
+	case service == Paste69:
+		return r.outcome(), exitcode.Usagef("ids: not for paste69, whose API lists all pastes and links")
+	case service == PasteWizard && len(ids) > 0:
+		read = func() error { return r.fetchNotes(ctx, ids) }
+	case service == PasteWizard:
+		return r.outcome(), exitcode.Usagef("ids: required, because PasteWizard's API has no list. Give a file with one link or hash on each line")
+	default:
+		return r.outcome(), exitcode.Usagef("%q is not one of the services jsonbin, paste69 and pastewizard", service)
+	}
+	return r.fill(header{Service: service, URL: withoutUser(o.Client.URL())}, service != PasteWizard, read)
+}
+
+// ParseIDs returns the ids in a file that has one id or link on each line, each id once.
+func ParseIDs(text []byte) ([]string, error) {
+	found := map[string]bool{}
+	for n, line := range strings.Split(string(fields.UTF8(text)), "\n") {
+		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			continue
+		}
+		u, err := url.Parse(line)
+		if err != nil || strings.ContainsAny(line, " \t") {
+			return nil, fmt.Errorf("line %d is neither an id nor a link", n+1)
+		}
+		folder, id := path.Split(strings.TrimSuffix(u.Path, "/"))
+		if strings.HasSuffix(folder, "/s/") {
+			return nil, fmt.Errorf("line %d is a short link: give the link with /p/ that it leads to", n+1)
+		}
+		found[cmp.Or(u.Query().Get("hash"), id)] = true
+	}
+	return slices.Sorted(maps.Keys(found)), nil
+}
+
+// thisPass reports whether an index entry was saved by the current fetch, counting its interrupted earlier runs.
+// Such an item is not downloaded again even though it may have changed, so that a resumed fetch can finish.
+func (r *run) thisPass(was entry) bool { return was.Pass == r.dir.header.Pass }
+
+// listed69 is a paste or short link, as the list endpoints of the Paste69 API return it.
+type listed69 struct {
+	ID, Filename, Title, URL string
+	Size, Views, Clicks      int64
+	Private                  bool
+	Created                  time.Time `json:"created_at"`
+	Expires                  time.Time `json:"expires_at"`
+}
+
+// listPaste69 reads all pages of a list. Pages are numbered, so if an item disappears between two requests,
+// another item is skipped. listPaste69 detects that from the total count, and reads the list again.
+func listPaste69(ctx context.Context, c *client.Client, route string) ([]listed69, error) {
+	for range listingsMax {
+		var all []listed69
+		seen, totals := map[string]bool{}, map[int]bool{}
+		for n, more := 1, true; more; n++ {
+			page, err := get[struct {
+				Data *struct {
+					Items []listed69
+					Total int
+				}
+			}](ctx, c, fmt.Sprintf("%s?page=%d&limit=100", route, n))
+			if err != nil {
+				return nil, err
+			}
+			if page.Data == nil {
+				return nil, fmt.Errorf("%s%s answers no list of Paste69: check --from", c.URL(), route)
+			}
+			before := len(all)
+			for _, item := range page.Data.Items {
+				if !seen[item.ID] {
+					seen[item.ID], all = true, append(all, item)
+				}
+			}
+			totals[page.Data.Total] = true
+			more = len(all) > before && len(all) < min(page.Data.Total, entriesMax)
+		}
+		if len(totals) == 1 && totals[len(all)] {
+			return all, nil
+		}
+	}
+	return nil, fmt.Errorf("the list %s changed each of %d times that it was read: stop the programs that write to it", route, listingsMax)
+}
+
+func (r *run) fetchPaste69(ctx context.Context) error {
+	c := r.connect(r.Client, nil)
+	links, err := listPaste69(ctx, c, "/u/list")
+	if err != nil {
+		return err
+	}
+	for _, l := range links {
+		item := transfer.Item{Kind: transfer.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Target: l.URL}
+		if err := r.describe(entry{Item: item}); err != nil {
+			return err
+		}
+	}
+	pastes, err := listPaste69(ctx, c, "/p/list")
+	if err != nil {
+		return err
+	}
+	return each(ctx, r, c, pastes, func(ctx context.Context, c *client.Client, p listed69) error {
+		e := entry{Item: transfer.Item{
+			Kind: transfer.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: transfer.PrivacyOf(p.Private), Uses: p.Views,
+			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
+		}}
+		// A paste's content never changes, so a saved copy of the right size is up to date.
+		return r.take(e, func(was entry) bool { return was.Size == p.Size }, func() error {
+			raw := client.Request{Path: "/p/" + url.PathEscape(p.ID) + "/raw"}
+			return r.download(ctx, c, raw, e, func(cid storage.CID) bool { return cid.Size() == p.Size })
+		})
+	})
+}
+
+// number is an integer or a boolean in any of the JSON forms that PasteWizard's PHP server sends: 1, "1" or true.
+type number int64
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *number) UnmarshalJSON(text []byte) error {
+	switch word := strings.Trim(string(text), `"`); word {
+	case "null", "false", "":
+		*n = 0
+	case "true":
+		*n = 1
+	default:
+		v, err := strconv.ParseInt(word, 10, 64)
+		*n = number(v)
+		return err
+	}
+	return nil
+}
+
+// wizardTime is a time in an answer of PasteWizard.
+type wizardTime struct{ at time.Time }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (t *wizardTime) UnmarshalText(text []byte) (err error) {
+	t.at, err = time.Parse(time.DateTime, string(text))
+	return err
+}
+
+func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
+	return each(ctx, r, r.connect(r.Client, nil), hashes, func(ctx context.Context, c *client.Client, hash string) error {
+		e := entry{Item: transfer.Item{Kind: transfer.Note, ID: hash}}
+		return r.take(e, func(was entry) bool { return was.Burn || r.thisPass(was) }, func() error { return r.fetchNote(ctx, c, e) })
+	})
+}
+
+// fetchNote saves a PasteWizard paste. The API does not reveal whether a paste has a password. So
+// fetchNote requests the paste's page anonymously, and marks the paste as private if that is refused.
+func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
+	stranger := c.Clone()
+	stranger.Key = ""
+	_, _, refused := call(ctx, stranger, client.Request{Method: http.MethodHead, Path: "/p/" + url.PathEscape(e.ID)})
+	if status := statusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
+		return refused
+	}
+	answer, err := get[struct {
+		Paste struct {
+			Title, Content, Language, Privacy string
+			ShortURL                          string     `json:"short_url"`
+			Burn                              number     `json:"burn_after_read"`
+			Views                             number     `json:"view_count"`
+			Created                           wizardTime `json:"created_at"`
+			Expires                           wizardTime `json:"expire_at"`
+		}
+	}](ctx, c, "/api/v1/paste.php?hash="+url.QueryEscape(e.ID))
+	if err != nil {
+		return err
+	}
+	p := answer.Paste
+	if p.Content == "" {
+		return leaveOutf("the answer has no content")
+	}
+	e.Name, e.Language, e.Privacy, e.Burn = p.Title, p.Language, p.Privacy, p.Burn != 0
+	e.Created, e.Expires, e.Uses = p.Created.at, p.Expires.at, int64(p.Views)
+	_, e.Code, _ = strings.Cut(p.ShortURL, "/s/")
+	if refused != nil && e.Privacy != transfer.Private {
+		e.Privacy = transfer.Private
+		r.remark("note %s becomes private: strangers can't open it on the old host, and its password can't be fetched", e.ID)
+	}
+	if e.Burn {
+		r.remark("note %s has burned on the old host: the directory has its only copy", e.ID)
+	}
+	return r.dir.save(e, strings.NewReader(p.Content), nil)
+}
+
+func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
+	keyless := r.Client.Clone()
+	keyless.Key = ""
+	c := r.connect(keyless, func(req *http.Request) *http.Request {
+		req.Header.Set("X-Master-Key", r.Client.Key)
+		return req
+	})
+	collections, err := get[[]struct {
+		Record, SchemaDocID string
+		CollectionMeta      struct{ Name string }
+		CreatedAt           time.Time
+	}](ctx, c, "/v3/c")
+	if err != nil {
+		return err
+	}
+	bins, err := listBins(ctx, c, "")
+	if err != nil {
+		return err
+	}
+	schemas := map[string]bool{}
+	for _, l := range collections {
+		item := transfer.Item{Kind: transfer.Collection, ID: l.Record, Name: l.CollectionMeta.Name, Created: l.CreatedAt, Schema: l.SchemaDocID}
+		inside, err := listBins(ctx, c, l.Record)
+		if err := cmp.Or(err, r.describe(entry{Item: item})); err != nil {
+			return err
+		}
+		bins, schemas[l.SchemaDocID] = append(bins, inside...), true
+	}
+	delete(schemas, "")
+	for id := range schemas {
+		if err := r.fetchRecord(ctx, c, "/v3/s/", transfer.Item{Kind: transfer.Schema, ID: id}); err != nil {
+			return err
+		}
+	}
+	for _, id := range xl {
+		if err := r.fetchRecord(ctx, c, "/v3/xl/b/", transfer.Item{Kind: transfer.Bin, ID: strings.ToLower(id), XL: true}); err != nil {
+			return err
+		}
+	}
+	r.remark("JSONBin lists neither XL bins nor the schema docs that no collection uses. --ids names XL bins")
+	return each(ctx, r, c, bins, r.fetchBin)
+}
+
+// listBins returns the bins of a collection. If collection is "", it returns the bins that are in no collection.
+func listBins(ctx context.Context, c *client.Client, collection string) (all []entry, err error) {
+	seen := map[string]bool{}
+	for last := ""; len(all) <= entriesMax; last = "/" + url.PathEscape(all[len(all)-1].ID) {
+		page, err := get[[]struct {
+			Record      string
+			Private     bool
+			SnippetMeta struct{ Name string }
+			CreatedAt   time.Time
+		}](ctx, c, "/v3/c/"+url.PathEscape(cmp.Or(collection, "uncategorized"))+"/bins"+last)
+		if err != nil {
+			return nil, err
+		}
+		before := len(all)
+		for _, b := range page {
+			if !seen[b.Record] {
+				seen[b.Record], all = true, append(all, entry{Item: transfer.Item{
+					Kind: transfer.Bin, ID: b.Record, Name: b.SnippetMeta.Name, Created: b.CreatedAt, Privacy: transfer.PrivacyOf(b.Private), Collection: collection,
+				}})
+			}
+		}
+		if len(all) == before {
+			return all, nil
+		}
+	}
+	return nil, errTooMany
+}
+
+// fetchRecord saves a schema doc or an extra-large (XL) bin. One response has both its metadata and its content.
+func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item transfer.Item) error {
+	e := entry{Item: item}
+	return r.take(e, r.thisPass, func() error {
+		answer, err := get[struct {
+			Record   json.RawMessage
+			Metadata struct {
+				Name      string
+				Private   bool
+				CreatedAt time.Time
+			}
+		}](ctx, c, route+url.PathEscape(e.ID))
+		if err != nil {
+			return err
+		}
+		e.Name, e.Created = answer.Metadata.Name, answer.Metadata.CreatedAt
+		if e.XL {
+			e.Privacy = transfer.PrivacyOf(answer.Metadata.Private)
+		}
+		return r.dir.save(e, bytes.NewReader(answer.Record), nil)
+	})
+}
+
+// fetchBin downloads all versions of a bin, newest first. So if an interrupted run of this fetch has
+// already saved version 0, the bin is complete and needs no request.
+func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error {
+	route, versions := "/v3/b/"+url.PathEscape(base.ID), r.savedVersions(base)
+	if was, found := r.dir.earlier(base); !found || !r.thisPass(was) {
+		type count struct{ VersionCount int64 }
+		answer, err := get[struct{ Metadata count }](ctx, c, route+"/versions/count")
+		if err != nil {
+			return r.missBin(base, versions, err)
+		}
+		versions = min(answer.Metadata.VersionCount, entriesMax)
+	}
+	for n := versions; n >= 0; n-- {
+		e, request := base, client.Request{Path: route, Header: map[string]string{"X-Bin-Meta": "false"}}
+		if e.Version = n; n > 0 {
+			request.Path += "/" + strconv.FormatInt(n, 10)
+		}
+		if err := r.take(e, r.thisPass, func() error { return r.download(ctx, c, request, e, nil) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// missBin reports each version of a bin as unreadable. Copies from earlier runs stay in the index.
+func (r *run) missBin(e entry, versions int64, reason error) error {
+	for ; e.Version <= versions; e.Version++ {
+		if err := r.miss(e, reason); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// savedVersions returns the highest version number of a bin that the directory holds. It ignores stale
+// versions: those whose fetch number (Pass) is lower than that of the saved version 0.
+func (r *run) savedVersions(e entry) int64 {
+	base, _ := r.dir.earlier(e)
+	for {
+		e.Version++
+		if was, found := r.dir.earlier(e); !found || was.Pass < base.Pass {
+			return e.Version - 1
+		}
+	}
+}

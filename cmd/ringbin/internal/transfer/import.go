@@ -1,0 +1,373 @@
+package transfer
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/service/transfer"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// An upload's retention is requested in whole months of 30 days, up to monthsMax.
+const (
+	monthDays = 30
+	monthsMax = 1216
+)
+
+// ImportOptions are the options of an import.
+type ImportOptions struct {
+	Options
+
+	OperatorToken string // "": items that must keep their ids, such as pastes, are left out
+	DryRun        bool   // only check the quota and the balance
+}
+
+// task is one item to import. Its entries are the item's versions, oldest first.
+type task struct {
+	entries []entry
+	had     []entry // the versions of this item that the destination account already has
+}
+
+// importer holds the state of one import.
+type importer struct {
+	*run
+
+	token  string
+	limits Limits
+	began  time.Time
+	held   map[storage.CID]entry // the uploads that the account had when the import began
+}
+
+// Import uploads an export directory to the client's account. It adds what the account lacks, and replaces
+// nothing. The account's balance pays for the files; the old account's balance is not carried over. Import
+// stores nothing if the quota or the balance is too small. The report is valid even if Import returns an error.
+func Import(ctx context.Context, o ImportOptions) (Report, error) {
+	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}}
+	err := im.importAll(ctx, o.DryRun)
+	return im.outcome(), err
+}
+
+func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
+	if im.dir, err = open(im.Dir); err != nil {
+		return err
+	}
+	defer im.dir.close()
+	if im.dir.header.Finished.IsZero() {
+		return exitcode.Usagef("%s is unfinished: repeat the export or fetch that fills it", im.Dir)
+	}
+	c := im.connect(im.Client, nil)
+	if im.limits, err = ReadLimits(ctx, c); err != nil {
+		return err
+	}
+	entries := im.dir.sorted()
+	work := func(s3 *client.Client) error {
+		tasks, err := im.plan(ctx, c, s3, entries)
+		if err != nil {
+			return err
+		}
+		if err := im.check(ctx, c, tasks, dryRun); err != nil || dryRun {
+			return err
+		}
+		if err := im.importItems(ctx, c, tasks); err != nil {
+			return err
+		}
+		return im.importBuckets(ctx, s3, tasks)
+	}
+	if !slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == kindBucket }) {
+		return work(nil)
+	}
+	return im.withS3(ctx, c, []string{"read", "write"}, work)
+}
+
+// leaveOut reports entries as not imported, with the reason.
+func (im *importer) leaveOut(entries []entry, reason string) {
+	for _, e := range entries {
+		_ = im.record(e, false, leaveOutf("%s", reason)) // record returns nil for an error from leaveOutf
+	}
+}
+
+// plan returns one task for each item to import. A task lists the item's exported versions, and the versions that
+// the destination already has. It reports entries that can't be imported as skipped.
+func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
+	itemOf := func(e entry) identity {
+		e.Version, e.OldVersion = 0, ""
+		return e.identity()
+	}
+	present, err := listAccount(ctx, c, s3, entries)
+	if err != nil {
+		return nil, err
+	}
+	had := map[identity][]entry{}
+	for _, e := range present {
+		had[itemOf(e)] = append(had[itemOf(e)], e)
+		if e.Kind == kindFile {
+			im.held[e.CID] = e
+		}
+	}
+	for _, e := range entries {
+		last := len(tasks) - 1
+		switch {
+		case !e.Expires.IsZero() && !e.Expires.After(im.began):
+			im.leaveOut([]entry{e}, "it has expired")
+		case im.token == "" && slices.Contains(transfer.Kinds, e.Kind):
+			im.leaveOut([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
+		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
+			tasks[last].entries = append(tasks[last].entries, e)
+		case e.Kind == kindFile && e.Name == "" && im.lasts(e): // even if the account's copy has a name
+			tasks = append(tasks, task{[]entry{e}, []entry{im.held[e.CID]}})
+		default:
+			tasks = append(tasks, task{[]entry{e}, had[itemOf(e)]})
+		}
+	}
+	return slices.DeleteFunc(tasks, func(t task) bool {
+		headless := t.entries[len(t.entries)-1].OldVersion != ""
+		if headless { // an old version must not become the current one
+			im.leaveOut(t.entries, "the directory lacks its newest version")
+		}
+		return headless
+	}), nil
+}
+
+// listAccount lists the account's existing items, but only for the kinds and buckets that occur
+// in `entries`. The entries must be sorted.
+func listAccount(ctx context.Context, c, s3 *client.Client, entries []entry) (all []entry, err error) {
+	own := map[string]bool{} // names of buckets
+	for i, e := range entries {
+		if i > 0 && entries[i-1].Kind == e.Kind && entries[i-1].Bucket == e.Bucket {
+			continue
+		}
+		var some []entry
+		switch {
+		case e.Kind == kindBucket:
+			some, err = listBuckets(ctx, c)
+			for _, b := range some {
+				own[b.ID] = true
+			}
+		case e.Kind != kindObject:
+			some, err = listItems(ctx, c, e.Kind)
+		case own[e.Bucket]:
+			var versions []listedVersion
+			versions, err = listVersions(ctx, s3, e.Bucket)
+			for _, v := range versions {
+				some = append(some, v.entry)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+func ofKind(tasks []task, kind transfer.Kind) []task {
+	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
+}
+
+// lasts reports whether the destination account already has e's content, and will keep it until e.Expires.
+// A shortfall of less than a day is accepted, because an upload extends retention only by whole days.
+func (im *importer) lasts(e entry) bool {
+	held, found := im.held[e.CID]
+	return found && e.Expires.Sub(held.Expires) < 24*time.Hour
+}
+
+// months returns how many months of retention to request, so that the file is kept at least until e.Expires.
+func (im *importer) months(e entry) int {
+	const month = monthDays * 24 * time.Hour
+	if im.lasts(e) { // the upload only adds a name; more months would be charged again
+		return 1
+	}
+	return int(min(max(1, (e.Expires.Sub(im.began)-1)/month+1), monthsMax))
+}
+
+// cost returns what the upload of a file costs, in cents. Other items are free.
+func (im *importer) cost(e entry) int64 {
+	if e.Kind != kindFile {
+		return 0
+	}
+	return meta.PriceCents(e.CID.Size(), im.months(e)*monthDays, im.limits.Price)
+}
+
+// check returns an error if the quota or the balance would stop the import.
+func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, dryRun bool) error {
+	var free, paid Load
+	var cents int64
+	uploaded := map[storage.CID]bool{} // a file with several names is stored and paid for once
+	for _, t := range tasks {
+		for _, e := range t.entries[min(len(t.had), len(t.entries)):] {
+			load, cost := &free, im.cost(e)
+			if cost > 0 {
+				load = &paid
+			}
+			free.Items += e.quotaItems() // names count as free items, even those of a paid file
+			if e.Kind == kindFile && uploaded[e.CID] {
+				continue
+			}
+			uploaded[e.CID] = true // files come first, so other kinds change nothing here
+			if held, found := im.held[e.CID]; found && e.Kind == kindFile {
+				days := meta.AddedDays(im.began.UnixMilli(), held.Expires.UnixMilli(), im.months(e)*monthDays)
+				cents += meta.PriceCents(e.CID.Size(), days, im.limits.Price)
+				continue
+			}
+			if cost > 0 { // the upload is one paid item, which covers its first name
+				free.Items, paid.Items = free.Items-1, paid.Items+1
+			}
+			if e.CID.Size() > storage.InlineMax {
+				load.Bytes, cents = load.Bytes+e.CID.Size(), cents+cost
+			}
+		}
+	}
+	if dryRun {
+		im.remark("the import would add %s with %s, and cost %s",
+			english.Plural(int(free.Items+paid.Items), "item", ""), humanize.IBytes(uint64(free.Bytes+paid.Bytes)), dollars(cents))
+	}
+	if err := im.limits.Check(free, paid); err != nil {
+		return err
+	}
+	has, err := balance(ctx, c)
+	if err != nil || has >= cents {
+		return err
+	}
+	return exitcode.With(exitcode.Refused, fmt.Errorf(
+		`the files cost %s, and the balance is %s. An import moves no money: the operator credits it with "ringbin account deposit %s --amount-cents %d --reference TEXT"`,
+		dollars(cents), dollars(has), im.limits.Account, cents-has))
+}
+
+// quotaItems returns how much e counts against an account's limit on the number of items. Most entries count
+// as one. An entry with a long file name, link target or object headers counts as one item per KiB of them.
+func (e entry) quotaItems() int64 {
+	length := 0
+	switch e.Kind { //nolint:exhaustive // the other kinds count as one item
+	case transfer.Collection, kindBucket:
+		return 0
+	case kindFile:
+		length = 2 * len(e.Name) // the metadata stores each name twice
+	case transfer.Link:
+		length = len(e.Target) + len(e.Name)
+	case kindObject:
+		length = len(e.ID)
+		for name, value := range e.Headers {
+			length += len(name) + len(value)
+		}
+	}
+	return int64(max(1, (length+itemBytes-1)/itemBytes))
+}
+
+func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
+
+// inOrder calls put for each version of t's item, oldest first. It passes the destination's existing version with
+// the same number as `had`, or nil. If a version is skipped, so are all later ones: they would get wrong numbers.
+func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, err error)) error {
+	for i, e := range t.entries {
+		var had *entry
+		if i < len(t.had) {
+			had = &t.had[i]
+		}
+		placed := e
+		placed.Version = int64(i)
+		copied, refused := put(placed, had)
+		if err := im.record(e, copied, refused); err != nil {
+			return err
+		}
+		if refused != nil {
+			im.leaveOut(t.entries[i+1:], "an earlier version was left out")
+			break
+		}
+		if copied && e.Kind == transfer.Bin && placed.Version != e.Version {
+			im.remark("bin %s is version %d now, because the directory lacks an earlier one", e.label(), i)
+		}
+	}
+	return nil
+}
+
+// importItems imports the tasks for files and for items that keep their ids, such as pastes and bins.
+func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []task) error {
+	operator := c.Clone()
+	operator.Key = im.token
+	// Import pastes, bins and the like before files. They need the operator's token and cost nothing,
+	// so a wrong token ends the import before any money is spent.
+	for _, kind := range transfer.Kinds {
+		err := each(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
+			return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+				if had != nil && had.Same(e.Item) && had.Schema == e.Schema {
+					return false, nil
+				}
+				return im.putItem(ctx, c, e)
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return each(ctx, im.run, c, ofKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
+		return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+			switch {
+			case had == nil:
+				return true, im.putFile(ctx, c, e)
+			case had.CID != e.CID:
+				return false, leaveOutf("the account has other content under this name, which stays")
+			}
+			return false, nil
+		})
+	})
+}
+
+func (im *importer) putItem(ctx context.Context, operator *client.Client, e entry) (created bool, err error) {
+	if err := im.dir.verify(e); err != nil {
+		return false, err
+	}
+	line, err := json.Marshal(e.Item) //nolint:gosec // Password is a hash, which the new cluster needs
+	if err != nil {
+		return false, leaveOutf("%w", err)
+	}
+	answer, err := callJSON[struct{ Created bool }](ctx, operator, client.Request{
+		Method: http.MethodPost, Path: "/api/admin/accounts/" + url.PathEscape(im.limits.Account) + "/items",
+		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.body(append(line, '\n'), e, 0, e.CID.Size()),
+	})
+	if statusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
+		return false, exitcode.With(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
+	}
+	return answer.Created, err
+}
+
+func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) error {
+	if err := im.dir.verify(e); err != nil {
+		return err
+	}
+	query := url.Values{"retention_months": {strconv.Itoa(im.months(e))}, "max_cost_cents": {strconv.FormatInt(im.cost(e), 10)}}
+	if e.Name != "" {
+		query.Set("filename", e.Name)
+	}
+	header := map[string]string{"X-Content-Hash": e.CID.String()}
+	// A content type with parameters (such as a charset) was guessed by the old cluster. Do not send it:
+	// the new cluster makes the same guess.
+	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
+		header["Content-Type"] = e.ContentType
+	}
+	answer, err := callJSON[struct {
+		Cents    int64 `json:"cost_cents"`
+		Filename string
+	}](ctx, c, client.Request{
+		Method: http.MethodPost, Path: "/api/content?" + query.Encode(), Write: true, Header: header, Body: im.dir.body(nil, e, 0, e.CID.Size()),
+	})
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.report.CostCents += answer.Cents
+	if err == nil && answer.Filename != e.Name {
+		return leaveOutf("it is stored without its name, because a node still runs an older version: repeat the import after the upgrade")
+	}
+	return err
+}

@@ -1,0 +1,274 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"crypto/md5" //nolint:gosec // the checksum of S3
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"hash"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringbin/api/client"
+	"ringbin/node/service/transfer"
+)
+
+// Objects of more than partBytes are uploaded in parts, at most partsMax of them.
+const (
+	partBytes = 16 << 20
+	partsMax  = 10_000
+)
+
+const versionsEnabled = `<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`
+
+// partSums computes the MD5 of each part of an object.
+type partSums struct {
+	size int64 // of all parts but the last
+	left int64 // bytes until the current part is full
+	sums []hash.Hash
+}
+
+func newPartSums(objectSize int64) *partSums {
+	p := &partSums{size: max(partBytes, objectSize/partsMax+1)}
+	p.begin()
+	return p
+}
+
+func (p *partSums) begin() { p.left, p.sums = p.size, append(p.sums, md5.New()) } //nolint:gosec // the checksum of S3
+
+// Write implements io.Writer.
+func (p *partSums) Write(all []byte) (int, error) {
+	for rest := all; len(rest) > 0; {
+		if p.left == 0 {
+			p.begin()
+		}
+		n := min(int64(len(rest)), p.left)
+		_, _ = p.sums[len(p.sums)-1].Write(rest[:n]) // never fails
+		rest, p.left = rest[n:], p.left-n
+	}
+	return len(all), nil
+}
+
+// etag returns the ETag that the object has after an import.
+func (p *partSums) etag() string {
+	if len(p.sums) == 1 {
+		return etagOf(p.sums[0].Sum(nil))
+	}
+	all := md5.New() //nolint:gosec // the checksum of S3
+	for _, part := range p.sums {
+		_, _ = all.Write(part.Sum(nil)) // never fails
+	}
+	return fmt.Sprintf(`"%x-%d"`, all.Sum(nil), len(p.sums))
+}
+
+// importBucket creates a bucket and uploads its objects. It applies the bucket's settings last, so that lifecycle
+// rules and default object locks do not act on a partial import. If the bucket can't be created, its objects
+// are skipped.
+func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket task, objects []task) error {
+	b := bucket.entries[0]
+	has, err := prepareBucket(ctx, s3, b, len(bucket.had) > 0)
+	if err != nil {
+		for _, t := range objects {
+			im.leaveOut(t.entries, "its bucket was left out")
+		}
+		return im.record(b, false, err)
+	}
+	err = each(ctx, im.run, s3, objects, func(ctx context.Context, s3 *client.Client, t task) error {
+		return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+			if had != nil {
+				return false, im.compareObject(e, *had)
+			}
+			return true, im.putObject(ctx, s3, e, b.Settings["acl"] == publicRead, has["acl"] == publicRead)
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return im.record(b, len(bucket.had) == 0, applySettings(ctx, s3, b, has))
+}
+
+// prepareBucket creates the bucket b if necessary, with the versioning and object lock that its
+// objects need. It returns the bucket's current settings.
+func prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool) (has map[string]string, err error) {
+	if !exists {
+		create := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(b.ID)}
+		if b.Settings["object-lock"] != "" {
+			create.Header = map[string]string{"X-Amz-Bucket-Object-Lock-Enabled": "true"}
+		}
+		if _, _, err := call(ctx, s3, create); err != nil {
+			return nil, err
+		}
+	}
+	if b.Settings["versioning"] != "" {
+		if err := putSetting(ctx, s3, b.ID, "versioning", versionsEnabled); err != nil {
+			return nil, err
+		}
+	}
+	return readSettings(ctx, s3, b.ID)
+}
+
+// applySettings copies the exported settings in b to the destination bucket, where that bucket lacks them.
+// `has` holds the destination bucket's current settings.
+func applySettings(ctx context.Context, s3 *client.Client, b entry, has map[string]string) error {
+	var refused []string
+	for _, name := range settings {
+		var err error
+		prepared := name == "versioning" || name == "object-lock" && !strings.Contains(has[name], "<Rule>")
+		switch text := b.Settings[name]; {
+		case text == "" || text == has[name]:
+		case has[name] == "" || prepared:
+			err = putSetting(ctx, s3, b.ID, name, text)
+		default:
+			err = leaveOutf("the bucket has another one, which stays")
+		}
+		if err != nil && !concernsOne(err) {
+			return err
+		}
+		if err != nil {
+			refused = append(refused, fmt.Sprintf("only its setting %s: %v", name, err))
+		}
+	}
+	if refused != nil {
+		return leaveOutf("%s", strings.Join(refused, "; "))
+	}
+	return nil
+}
+
+func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text string) error {
+	put := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(bucket) + "?" + name, Header: map[string]string{"X-Amz-Acl": text}}
+	if name != "acl" {
+		sum := md5.Sum([]byte(text)) //nolint:gosec // the checksum of S3
+		put.Header, put.Body = map[string]string{"Content-Md5": base64.StdEncoding.EncodeToString(sum[:])}, bodyOf([]byte(text))
+	}
+	_, _, err := call(ctx, s3, put)
+	return err
+}
+
+var errOtherObject = itemError{error: errors.New("the bucket has other content under this key, which stays")}
+
+// compareObject returns nil if `had`, a version in the bucket, has the same content as the entry e.
+func (im *importer) compareObject(e, had entry) error {
+	switch {
+	case had.Deleted != e.Deleted || had.Size != e.Size:
+		return errOtherObject
+	case e.Deleted || had.ETag == e.ETag:
+		return nil
+	}
+	sums := newPartSums(e.Size)
+	if err := im.dir.verify(e, sums); err != nil || had.ETag == sums.etag() {
+		return err
+	}
+	return errOtherObject
+}
+
+// putObject uploads one version of an object. wasPublic is whether the source bucket was public, and isPublic
+// is whether the destination bucket is.
+func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, wasPublic, isPublic bool) error {
+	// This header makes the write idempotent: a retry gets the same response as the first attempt.
+	once := map[string]string{"Amz-Sdk-Invocation-Id": rand.Text()}
+	if e.Deleted {
+		_, _, err := call(ctx, s3, client.Request{Method: http.MethodDelete, Path: objectPath(e, nil), Header: once})
+		return err
+	}
+	if e.Version == 0 {
+		once["If-None-Match"] = "*" // somebody may have created the object since the bucket was listed
+	}
+	sums := newPartSums(e.Size)
+	if err := im.dir.verify(e, sums); err != nil {
+		return err
+	}
+	header := map[string]string{}
+	maps.Copy(header, e.Headers)
+	if until, err := time.Parse(time.RFC3339, header[lockUntil]); err == nil && until.Before(time.Now()) {
+		delete(header, lockMode)
+		delete(header, lockUntil)
+	}
+	if e.Privacy != transfer.Public && (wasPublic || isPublic) {
+		header["X-Amz-Acl"] = "private"
+	}
+	if err := im.upload(ctx, s3, e, sums, header, once); err != nil || e.Privacy != transfer.Public || wasPublic {
+		return err
+	}
+	open := client.Request{Method: http.MethodPut, Path: objectPath(e, url.Values{"acl": {""}}), Header: map[string]string{"X-Amz-Acl": publicRead}}
+	if _, _, err := call(ctx, s3, open); err != nil {
+		im.remark("object %s was public, and is private now: %v", e.label(), err)
+	}
+	return nil
+}
+
+// upload sends an object's content, in parts if it is large. The headers in `once` are added only to the
+// last request, which creates the object version.
+func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums *partSums, header, once map[string]string) error {
+	putPart := func(n int, query url.Values, header map[string]string) error {
+		offset := int64(n) * sums.size
+		header["Content-Md5"] = base64.StdEncoding.EncodeToString(sums.sums[n].Sum(nil))
+		_, _, err := call(ctx, s3, client.Request{
+			Method: http.MethodPut, Path: objectPath(e, query), Header: header, Body: im.dir.body(nil, e, offset, min(sums.size, e.Size-offset)),
+		})
+		return err
+	}
+	if len(sums.sums) == 1 {
+		maps.Copy(header, once)
+		return putPart(0, nil, header)
+	}
+	begun, err := callXML[struct {
+		ID string `xml:"UploadId"`
+	}](ctx, s3, client.Request{Method: http.MethodPost, Path: objectPath(e, url.Values{"uploads": {""}}), Header: header})
+	if err != nil {
+		return err
+	}
+	type part struct {
+		PartNumber int
+		ETag       string
+	}
+	var complete struct {
+		XMLName xml.Name `xml:"CompleteMultipartUpload"`
+		Part    []part
+	}
+	for n := 0; n < len(sums.sums) && err == nil; n++ {
+		complete.Part = append(complete.Part, part{n + 1, etagOf(sums.sums[n].Sum(nil))})
+		err = putPart(n, url.Values{"uploadId": {begun.ID}, "partNumber": {strconv.Itoa(n + 1)}}, map[string]string{})
+	}
+	path := objectPath(e, url.Values{"uploadId": {begun.ID}})
+	if err == nil {
+		text, _ := xml.Marshal(complete) // numbers and strings never fail
+		var answer struct{ ETag, Message string }
+		answer, err = callXML[struct{ ETag, Message string }](ctx, s3, client.Request{Method: http.MethodPost, Path: path, Header: once, Body: bodyOf(text)})
+		if err == nil && answer.ETag != sums.etag() { // S3 can report an error with status 200
+			err = leaveOutf("%s", cmp.Or(answer.Message, "the upload has ended with another ETag"))
+		}
+	}
+	if err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWithin)
+		defer cancel()
+		_, _, _ = call(ctx, s3, client.Request{Method: http.MethodDelete, Path: path}) // else the parts use quota for s3.upload_days
+	}
+	return err
+}
+
+// importBuckets imports the buckets and objects among tasks.
+func (im *importer) importBuckets(ctx context.Context, s3 *client.Client, tasks []task) error {
+	objects := map[string][]task{}
+	for _, t := range ofKind(tasks, kindObject) {
+		objects[t.entries[0].Bucket] = append(objects[t.entries[0].Bucket], t)
+	}
+	for _, b := range ofKind(tasks, kindBucket) {
+		if err := im.importBucket(ctx, s3, b, objects[b.entries[0].ID]); err != nil {
+			return err
+		}
+		delete(objects, b.entries[0].ID)
+	}
+	for _, t := range slices.Concat(slices.Collect(maps.Values(objects))...) {
+		im.leaveOut(t.entries, indexFile+" has no line for its bucket")
+	}
+	return nil
+}

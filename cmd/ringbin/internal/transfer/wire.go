@@ -1,0 +1,209 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ringbin/api/client"
+)
+
+// Limits of answers that are read into memory, in bytes.
+const (
+	answerMax = 256 << 20 // PasteWizard and JSONBin put content into their JSON
+	errorMax  = 64 << 10
+)
+
+// pacer keeps a minimum gap between the requests of a move, retries included.
+type pacer struct {
+	gap time.Duration
+
+	mu   sync.Mutex // protects next
+	next time.Time  // no request begins earlier
+}
+
+// wait blocks until the next request may be sent.
+func (p *pacer) wait(ctx context.Context) error {
+	for {
+		p.mu.Lock()
+		left := time.Until(p.next)
+		if left <= 0 {
+			p.next = time.Now().Add(p.gap)
+		}
+		p.mu.Unlock()
+		if left <= 0 {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(left):
+		}
+	}
+}
+
+// hold delays all requests for as long as a Retry-After header asks.
+func (p *pacer) hold(retryAfter string) {
+	until, _ := http.ParseTime(retryAfter) // if this fails, the header is a number of seconds or is missing
+	if seconds, err := strconv.ParseInt(retryAfter, 10, 32); err == nil {
+		until = time.Now().Add(time.Duration(seconds) * time.Second)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if until.After(p.next) {
+		p.next = until
+	}
+}
+
+// wire is the HTTP transport of a move. It limits the request rate, adds credentials, and translates the errors
+// of all APIs for [client.Client]. It follows no redirect, so keys go only to the host that the user named.
+type wire struct {
+	next http.RoundTripper
+	pace *pacer
+	sign func(*http.Request) *http.Request // gets a copy; nil: the client's key is enough
+}
+
+// RoundTrip implements http.RoundTripper.
+func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := w.pace.wait(r.Context()); err != nil {
+		return nil, err
+	}
+	if w.sign != nil {
+		r = w.sign(r.Clone(r.Context()))
+	}
+	resp, err := w.next.RoundTrip(r)
+	if err != nil || resp.StatusCode < http.StatusMultipleChoices {
+		return resp, err
+	}
+	if resp.StatusCode == http.StatusTooManyRequests {
+		w.pace.hold(resp.Header.Get("Retry-After"))
+	}
+	translate(resp)
+	return resp, nil
+}
+
+// translate rewrites redirects, S3 errors and JSONBin errors into HashBin's error format.
+func translate(resp *http.Response) {
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorMax)) // the status is enough
+	_ = resp.Body.Close()
+	var other struct{ Code, Message string }
+	if json.Unmarshal(text, &other) != nil {
+		_ = xml.Unmarshal(text, &other) // else the error has no message
+	}
+	if to, err := resp.Location(); err == nil && resp.StatusCode < http.StatusBadRequest {
+		other.Message = fmt.Sprintf("it redirects to %s://%s, and a move follows no redirect: give that URL", to.Scheme, to.Host)
+		resp.Header.Del("Location")
+	}
+	// S3 and JSONBin answer 403 when a quota is used up. Callers skip one item after a 403 and go on,
+	// so replace it with a status that makes them stop.
+	switch {
+	case resp.StatusCode != http.StatusForbidden:
+	case strings.HasPrefix(other.Message, "Requests exhausted"):
+		resp.StatusCode = http.StatusPaymentRequired
+	case other.Code == "AccessDenied" && strings.Contains(other.Message, "quota"):
+		resp.StatusCode = http.StatusInsufficientStorage
+	}
+	if other.Message != "" {
+		text, _ = json.Marshal(map[string]string{"error": other.Message, "code": other.Code}) // strings never fail
+	}
+	resp.Body = io.NopCloser(bytes.NewReader(text))
+}
+
+// bodyOf returns a function that opens `content` as a request body. It returns nil if `content` is empty.
+func bodyOf(content []byte) func() (io.ReadCloser, int64, error) {
+	if len(content) == 0 {
+		return nil
+	}
+	return func() (io.ReadCloser, int64, error) {
+		return io.NopCloser(bytes.NewReader(content)), int64(len(content)), nil
+	}
+}
+
+// send sends a request, and calls the function `read` with the response. Reading fails if no
+// bytes arrive for c.Timeout.
+func send(ctx context.Context, c *client.Client, r client.Request, read func(*http.Response, io.Reader) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r.Method = cmp.Or(r.Method, http.MethodGet)
+	resp, err := c.Do(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }() // it was only read
+	stalled := time.AfterFunc(c.Timeout, func() { cancel(client.ErrTimeout) })
+	defer stalled.Stop()
+	return read(resp, download{resp.Body, func() { stalled.Reset(c.Timeout) }})
+}
+
+// download wraps a response body. It marks read errors as retryable, which sets them apart from local disk errors.
+type download struct {
+	body     io.Reader
+	progress func()
+}
+
+// Read implements io.Reader.
+func (d download) Read(p []byte) (int, error) {
+	n, err := d.body.Read(p)
+	d.progress()
+	if err != nil && err != io.EOF {
+		err = itemError{error: fmt.Errorf("the download broke off: %w", err), again: true}
+	}
+	return n, err
+}
+
+// call sends a request, and returns the body and the header of the answer.
+func call(ctx context.Context, c *client.Client, r client.Request) (text []byte, h http.Header, err error) {
+	err = send(ctx, c, r, func(resp *http.Response, body io.Reader) error {
+		h = resp.Header
+		if text, err = io.ReadAll(io.LimitReader(body, answerMax+1)); len(text) > answerMax {
+			return leaveOutf("the answer has more than %d bytes", answerMax)
+		}
+		return err
+	})
+	return text, h, err
+}
+
+// callJSON sends a request, and decodes the answer.
+func callJSON[T any](ctx context.Context, c *client.Client, r client.Request) (v T, err error) {
+	text, _, err := call(ctx, c, r)
+	if err != nil {
+		return v, err
+	}
+	if err := json.Unmarshal(text, &v); err != nil {
+		return v, leaveOutf("the answer of %s%s is not what this API answers: %w", c.URL(), r.Path, err)
+	}
+	return v, nil
+}
+
+func get[T any](ctx context.Context, c *client.Client, path string) (T, error) {
+	return callJSON[T](ctx, c, client.Request{Path: path})
+}
+
+// list returns all pages of a list of HashBin's API.
+func list[T any](ctx context.Context, c *client.Client, path string) ([]T, error) {
+	all := []T{}
+	for query := "?limit=100"; ; {
+		page, err := get[struct {
+			Items, Entries []T
+			Next           string `json:"next_cursor"`
+		}](ctx, c, path+query)
+		all = append(append(all, page.Items...), page.Entries...)
+		if err != nil || page.Next == "" {
+			return all, err
+		}
+		if len(all) > entriesMax {
+			return nil, errTooMany
+		}
+		query = "?limit=100&cursor=" + url.QueryEscape(page.Next)
+	}
+}
