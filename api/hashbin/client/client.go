@@ -1,0 +1,38 @@
+// Package client forwards to [ringbin/api/client].
+//
+// Deprecated: Import ringbin/api/client, which has the same API.
+package client
+
+import (
+	"net/http"
+	"time"
+
+	"ringbin/api/client"
+)
+
+// The types of [ringbin/api/client].
+type (
+	Client  = client.Client
+	Error   = client.Error
+	Request = client.Request
+)
+
+// CodeHTTPSOnly is [client.CodeHTTPSOnly].
+const CodeHTTPSOnly = client.CodeHTTPSOnly
+
+// The errors of [ringbin/api/client].
+var (
+	ErrChanged = client.ErrChanged
+	ErrTimeout = client.ErrTimeout
+)
+
+// New calls [client.New].
+func New(urls []string, key string, timeout time.Duration) (*Client, error) {
+	return client.New(urls, key, timeout)
+}
+
+// ReadError calls [client.ReadError].
+func ReadError(resp *http.Response) *Error { return client.ReadError(resp) }
+
+// Unclear calls [client.Unclear].
+func Unclear(err error) bool { return client.Unclear(err) }
