@@ -66,13 +66,13 @@ func (c *Conn) Write(p []byte) (int, error) {
 // write sends p in one system call, even if p takes several TLS records.
 func (c *Conn) write(p []byte) (int, error) {
 	if len(p) <= recordBytes || !c.raw.startBuffering() {
-		return c.Conn.Write(p) //nolint:wrapcheck // net/http knows these errors
+		return c.Conn.Write(p) // unwrapped, because net/http inspects the error
 	}
 	n, err := c.Conn.Write(p)
 	if failed := c.raw.flush(); err == nil && failed != nil {
 		return 0, failed
 	}
-	return n, err //nolint:wrapcheck // net/http knows these errors
+	return n, err // unwrapped, because net/http inspects the error
 }
 
 // ReadFrom implements io.ReaderFrom. net/http calls it to send bodies of a known length. If the body
@@ -85,13 +85,13 @@ func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
 	}
 	parts, ok := body.R.(io.WriterTo)
 	if !ok {
-		return io.Copy(struct{ io.Writer }{c}, r) //nolint:wrapcheck // net/http knows these errors
+		return io.Copy(struct{ io.Writer }{c}, r) // unwrapped, because net/http inspects the error
 	}
 	n, err := parts.WriteTo(&limitedWriter{c: c, left: body.N})
 	if body.N -= n; errors.Is(err, errLimit) {
 		return n, nil
 	}
-	return n, err //nolint:wrapcheck // net/http knows these errors
+	return n, err // unwrapped, because net/http inspects the error
 }
 
 var errLimit = errors.New("a body goes on after its length")
@@ -160,7 +160,7 @@ func (r *rawConn) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	r.mu.Unlock()
-	return r.Conn.Write(p) //nolint:wrapcheck // TLS knows these errors
+	return r.Conn.Write(p)
 }
 
 // flush sends the buffered data and ends buffering.
@@ -187,13 +187,13 @@ func (r *rawConn) Read(p []byte) (int, error) {
 		if !r.filled {
 			n, err := r.Conn.Read(p)
 			r.filled = n == len(p)
-			return n, err //nolint:wrapcheck // TLS knows these errors
+			return n, err
 		}
 		readBuf, _ := readBuffers.Get().(*[readBufferBytes]byte)
 		n, err := r.Conn.Read(readBuf[:])
 		if n == 0 {
 			readBuffers.Put(readBuf)
-			return 0, err //nolint:wrapcheck // TLS knows these errors
+			return 0, err
 		}
 		r.readBuf, r.unread, r.filled = readBuf, readBuf[:n], n == len(readBuf)
 	}

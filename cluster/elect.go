@@ -200,5 +200,5 @@ func (c *watchedConn) Read(b []byte) (int, error) {
 	if err != nil {
 		c.once.Do(c.ended)
 	}
-	return n, err //nolint:wrapcheck // a connection returns errors unchanged
+	return n, err
 }

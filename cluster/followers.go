@@ -50,7 +50,7 @@ type followers struct {
 	heartbeats *raft.NetworkTransport
 	leading    *leaderStream // dials for entries and heartbeats
 
-	ctx    context.Context //nolint:containedctx // ends all waiting and all connections
+	ctx    context.Context // ends all waiting and all connections
 	cancel context.CancelFunc
 	// The callback `sends` reports whether this node should still send a term's entries to the given
 	// node. The callback `watch` returns a channel that is signaled whenever that answer changes.
@@ -92,7 +92,7 @@ func (r *Raft) sends(id storage.NodeID, term uint64) bool {
 type leaderStream struct {
 	*streamLayer
 	mu      sync.Mutex      // protects the fields below
-	term    context.Context //nolint:containedctx // ends the connections
+	term    context.Context // ends the connections
 	endTerm context.CancelFunc
 	ahead   map[raft.ServerAddress][]*opening // connections that the next calls of Dial return
 	opening sync.WaitGroup
@@ -196,7 +196,7 @@ func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	if err == nil && resp.Granted {
 		f.leading.dialAhead(target)
 	}
-	return err //nolint:wrapcheck // an error of raft
+	return err
 }
 
 // AppendEntries implements raft.Transport. It splits a large append into several requests. Success
@@ -208,7 +208,7 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if err == nil {
 			f.contacts.record(storage.NodeID(id))
 		}
-		return err //nolint:wrapcheck // an error of raft
+		return err
 	}
 	part, rest := *args, args.Entries
 	for {
@@ -219,7 +219,7 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			if err == nil {
 				*resp = answer
 			}
-			return err //nolint:wrapcheck // an error of raft
+			return err
 		})
 		if err != nil || !resp.Success {
 			return err
@@ -272,7 +272,7 @@ func (f *followers) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if err != nil {
 		f.await(storage.NodeID(id), args.Term, began, retryPauseFirst)
 	}
-	return err //nolint:wrapcheck // an error of raft
+	return err
 }
 
 // retry calls the function `try` until it succeeds, or until this node stops replicating to the given node.

@@ -123,7 +123,7 @@ func (g gossipSockets) Shutdown() error {
 			}
 		}
 	}()
-	return g.NetTransport.Shutdown() //nolint:wrapcheck // an error of memberlist
+	return g.NetTransport.Shutdown()
 }
 
 // OpenGossip starts gossiping.

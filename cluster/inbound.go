@@ -14,7 +14,7 @@ import (
 // an append, differs from the Raft paper. Because the receiver corrects them, they hold for leaders of any version.
 type inbound struct {
 	r        *Raft
-	ctx      context.Context //nolint:containedctx // cancelled once Raft's main loop takes no more requests
+	ctx      context.Context // cancelled once Raft's main loop takes no more requests
 	mainLoop chan raft.RPC
 
 	handling sync.RWMutex // held for reading while a heartbeat is handled outside the main loop

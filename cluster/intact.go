@@ -33,14 +33,14 @@ func checksum(key, value []byte) uint32 {
 func (s checkedStable) Set(key, value []byte) error {
 	b := append(append(make([]byte, 0, len(value)+checksumBytes), value...), 0, 0, 0, 0)
 	binary.BigEndian.PutUint32(b[len(value):], checksum(key, value))
-	return s.StableStore.Set(key, b) //nolint:wrapcheck // raft compares texts
+	return s.StableStore.Set(key, b) // unwrapped, because raft compares error texts
 }
 
 // Get implements raft.StableStore.
 func (s checkedStable) Get(key []byte) ([]byte, error) {
 	b, err := s.StableStore.Get(key)
 	if err != nil || len(b) == 0 {
-		return b, err //nolint:wrapcheck // raft compares texts
+		return b, err // unwrapped, because raft compares error texts
 	}
 	n := len(b) - checksumBytes
 	if n < 0 || binary.BigEndian.Uint32(b[n:]) != checksum(key, b[:n]) {

@@ -23,7 +23,7 @@ func (m *measuredDisk) StoreLogs(logs []*raft.Log) error {
 	began := time.Now()
 	if err := m.raftDisk.StoreLogs(logs); err != nil {
 		m.failing.CompareAndSwap(nil, &began)
-		return err //nolint:wrapcheck // raft compares errors
+		return err // unwrapped, because raft compares errors
 	}
 	m.failing.Store(nil)
 	if m.onWrite != nil {

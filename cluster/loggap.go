@@ -94,7 +94,7 @@ type installer struct {
 // After an error the leader sends the snapshot again.
 func (in installer) Restore(from io.ReadCloser) error {
 	if err := in.BatchingFSM.Restore(from); err != nil {
-		return err //nolint:wrapcheck // Raft logs the error
+		return err
 	}
 	return in.log.deleteObsolete()
 }

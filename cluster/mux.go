@@ -39,7 +39,7 @@ type Mux struct {
 	logger   *slog.Logger
 	refused  *repeats // limits the warnings about refused connections, by address
 	lanes    map[string]*lane
-	ctx      context.Context //nolint:containedctx // the lifetime of the mux's goroutines
+	ctx      context.Context // the lifetime of the mux's goroutines
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 }
@@ -79,7 +79,7 @@ func (m *Mux) Close() error {
 	if errors.Is(err, net.ErrClosed) {
 		return nil
 	}
-	return err //nolint:wrapcheck // the caller is closing anyway
+	return err
 }
 
 func (m *Mux) accept() {

@@ -99,7 +99,7 @@ type Raft struct {
 	watchers      watch.List
 	futures       futures
 	confirmations confirmations
-	ctx           context.Context //nolint:containedctx // the lifetime of goroutines
+	ctx           context.Context // the lifetime of goroutines
 	cancel        context.CancelFunc
 	wg            sync.WaitGroup
 	closeOnce     sync.Once
@@ -210,7 +210,7 @@ type inFlightEntry struct {
 // Error implements raft.Future.
 func (c inFlightEntry) Error() error {
 	defer c.inFlight.Add(-1)
-	return c.ApplyFuture.Error() //nolint:wrapcheck // callers get the same errors as from Raft's own future
+	return c.ApplyFuture.Error()
 }
 
 // applyTimeout returns how long Apply may wait until Raft accepts the entry.

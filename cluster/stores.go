@@ -173,7 +173,7 @@ func openDisk(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 	list, err := l.snapshots.List()
 	if err != nil || len(list) == 0 || list[0].Index <= fsmIndex {
-		return err //nolint:wrapcheck // wrapped by the callers
+		return err
 	}
 	_, from, err := l.snapshots.Open(list[0].ID)
 	if err != nil {

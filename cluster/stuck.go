@@ -25,7 +25,7 @@ type truncationWatch struct {
 // DeleteRange implements raft.LogStore.
 func (w *truncationWatch) DeleteRange(first, last uint64) error {
 	if err := w.LogStore.DeleteRange(first, last); err != nil {
-		return err //nolint:wrapcheck // raft compares errors
+		return err // unwrapped, because raft compares errors
 	}
 	w.truncated.Store(first)
 	return nil
@@ -37,7 +37,7 @@ func (w *truncationWatch) StoreLogs(logs []*raft.Log) error {
 	if first := w.truncated.Swap(0); err != nil && first == logs[0].Index {
 		w.stuck(fmt.Errorf("replacing the uncommitted log entries from index %d failed: %w", first, err))
 	}
-	return err //nolint:wrapcheck // raft compares errors
+	return err // unwrapped, because raft compares errors
 }
 
 // transferMax is how long a leader may reject entries because of a leadership transfer. A transfer normally takes two

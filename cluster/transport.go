@@ -25,7 +25,7 @@ const (
 type streamLayer struct {
 	net.Listener
 	o   Options
-	ctx context.Context //nolint:containedctx // raft.StreamLayer has no context parameter
+	ctx context.Context // raft.StreamLayer has no context parameter
 	// The callback `began` is called when another node opens a connection, and `ended` when that
 	// connection closes. They must not block.
 	began, ended func(storage.NodeID)
@@ -41,7 +41,7 @@ func (s *streamLayer) Close() error {
 	s.mu.Lock()
 	s.closed = true
 	s.mu.Unlock()
-	return s.Listener.Close() //nolint:wrapcheck // a listener returns errors unchanged
+	return s.Listener.Close()
 }
 
 // refuses reports whether to drop a node's connection.
@@ -59,7 +59,7 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 	for {
 		conn, err := s.Listener.Accept()
 		if err != nil {
-			return nil, err //nolint:wrapcheck // a listener returns errors unchanged
+			return nil, err
 		}
 		c, ok := conn.(*Conn)
 		if !ok {
@@ -145,7 +145,7 @@ type requestConn struct {
 // SetDeadline implements net.Conn.
 func (c *requestConn) SetDeadline(t time.Time) error {
 	c.deadline = t
-	return c.Conn.SetDeadline(t) //nolint:wrapcheck // a connection returns errors unchanged
+	return c.Conn.SetDeadline(t)
 }
 
 // Write implements net.Conn.
@@ -164,7 +164,7 @@ func (c *requestConn) Write(p []byte) (int, error) {
 // closes a connection. No data is lost, because each request has been answered.
 func (c *requestConn) Close() error {
 	c.detach()
-	return c.raw.Close() //nolint:wrapcheck // raft ignores the error
+	return c.raw.Close()
 }
 
 // Addr returns this node's id, since all of Raft's addresses are node ids.

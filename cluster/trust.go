@@ -312,7 +312,7 @@ func (i *Identity) ClientTLS(peer storage.NodeID, alpn string) *tls.Config {
 			return errors.New("the peer has no certificate")
 		}
 		_, err := cs.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: i.pool, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
-		return err //nolint:wrapcheck // crypto/tls wraps the error
+		return err
 	}
 	return c
 }

@@ -156,5 +156,5 @@ func (n *Node) reopenGossip(ctx context.Context) error {
 		return err
 	}
 	n.listeners.Gossip, n.listeners.GossipTaken = transport, false
-	return n.openGossip() //nolint:contextcheck // gossip outlives this call
+	return n.openGossip() // gossip outlives this call
 }

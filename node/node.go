@@ -113,9 +113,9 @@ type Node struct {
 	public         *drain.Server
 	admin          *drain.Server
 
-	ctx          context.Context //nolint:containedctx // the lifetime of the node's own goroutines
+	ctx          context.Context // the lifetime of the node's own goroutines
 	stop         context.CancelCauseFunc
-	closing      context.Context //nolint:containedctx // ends when Close begins
+	closing      context.Context // ends when Close begins
 	beginClosing context.CancelFunc
 	wg           sync.WaitGroup
 	closeOnce    sync.Once
@@ -153,7 +153,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 		err = datadir.ExplainAccess(cfg.DataDir, err)
 		closing, cancel := context.WithCancel(context.Background())
 		cancel()                                       // nothing to drain
-		return nil, errors.Join(err, n.Close(closing)) //nolint:contextcheck // closing without draining, whatever ctx is
+		return nil, errors.Join(err, n.Close(closing)) // closing without draining, whatever ctx is
 	}
 	return n, nil
 }
@@ -190,7 +190,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		defer close(looked)
 		n.lookAround(looking)
 	})
-	if err := n.openDisks(); err != nil { //nolint:contextcheck // a store outlives the call that opens it
+	if err := n.openDisks(); err != nil { // a store outlives the call that opens it
 		return err
 	}
 	n.openPeers()
@@ -206,7 +206,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	}
 	n.health = newHealthWatch(n)
 	n.registerMetrics()
-	n.start()       //nolint:contextcheck // the node's goroutines have its own lifetime
+	n.start()
 	n.warnOfModes() // last, so that a node that can't start prints one line
 	if full := n.Full(); full != "" {
 		n.logger.Warn("the disk has no room for content", "why", full)
@@ -243,7 +243,7 @@ func (n *Node) openDisks() error {
 	all.Go(func() error { return n.openMetadata(fs) })
 	all.Go(func() error { return n.ballast.Retry(n.openLog) }) // bbolt writes when it opens, and bypasses fs
 	if err := all.Wait(); err != nil {
-		return err //nolint:wrapcheck // an error of this package
+		return err
 	}
 	n.ballast.Attach(n.store.SetFull)
 	return nil

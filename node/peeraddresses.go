@@ -61,7 +61,7 @@ func (n *Node) lookupHost(ctx context.Context, host string) ([]string, error) {
 	}); ok {
 		return r.LookupHost(ctx, host)
 	}
-	return net.DefaultResolver.LookupHost(ctx, host) //nolint:wrapcheck // the name is in the error
+	return net.DefaultResolver.LookupHost(ctx, host)
 }
 
 // lookupMember resolves a member's host name. It adds the results to the known IP addresses of members,

@@ -115,7 +115,7 @@ func TestSessionsEnd(t *testing.T) {
 	}
 	open := func(secret string) string {
 		t.Helper()
-		cookie := r.login(0, secret) //nolint:contextcheck // the rig has it
+		cookie := r.login(0, secret)
 		for i := range r.nodes {
 			must(r.s(i).Accounts.Session(ctx, cookie))(t)
 		}

@@ -49,7 +49,7 @@ type blobFS struct {
 func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := fs.FS.Open(name, o...)
 	if err != nil || !strings.HasSuffix(name, ".sst") || !slices.Contains(o, vfs.RandomReadsOption) {
-		return f, err //nolint:wrapcheck // Pebble checks the kind of error
+		return f, err // unwrapped, because Pebble checks the kind of error
 	}
 	// Linux caches a file in large pages if it is read sequentially from the first read. Copying
 	// from large pages takes a third of the time.
@@ -103,7 +103,7 @@ func (f *blobFile) Close() error {
 	f.mu.Lock()
 	f.closed = true
 	f.mu.Unlock()
-	return f.File.Close() //nolint:wrapcheck // Pebble checks the kind of error
+	return f.File.Close() // unwrapped, because Pebble checks the kind of error
 }
 
 // has reports whether a blob's table is open.
@@ -164,5 +164,5 @@ func (f *blobFile) readValue(key []byte, i int64, framed []byte) error {
 		return errClosed
 	}
 	_, err := f.ReadAt(framed, at)
-	return err //nolint:wrapcheck // never shown: the caller reads through Pebble instead
+	return err
 }

@@ -193,7 +193,7 @@ func (b *bundle) add(batch *pebble.Batch, w bundleWrite) error {
 		return b.s.addSmall(batch, b.blobs[w.i].cid, b.blobs[w.i].content, b.m, w.newMark)
 	}
 	key, value := b.s.markOf(b.results[w.i].Info)
-	return batch.Set(key, value, nil) //nolint:wrapcheck // wrapped by finish
+	return batch.Set(key, value, nil)
 }
 
 // finish updates each blob's result and the store's counters after the batch commit. err is the commit's error.

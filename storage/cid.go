@@ -263,7 +263,7 @@ func (h *Hasher) Write(p []byte) (int, error) {
 		copy(h.first[h.size:], p)
 	}
 	h.size += uint64(len(p))
-	return h.sum.Write(p) //nolint:wrapcheck // a hash never fails
+	return h.sum.Write(p)
 }
 
 // Size returns the number of bytes written so far.

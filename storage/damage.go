@@ -118,7 +118,7 @@ func (s *Store) get(cid CID, key []byte, use func([]byte) error) error {
 	}
 	v, closer, err := s.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) { // IsCorruptionError is slow, and most keys do not exist
-		return err //nolint:wrapcheck // callers look for it
+		return err
 	}
 	if err != nil && pebble.IsCorruptionError(err) && s.damage.healed.Load() != healed {
 		// Read again: the key may have been rewritten while Pebble examined the corrupt block. The
@@ -127,7 +127,7 @@ func (s *Store) get(cid CID, key []byte, use func([]byte) error) error {
 	}
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
-		return err //nolint:wrapcheck // callers look for it
+		return err
 	case err != nil && pebble.IsCorruptionError(err):
 		s.damage.remember(cid, key, err)
 		return E(op, KindCorrupt, err)

@@ -93,7 +93,7 @@ type orderedFS struct{ vfs.FS }
 func (o orderedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := o.FS.Create(name, category)
 	if err != nil || !strings.HasPrefix(o.PathBase(name), "MANIFEST-") {
-		return f, err //nolint:wrapcheck // Pebble checks the kind of error
+		return f, err // unwrapped, because Pebble checks the kind of error
 	}
 	if err := SyncDir(o.FS, o.PathDir(name)); err != nil {
 		return nil, errors.Join(err, f.Close())

@@ -67,7 +67,7 @@ func (s *Store) eraseSmall(cid CID) error {
 	if err != nil {
 		return err
 	}
-	return b.Commit(s.sync) //nolint:wrapcheck // wrapped by EraseIf
+	return b.Commit(s.sync)
 }
 
 // eraseLarge removes a large blob's SSTable with Pebble's Excise, which frees the disk space at once. A range
@@ -88,9 +88,9 @@ func (s *Store) eraseLarge(ctx context.Context, cid CID) error {
 		err = s.db.DeleteRange(start, end, s.sync)
 	}
 	if err != nil {
-		return err //nolint:wrapcheck // wrapped by EraseIf
+		return err
 	}
-	return s.db.Delete(markKey(cid), s.sync) //nolint:wrapcheck // wrapped by EraseIf
+	return s.db.Delete(markKey(cid), s.sync)
 }
 
 // Thresholds for the compaction that frees the space of erased small blobs. It runs only once the erased

@@ -196,7 +196,7 @@ func (s *FramedReader) Close() error {
 		s.piece = nil
 	}
 	s.rest, s.ended = nil, true
-	return s.r.Close() //nolint:wrapcheck // a reader returns errors unchanged
+	return s.r.Close()
 }
 
 // Unframer decodes a framed stream: checksummed pieces and an end marker. It returns only bytes
@@ -306,7 +306,7 @@ func (u *Unframer) end() error {
 		case n > 0:
 			return E("storage.Unframer", KindCorrupt, errors.New("bytes follow the end"))
 		case err != nil:
-			return err //nolint:wrapcheck // io.EOF, or an error of the reader
+			return err
 		}
 	}
 }
@@ -318,7 +318,7 @@ func full(r io.Reader, b []byte) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}
-	return err //nolint:wrapcheck // a reader returns errors unchanged
+	return err
 }
 
 // Close releases the memory. Later reads fail.

@@ -151,7 +151,7 @@ func (s *Store) headers(db pebble.Reader, class byte, in span, each func(CID, *p
 func soundInfo(cid CID, header *pebble.Iterator, marks *marks) (BlobInfo, error) {
 	value, err := header.ValueAndErr()
 	if err != nil {
-		return BlobInfo{}, err //nolint:wrapcheck // never shown: List then looks up each blob
+		return BlobInfo{}, err
 	}
 	b, err := unframe(header.Key(), value)
 	if err != nil {
@@ -190,12 +190,12 @@ func newMarks(db pebble.Reader, after *CID) (marks, error) {
 // They are zero if the blob has no mark. Callers must ask for the blobs in ascending order.
 func (m *marks) of(cid CID) (Mark, byte, error) {
 	if !m.ok {
-		return Mark{}, 0, m.it.Error() //nolint:wrapcheck // never shown: List then looks up each blob
+		return Mark{}, 0, m.it.Error()
 	}
 	key := markKey(cid)
 	if string(m.it.Key()) < string(key) {
 		if m.ok = m.it.SeekGE(key); !m.ok {
-			return Mark{}, 0, m.it.Error() //nolint:wrapcheck // never shown: List then looks up each blob
+			return Mark{}, 0, m.it.Error()
 		}
 	}
 	if string(m.it.Key()) != string(key) {
@@ -203,7 +203,7 @@ func (m *marks) of(cid CID) (Mark, byte, error) {
 	}
 	value, err := m.it.ValueAndErr()
 	if err != nil {
-		return Mark{}, 0, err //nolint:wrapcheck // never shown: List then looks up each blob
+		return Mark{}, 0, err
 	}
 	return parseMark(key, value)
 }

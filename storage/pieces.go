@@ -70,7 +70,7 @@ func (p *Pieces) WriteTo(w io.Writer) (int64, error) {
 		n, err := w.Write(p.rest)
 		written, p.rest = written+int64(n), p.rest[n:]
 		if err != nil {
-			return written, err //nolint:wrapcheck // an error of the writer
+			return written, err
 		}
 	}
 }
@@ -83,5 +83,5 @@ func Fill(body io.Reader, b []byte) (n int, err error) {
 		k, err = body.Read(b[n:])
 		n += k
 	}
-	return n, err //nolint:wrapcheck // an error of the body
+	return n, err
 }

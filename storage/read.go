@@ -206,7 +206,7 @@ type Reader struct {
 	Pieces // up to readChunks chunks each
 
 	s      *Store
-	ctx    context.Context //nolint:containedctx // io.Reader has no context parameter
+	ctx    context.Context // io.Reader has no context parameter
 	cid    CID
 	offset int64 // of the next byte to load
 	end    int64

@@ -71,7 +71,7 @@ func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 // visitor may see.
 func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
 	v := visit{d: d, r: r}
-	if err := v.identify(); err != nil { //nolint:contextcheck // v.r has the context
+	if err := v.identify(); err != nil {
 		return notes.FoundNothing, err
 	}
 	return d.s.Notes.Find(r.Context(), notes.NoteReader{Caller: v.caller}, id)

@@ -96,7 +96,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rec.Route = apiPrefix + c.endpoint.name
 	}
 	defer c.close()
-	err := c.run() //nolint:contextcheck // c.r carries the context
+	err := c.run()
 	if err == nil {
 		return
 	}

@@ -62,7 +62,7 @@ func (d *Dialect) StoreFile(r *http.Request, caller accounts.Caller, bucket, key
 		c.r.Header.Set("If-None-Match", "*")
 	}
 	c.r.ContentLength, c.r.Body = -1, io.NopCloser(file.Value)
-	_, err := c.storeFile(0) //nolint:contextcheck // c.r has the context
+	_, err := c.storeFile(0)
 	return err
 }
 

@@ -158,10 +158,10 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	if r.Method == http.MethodOptions {
 		rec.Route = "Preflight"
-		err = c.preflight() //nolint:contextcheck // c.r has the context
+		err = c.preflight()
 	} else {
 		c.w = &pageWriter{ResponseWriter: w, s: d.s, r: r, bucket: c.bucket}
-		err = d.serve(c, rec) //nolint:contextcheck // as above
+		err = d.serve(c, rec)
 	}
 	if err != nil {
 		rec.Err = err

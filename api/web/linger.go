@@ -26,7 +26,7 @@ const (
 // Linger keeps a connection open if the response was sent before the whole request had arrived. It discards the
 // rest of the request, up to a limit, so that closing the connection does not make the client lose the response.
 type Linger struct {
-	closing context.Context //nolint:containedctx // ends when the node closes
+	closing context.Context // ends when the node closes
 	places  chan struct{}
 }
 

@@ -45,7 +45,7 @@ func (d *Server) Shutdown(ctx context.Context) error {
 	timer := time.AfterFunc(unusedMax, d.closeUnused)
 	defer timer.Stop()
 	if err := d.Server.Shutdown(ctx); err != nil {
-		return d.Close() //nolint:wrapcheck // an error from closing the listeners
+		return d.Close()
 	}
 	return nil
 }

@@ -102,7 +102,7 @@ func (l memberListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err != nil {
-			return nil, err //nolint:wrapcheck // net/http knows these errors
+			return nil, err // unwrapped, because net/http inspects the error
 		}
 		if t, ok := c.(interface{ ConnectionState() tls.ConnectionState }); ok {
 			if id, ok := l.peerID(t.ConnectionState()); ok {
@@ -232,7 +232,7 @@ func (b *progressReader) Read(p []byte) (int, error) {
 		}
 		b.set = now
 	}
-	return b.r.Read(p) //nolint:wrapcheck // a reader returns errors unchanged
+	return b.r.Read(p)
 }
 
 // aboutBlob returns the handler for a query about one blob. The reply also says whether this node has the blob.
@@ -319,5 +319,5 @@ func (b *progressWriter) Write(p []byte) (int, error) {
 	if err := b.c.SetWriteDeadline(time.Now().Add(progressTimeout)); err != nil {
 		return 0, fmt.Errorf("set deadline: %w", err)
 	}
-	return b.w.Write(p) //nolint:wrapcheck // a writer returns errors unchanged
+	return b.w.Write(p)
 }

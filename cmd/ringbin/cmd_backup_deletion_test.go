@@ -96,7 +96,7 @@ func (c *busyCluster) front(add func() (remove func()), times int, released bool
 		remove, snapshot := add(), httptest.NewRecorder()
 		next.ServeHTTP(snapshot, r)
 		remove()
-		c.WaitCollected(c.live) //nolint:contextcheck // it has its own time limit
+		c.WaitCollected(c.live)
 		w.Header().Set("X-Cluster-Id", snapshot.Header().Get("X-Cluster-Id"))
 		_, _ = w.Write(snapshot.Body.Bytes())
 	}))

@@ -90,10 +90,10 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 		}
 		select {
 		case <-ctx.Done():
-			return closeNode(n, closeWithin-closeRest) //nolint:contextcheck // ctx has ended, and closing has its own timeout
+			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
 		case err = <-n.Failed():
 		}
-		closeErr := closeNode(n, faultDrain) //nolint:contextcheck // closing has its own timeout
+		closeErr := closeNode(n, faultDrain)
 		if errors.Is(err, node.ErrRemoved) || errors.Is(err, node.ErrLeft) {
 			return exitcode.With(exitcode.Removed, err)
 		}

@@ -276,12 +276,12 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 			}
 		case <-ctx.Done():
 			cfg.Logger.Info("stopping")
-			return closeNode(n, closeWithin-closeRest) //nolint:contextcheck // ctx has ended, and closing has its own timeout
+			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
 		case err := <-n.Failed():
 			if !errors.Is(err, node.ErrReopen) {
-				return ended(n, cfg.Logger, err) //nolint:contextcheck // as above
+				return ended(n, cfg.Logger, err)
 			}
-			if err := closeNode(n, closeWithin-closeRest); err != nil || ctx.Err() != nil { //nolint:contextcheck // as above
+			if err := closeNode(n, closeWithin-closeRest); err != nil || ctx.Err() != nil {
 				return err
 			}
 			return serve(ctx, w, cfg)

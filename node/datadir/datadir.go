@@ -264,7 +264,7 @@ func (d *Dir) WriteFile(name string, b []byte) error {
 func (d *Dir) ReadFile(name string) ([]byte, error) {
 	f, err := d.fs.Open(d.Path(name))
 	if err != nil {
-		return nil, err //nolint:wrapcheck // callers check for fs.ErrNotExist
+		return nil, err
 	}
 	b, err := io.ReadAll(f)
 	return b, storage.Wrap("node.ReadFile", storage.KindInternal, errors.Join(err, f.Close()))

@@ -70,7 +70,7 @@ func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
 	if s.TryAcquire(n) {
 		return nil
 	}
-	return s.Acquire(ctx, n) //nolint:wrapcheck // Take wraps it
+	return s.Acquire(ctx, n)
 }
 
 // takePart counts n units against the customer's own limit, and against the limits of the IPv6

@@ -30,7 +30,7 @@ func (h clientLog) Handle(ctx context.Context, line slog.Record) error {
 		safe.AddAttrs(loggableAttr(a))
 		return true
 	})
-	return h.Handler.Handle(ctx, safe) //nolint:wrapcheck // a handler hands errors on
+	return h.Handler.Handle(ctx, safe)
 }
 
 // WithAttrs implements slog.Handler.

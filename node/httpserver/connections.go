@@ -72,7 +72,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			<-l.slots
-			return nil, err //nolint:wrapcheck // a listener hands errors on
+			return nil, err
 		}
 		client := l.clientAt(conn.RemoteAddr())
 		leave, ok := func() {}, true
@@ -104,7 +104,7 @@ func (l *limitListener) clientAt(from net.Addr) fairshare.Customer {
 // Close implements net.Listener.
 func (l *limitListener) Close() error {
 	l.once.Do(func() { close(l.done) })
-	return l.Listener.Close() //nolint:wrapcheck // a listener hands errors on
+	return l.Listener.Close()
 }
 
 type limitedConn struct {
@@ -139,5 +139,5 @@ func Crowded(ctx context.Context) bool {
 // Close implements net.Conn.
 func (c *limitedConn) Close() error {
 	defer c.leave()
-	return c.Conn.Close() //nolint:wrapcheck // a connection hands errors on
+	return c.Conn.Close()
 }

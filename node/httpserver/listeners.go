@@ -89,13 +89,13 @@ type System struct{}
 // Listen opens a port.
 func (System) Listen(ctx context.Context, network, addr string) (net.Listener, error) {
 	var lc net.ListenConfig
-	return lc.Listen(ctx, network, addr) //nolint:wrapcheck // the address is in the error
+	return lc.Listen(ctx, network, addr)
 }
 
 // DialContext connects to a port, within a second.
 func (System) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	d := net.Dialer{Timeout: dialTimeout}
-	return d.DialContext(ctx, network, addr) //nolint:wrapcheck // the address is in the error
+	return d.DialContext(ctx, network, addr)
 }
 
 // ListenGossip opens the sockets of memberlist.

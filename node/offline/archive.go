@@ -297,7 +297,7 @@ func (s *sourceErrors) Read(p []byte) (int, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		s.err = err
 	}
-	return n, err //nolint:wrapcheck // a reader passes errors on
+	return n, err
 }
 
 func (a *archive) readJSON(ctx context.Context, name string, v any) error {

@@ -133,7 +133,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c, err := dialer.DialContext(ctx, network, addr)
 			if err != nil {
-				return nil, err //nolint:wrapcheck // the error contains the address
+				return nil, err
 			}
 			return busyConn{c}, nil
 		},
@@ -162,12 +162,12 @@ type busyConn struct{ net.Conn }
 
 func (c busyConn) Read(p []byte) (int, error) {
 	_ = c.SetDeadline(time.Now().Add(silentMax)) // it fails only on a closed connection, and so does Read
-	return c.Conn.Read(p)                        //nolint:wrapcheck // a connection passes errors on
+	return c.Conn.Read(p)
 }
 
 func (c busyConn) Write(p []byte) (int, error) {
 	_ = c.SetDeadline(time.Now().Add(silentMax)) // as in Read
-	return c.Conn.Write(p)                       //nolint:wrapcheck // a connection passes errors on
+	return c.Conn.Write(p)
 }
 
 // failure converts an error from the S3 store into a storage.Error with a Kind, and with advice if there is any.
@@ -212,7 +212,7 @@ type objectBody struct {
 func (o objectBody) Read(p []byte) (int, error) {
 	n, err := o.ReadCloser.Read(p)
 	if err == nil || errors.Is(err, io.EOF) {
-		return n, err //nolint:wrapcheck // callers compare it with io.EOF
+		return n, err // unwrapped, because callers compare it with io.EOF
 	}
 	return n, o.failure(err)
 }

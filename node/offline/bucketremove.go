@@ -143,7 +143,7 @@ func (b *bucket) removeBatch(ctx context.Context, objects []minio.ObjectInfo) er
 	for _, o := range objects {
 		g.Go(func() error { return b.removeObject(ctx, o) })
 	}
-	return g.Wait() //nolint:wrapcheck // an error of this package
+	return g.Wait()
 }
 
 // deleteObjects sends a DeleteObjects request, and returns how many deletions the store confirms.

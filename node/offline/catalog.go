@@ -171,7 +171,7 @@ func (a *archive) readManifests(ctx context.Context) (catalog, error) {
 		})
 	}
 	if err := g.Wait(); err != nil {
-		return nil, err //nolint:wrapcheck // an error of this package
+		return nil, err
 	}
 	// Another process may have pruned since the listing.
 	return slices.DeleteFunc(c, func(l ListedBackup) bool { return storage.KindOf(l.err) == storage.KindNotFound }), nil

@@ -95,7 +95,7 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 		}
 		info, err := e.Info()
 		if err != nil {
-			return err //nolint:wrapcheck // it is wrapped below
+			return err
 		}
 		return each(name, info.Size())
 	})
@@ -150,7 +150,7 @@ func (*directory) close() {}
 func writeFile(path string, from io.Reader) (int64, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return 0, err //nolint:wrapcheck // the error contains the path
+		return 0, err
 	}
 	n, err := io.Copy(f, from)
 	if err == nil {

@@ -162,7 +162,7 @@ func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
 	}
-	store, err := storage.OpenStore(f.d.Path(datadir.Blobs), storage.StoreOptions{ //nolint:contextcheck // a store outlives the call that opens it
+	store, err := storage.OpenStore(f.d.Path(datadir.Blobs), storage.StoreOptions{ // a store outlives the call that opens it
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1,
 		OnFatal: func(err error) { f.problem("blob store: %v", err) },
 	})

@@ -293,7 +293,7 @@ func (r *recovery) countLost(ctx context.Context) error {
 	rep.BlobsBlank = !has // don't create an empty store: it would hide the loss from the node
 	var store *storage.Store
 	if has {
-		if store, err = openStore(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { //nolint:contextcheck // a store outlives the call that opens it
+		if store, err = openStore(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { // a store outlives the call that opens it
 			return err
 		}
 		defer func() { _ = store.Close() }() // it was only read, so an error does no harm
@@ -318,7 +318,7 @@ func (r *recovery) look(store *storage.Store, cid storage.CID, lost io.Writer) e
 	r.report.Lost++
 	r.report.LostBytes += cid.Size()
 	_, err := fmt.Fprintf(lost, "%s %d\n", cid, cid.Size())
-	return err //nolint:wrapcheck // wrapped by its caller
+	return err
 }
 
 // eachAlive calls `each` for every stored blob that has an unexpired reference. It judges expiry by a clock that

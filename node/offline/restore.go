@@ -152,7 +152,7 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 }
 
 func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
-	store, err := openStore(filepath.Join(r.dir, datadir.Blobs), r.logger) //nolint:contextcheck // a store outlives the call that opens it
+	store, err := openStore(filepath.Join(r.dir, datadir.Blobs), r.logger) // a store outlives the call that opens it
 	if err != nil {
 		return err
 	}

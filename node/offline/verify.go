@@ -161,7 +161,7 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 			break
 		}
 	}
-	return g.Wait() //nolint:wrapcheck // an error of this package
+	return g.Wait()
 }
 
 // sample returns up to count blobs in random order. Each blob with a live reference has the same chance.
@@ -211,7 +211,7 @@ func eachAliveAtOnce(ctx context.Context, fsm *meta.FSM, each func(context.Conte
 		return nil
 	})
 	if first := g.Wait(); first != nil {
-		return first //nolint:wrapcheck // an error of this package
+		return first
 	}
 	return err
 }

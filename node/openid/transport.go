@@ -13,7 +13,7 @@ import (
 type watched struct {
 	// step is the context that cancels all requests. It is needed because the library fetches keys in a
 	// goroutine that ignores the caller's context.
-	step context.Context //nolint:containedctx // the transport lives as long as this context
+	step context.Context // the transport lives as long as this context
 	next http.RoundTripper
 	down atomic.Bool
 }
@@ -28,7 +28,7 @@ func (w *watched) RoundTrip(r *http.Request) (*http.Response, error) {
 		w.down.Store(true)
 	}
 	if err != nil {
-		return nil, err //nolint:wrapcheck // the client adds method and URL
+		return nil, err
 	}
 	resp.Body = http.MaxBytesReader(nil, resp.Body, answerMax)
 	return resp, nil

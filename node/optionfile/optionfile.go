@@ -18,12 +18,12 @@ const sizeMax = 1 << 20
 func Read(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return "", err //nolint:wrapcheck // it names the file
+		return "", err
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	raw, err := io.ReadAll(io.LimitReader(f, sizeMax+1))
 	if err != nil {
-		return "", err //nolint:wrapcheck // it names the file
+		return "", err
 	}
 	if len(raw) > sizeMax {
 		return "", fmt.Errorf("%s is larger than 1 MiB, so it is probably the wrong file", path)

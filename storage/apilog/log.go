@@ -239,10 +239,10 @@ func (l *Log) drop(ctx context.Context, op string, first, end []byte) error {
 func (l *Log) hasEntries(first, end []byte) (bool, error) {
 	it, err := l.db.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
 	if err != nil {
-		return false, err //nolint:wrapcheck // wrapped by drop
+		return false, err
 	}
 	found := it.First()
-	return found, it.Close() //nolint:wrapcheck // it also returns the iterator's error
+	return found, it.Close()
 }
 
 // Close closes the log. Other calls fail afterwards.

@@ -111,7 +111,7 @@ func CheckOptions(fs vfs.FS, dir string) error {
 func readWhole(fs vfs.FS, path string) ([]byte, error) {
 	f, err := fs.Open(path)
 	if err != nil {
-		return nil, err //nolint:wrapcheck // wrapped by the caller
+		return nil, err
 	}
 	b, err := io.ReadAll(f)
 	return b, errors.Join(err, f.Close())

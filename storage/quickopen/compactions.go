@@ -18,7 +18,7 @@ func Open(path string, o *pebble.Options) (*pebble.DB, error) {
 	if err == nil {
 		c.begin()
 	}
-	return db, err //nolint:wrapcheck // callers look for Pebble's own errors
+	return db, err
 }
 
 // compactions is a scheduler that runs as many compactions of one database as Pebble allows.

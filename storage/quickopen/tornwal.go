@@ -20,7 +20,7 @@ type tornFS struct{ vfs.FS }
 func (fs tornFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := fs.FS.Open(name, o...)
 	if err != nil || !strings.HasSuffix(name, ".log") {
-		return f, err //nolint:wrapcheck // Pebble checks the kind of error
+		return f, err // unwrapped, because Pebble checks the kind of error
 	}
 	return &tornWAL{File: f, block: make([]byte, walBlock)}, nil
 }
@@ -55,7 +55,7 @@ func (w *tornWAL) Read(p []byte) (int, error) {
 	if len(w.rest) == 0 {
 		n, err := io.ReadFull(w.File, w.block)
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return 0, err //nolint:wrapcheck // Pebble checks the kind of error
+			return 0, err // unwrapped, because Pebble checks the kind of error
 		}
 		w.rest = w.block[:n]
 		markTorn(w.rest)

@@ -38,7 +38,7 @@ func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]
 	}
 	sendCtx, stop := r.outlive(ctx)
 	for _, s := range p.sends {
-		r.bundles.add(parcel{ctx: sendCtx, blob: blob, send: s}) //nolint:contextcheck // a bundle serves many requests, each with its own context
+		r.bundles.add(parcel{ctx: sendCtx, blob: blob, send: s}) // a bundle serves many requests, each with its own context
 	}
 	return r.conclude(ctx, sendCtx, stop, p, nil)
 }
@@ -47,7 +47,7 @@ func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]
 // is being sent to that node, a blob is sent at once. Otherwise it waits and goes into the next
 // bundle.
 type bundles struct {
-	ctx     context.Context //nolint:containedctx // the lifetime of the Replicator, because a bundle serves several requests
+	ctx     context.Context // the lifetime of the Replicator, because a bundle serves several requests
 	wg      *sync.WaitGroup
 	deliver func(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error)
 
@@ -68,7 +68,7 @@ func (l *ownerQueue) free() bool { return l.inFlight == l.late && l.inFlight < b
 
 // parcel is one blob that waits to be sent to one owner, a node that stores it.
 type parcel struct {
-	ctx  context.Context //nolint:containedctx // ends when no caller waits for the result
+	ctx  context.Context // ends when no caller waits for the result
 	blob storage.VerifiedBlob
 	send *send
 }

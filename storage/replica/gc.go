@@ -177,7 +177,7 @@ func (r *Replicator) collectPage(ctx context.Context, page []storage.BlobInfo) e
 			g.Go(func() error { return r.collect(ctx, page[i].CID) })
 		}
 	}
-	return g.Wait() //nolint:wrapcheck // an error of this package
+	return g.Wait()
 }
 
 // standing returns the current metadata that decides whether this node must keep its copy of a CID.

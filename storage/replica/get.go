@@ -44,7 +44,7 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 	if length == 0 {
 		return g, nil
 	}
-	if err := g.advance(nil); err != nil { //nolint:contextcheck // the reader keeps ctx
+	if err := g.advance(nil); err != nil {
 		return nil, err
 	}
 	return g, nil
@@ -81,7 +81,7 @@ type get struct {
 	*storage.Pieces
 
 	r        *Replicator
-	ctx      context.Context //nolint:containedctx // io.Reader has no context parameter
+	ctx      context.Context // io.Reader has no context parameter
 	cid      storage.CID
 	offset   int64 // of the next byte
 	end      int64
@@ -216,7 +216,7 @@ func (r *Replicator) openPeer(ctx context.Context, id storage.NodeID, cid storag
 // Close implements io.Closer.
 func (p *peerReader) Close() error {
 	p.Unframer.Close()
-	return p.framed.Close() //nolint:wrapcheck // a reader returns errors unchanged
+	return p.framed.Close()
 }
 
 // leave closes the reader of the node that is currently being read from. `why` is that node's error, or nil.
@@ -288,7 +288,7 @@ func (s *stallReader) Read(p []byte) (int, error) {
 	s.timer.Reset(nextByteTimeout)
 	n, err := s.r.Read(p)
 	s.timer.Stop()
-	return n, err //nolint:wrapcheck // a reader returns errors unchanged
+	return n, err
 }
 
 // Close implements io.Closer.
@@ -297,5 +297,5 @@ func (s *stallReader) Close() error {
 		s.timer.Stop()
 		s.cancel(nil)
 	})
-	return s.r.Close() //nolint:wrapcheck // a reader returns errors unchanged
+	return s.r.Close()
 }

@@ -89,7 +89,7 @@ func (p *pulls) paced(ctx context.Context, r io.Reader) io.Reader {
 }
 
 type pacedReader struct {
-	ctx context.Context //nolint:containedctx // io.Reader has no context parameter
+	ctx context.Context // io.Reader has no context parameter
 	r   io.Reader
 	p   *pulls
 }
@@ -100,10 +100,10 @@ func (r *pacedReader) Read(b []byte) (int, error) {
 	r.p.bytes.Add(int64(n))
 	if r.p.rate != nil && n > 0 {
 		if waitErr := r.p.rate.WaitN(r.ctx, n); waitErr != nil {
-			return n, waitErr //nolint:wrapcheck // a reader returns errors unchanged
+			return n, waitErr
 		}
 	}
-	return n, err //nolint:wrapcheck // a reader returns errors unchanged
+	return n, err
 }
 
 // Fetch fetches a copy that this node owns but does not have, and reports whether the copy is here

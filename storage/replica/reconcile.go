@@ -134,7 +134,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	pass := &pass{r: r, ctx: ctx, cur: cur, places: make(chan struct{}, pullsMax)}
 	endsRebuild := r.endsRebuild()
 	r.progress(func(g *Progress) { *g = Progress{} })
-	err := pass.run() //nolint:contextcheck // only the code of a deliberate bug has no context
+	err := pass.run()
 	pass.wg.Wait()
 	st := Status{Missing: pass.missing.Load(), Corrupt: pass.corrupt.Load(), Checked: pass.checked, Finished: time.Now()}
 	r.setLost(pass, err == nil && !pass.unsure, &st)
@@ -159,7 +159,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 // pass is one run of Reconcile.
 type pass struct {
 	r   *Replicator
-	ctx context.Context //nolint:containedctx // of one pass
+	ctx context.Context // of one pass
 	cur *storage.Ring
 
 	held    []storage.BlobInfo // copies listed by the store, and not compared yet

@@ -44,7 +44,7 @@ type Replicator struct {
 	o Options
 
 	// Transfers that continue after their request has returned, and the context that cancels them.
-	ctx        context.Context //nolint:containedctx // the lifetime of transfers that continue after their put has returned
+	ctx        context.Context // the lifetime of transfers that continue after their put has returned
 	cancel     context.CancelFunc
 	wg         sync.WaitGroup
 	stragglers chan struct{}

@@ -278,7 +278,7 @@ func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 // Flush makes all changes durable that were applied before the call.
 func (d *DB) Flush() error {
 	defer d.Hold()()
-	return d.db.Flush() //nolint:wrapcheck // wrapped by its caller
+	return d.db.Flush()
 }
 
 // Close flushes and closes the database.

@@ -36,12 +36,12 @@ func (d *Derived) follow(b *pebble.Batch, r *row) error {
 	}
 	if r.now != nil {
 		if k, v := d.Row(r.key[0], r.now); k != nil {
-			return b.Set(k, v, nil) //nolint:wrapcheck // wrapped by its caller
+			return b.Set(k, v, nil)
 		}
 	}
 	if r.was != nil {
 		if k, _ := d.Row(r.key[0], r.was); k != nil {
-			return b.Delete(k, nil) //nolint:wrapcheck // wrapped by its caller
+			return b.Delete(k, nil)
 		}
 	}
 	return nil
@@ -54,7 +54,7 @@ func (d *Derived) complete(b *pebble.Batch, at Position) error {
 	if d == nil {
 		return nil
 	}
-	return b.Set(DerivedPrefix, d.row(at.bytes()), nil) //nolint:wrapcheck // wrapped by its caller
+	return b.Set(DerivedPrefix, d.row(at.bytes()), nil)
 }
 
 // Complete reports whether the derived index in r is up to date and in the current format.

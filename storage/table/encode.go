@@ -17,10 +17,10 @@ func must[T any](v T, err error) T {
 }
 
 // Marshal encodes a value as deterministic CBOR.
-func Marshal(v any) ([]byte, error) { return encMode.Marshal(v) } //nolint:wrapcheck // as the library's
+func Marshal(v any) ([]byte, error) { return encMode.Marshal(v) }
 
 // Unmarshal reads a value that [Marshal] has encoded.
-func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) } //nolint:wrapcheck // as the library's
+func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) }
 
 // Decode decodes the stored value b into a record. key is only used in the error message.
 func Decode[T any](key, b []byte) (v T) {

@@ -336,7 +336,7 @@ func (s sumReader) ReadByte() (byte, error) {
 	if err == nil {
 		s.sum.Write([]byte{b})
 	}
-	return b, err //nolint:wrapcheck // wrapped by readSnapshot
+	return b, err
 }
 
 func (s sumReader) take(n uint64, limit int) ([]byte, error) {
@@ -345,7 +345,7 @@ func (s sumReader) take(n uint64, limit int) ([]byte, error) {
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(s.r, b); err != nil {
-		return nil, err //nolint:wrapcheck // wrapped by readSnapshot
+		return nil, err
 	}
 	s.sum.Write(b)
 	return b, nil
@@ -355,13 +355,13 @@ func (s sumReader) take(n uint64, limit int) ([]byte, error) {
 func (s sumReader) pair() (key, value []byte, err error) {
 	n, err := binary.ReadUvarint(s)
 	if err != nil || n == 0 {
-		return nil, nil, err //nolint:wrapcheck // wrapped by readSnapshot
+		return nil, nil, err
 	}
 	if key, err = s.take(n, snapshotKeyMax); err != nil {
 		return nil, nil, err
 	}
 	if n, err = binary.ReadUvarint(s); err != nil {
-		return nil, nil, err //nolint:wrapcheck // wrapped by readSnapshot
+		return nil, nil, err
 	}
 	value, err = s.take(n, snapshotValueMax)
 	return key, value, err

@@ -315,11 +315,11 @@ func (t *Tx) put(r *row) error {
 		l.sub(sum)
 	}
 	if r.now == nil {
-		return t.b.Delete(append(t.pair[:0], r.key...), nil) //nolint:wrapcheck // wrapped by write
+		return t.b.Delete(append(t.pair[:0], r.key...), nil)
 	}
 	t.pair, sum = appendLanes(t.pair, r.key, r.now)
 	l.add(sum)
-	return t.b.Set(append(t.pair[:0], r.key...), r.now, nil) //nolint:wrapcheck // wrapped by write
+	return t.b.Set(append(t.pair[:0], r.key...), r.now, nil)
 }
 
 // rows returns a Pebble reader for range scans. It sees the database with this batch's changes applied.

@@ -191,7 +191,7 @@ func (f *Factory) PutUntil(ctx context.Context, first int, key string, content [
 	idem := rand.Text()
 	for try := 0; ; try++ {
 		cl := f.Client((first+try)%f.nodes.Len(), key)
-		u, a, err := cl.PutAs(idem, content, days) //nolint:contextcheck // each try has its own timeout
+		u, a, err := cl.PutAs(idem, content, days)
 		if err == nil {
 			return u, nil
 		}

@@ -61,7 +61,7 @@ func (s *soak) runCalendar(ctx context.Context) {
 		defer c.hold.Unlock()
 		defer s.load.Pause()()
 		due := int64(daysPerYear * s.load.Elapsed() / s.length)
-		s.skipDays(min(stepMax, min(due, daysMax)-c.days.Load())) //nolint:contextcheck // its requests have their own time limits
+		s.skipDays(min(stepMax, min(due, daysMax)-c.days.Load()))
 	})
 }
 

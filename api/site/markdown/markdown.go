@@ -249,7 +249,7 @@ func destination(link *ast.Link, isLink bool) []byte {
 
 // blocks is a Markdown node renderer that highlights code blocks, and renders images as links.
 type blocks struct {
-	ctx  context.Context //nolint:containedctx // of one document
+	ctx  context.Context // of one document
 	left int             // how many more tokens may be coloured
 }
 

@@ -62,7 +62,7 @@ type Conn struct {
 	origin  netip.Prefix
 	since   time.Time
 
-	ctx          context.Context //nolint:containedctx // ends when the connection loses its slot
+	ctx          context.Context // ends when the connection loses its slot
 	end          context.CancelCauseFunc
 	keepOpen     func() bool // after this call, the end of ctx does not close the connection any more
 	silent, slow *time.Timer
@@ -90,7 +90,7 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 	if displaced != nil {
 		displaced.end(errDisplaced)
 	}
-	c.keepOpen = context.AfterFunc(c.ctx, func() { //nolint:contextcheck // c.ctx comes from ctx
+	c.keepOpen = context.AfterFunc(c.ctx, func() {
 		c.leave()
 		_ = c.Conn.Close()
 	})
@@ -115,7 +115,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 		c.received = true
 		c.silent.Stop()
 	}
-	return n, err //nolint:wrapcheck // a connection returns errors unchanged
+	return n, err
 }
 
 // Release frees the connection's slot in the Limiter. Call it when the other side has proven that
@@ -137,7 +137,7 @@ func (c *Conn) leave() {
 // Close implements net.Conn.
 func (c *Conn) Close() error {
 	c.Release()
-	return c.Conn.Close() //nolint:wrapcheck // a connection returns errors unchanged
+	return c.Conn.Close()
 }
 
 // places is a pool of connection slots, with a total limit and a limit per source network. It groups the

@@ -20,7 +20,7 @@ type Streams struct {
 	memberlist.NodeAwareTransport
 	limiter *Limiter
 	passed  chan net.Conn
-	ctx     context.Context //nolint:containedctx // the lifetime of the streams
+	ctx     context.Context // the lifetime of the streams
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 }
@@ -43,7 +43,7 @@ func (s *Streams) Shutdown() error {
 	err := s.NodeAwareTransport.Shutdown()
 	s.cancel()
 	s.wg.Wait()
-	return err //nolint:wrapcheck // an error of memberlist
+	return err
 }
 
 func (s *Streams) pass() {

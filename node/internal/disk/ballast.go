@@ -144,7 +144,7 @@ func (b *Ballast) truncate(size int64) error {
 		return nil
 	}
 	if err := b.fs.Remove(b.path); err != nil && !errors.Is(err, iofs.ErrNotExist) {
-		return err //nolint:wrapcheck // the error contains the path
+		return err
 	}
 	b.left = 0
 	return nil
@@ -208,7 +208,7 @@ const (
 func (b *Ballast) write() error {
 	f, err := b.fs.OpenReadWrite(b.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return err //nolint:wrapcheck // the error contains the path
+		return err
 	}
 	err = f.Preallocate(0, b.bytes)
 	if err == nil {
@@ -217,7 +217,7 @@ func (b *Ballast) write() error {
 	if err == nil {
 		var st vfs.FileInfo
 		if st, err = f.Stat(); err == nil && b.reserved(st) {
-			return f.Close() //nolint:wrapcheck // the error contains the path
+			return f.Close()
 		}
 	}
 	if isFull(err) {
@@ -231,9 +231,9 @@ func (b *Ballast) write() error {
 
 func (b *Ballast) end(f vfs.File, how byte) error {
 	if _, err := f.WriteAt([]byte{how}, b.bytes-1); err != nil {
-		return err //nolint:wrapcheck // the error contains the path
+		return err
 	}
-	return f.Sync() //nolint:wrapcheck // the error contains the path
+	return f.Sync()
 }
 
 // reserved reports whether the file occupies its full size on the disk. It is false
@@ -265,7 +265,7 @@ func (b *Ballast) fill(f vfs.File) error {
 	for at := int64(0); at < b.bytes; at += ballastPiece {
 		_, _ = random.Read(piece) // never fails
 		if _, err := f.WriteAt(piece[:min(ballastPiece, b.bytes-at)], at); err != nil {
-			return err //nolint:wrapcheck // the error contains the path
+			return err
 		}
 	}
 	return nil

@@ -129,7 +129,7 @@ func (f reserveFile) Write(p []byte) (written int, err error) {
 	err = f.ballast.retry(f.keep, func() error {
 		n, err := f.File.Write(p[written:])
 		written += n
-		return err //nolint:wrapcheck // the error contains the path
+		return err
 	})
 	return written, err
 }

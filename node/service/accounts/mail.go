@@ -74,7 +74,7 @@ type mailer struct {
 	reported time.Duration   // mailReported, or less in tests
 	queue    chan struct{}   // holds one value for each mail that waits or is being sent
 	sending  chan struct{}   // holds one value for each mail that is being sent
-	ctx      context.Context //nolint:containedctx // the lifetime of all mails, which ends with close
+	ctx      context.Context // the lifetime of all mails, which ends with close
 	stop     context.CancelFunc
 }
 
@@ -107,7 +107,7 @@ func (m *mailer) sendLink(ctx context.Context, to, link string) error {
 		return failed(fmt.Errorf("%d mails are on their way", mailsMax))
 	}
 	sent := make(chan error, 1)
-	go func() { //nolint:contextcheck // the mail outlives the request; close waits for it
+	go func() { // the mail outlives the request; close waits for it
 		defer func() { <-m.queue }()
 		err := m.send(msg)
 		if err != nil {
@@ -141,7 +141,7 @@ func (m *mailer) send(msg *mail.Msg) error {
 		return err
 	}
 	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // a failed QUIT is no error
-		return err //nolint:wrapcheck // sendLink says what failed
+		return err
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (m *mailer) client(ctx context.Context) (*mail.Client, error) {
 	if m.cfg.User != "" {
 		options = append(options, mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(m.cfg.User), mail.WithPassword(m.cfg.Password))
 	}
-	return mail.NewClient(m.cfg.Host, options...) //nolint:wrapcheck // sendLink says what failed
+	return mail.NewClient(m.cfg.Host, options...)
 }
 
 // dialer connects with the node's own dial function. In the mode "tls" the connection uses TLS
@@ -207,10 +207,10 @@ func (m *mailer) dialer(life context.Context) mail.DialContextFunc {
 func (m *mailer) message(to, link string) (*mail.Msg, error) {
 	msg := mail.NewMsg()
 	if err := msg.From(m.cfg.From); err != nil {
-		return nil, err //nolint:wrapcheck // sendLink says what failed
+		return nil, err
 	}
 	if err := msg.To(to); err != nil {
-		return nil, err //nolint:wrapcheck // sendLink says what failed
+		return nil, err
 	}
 	msg.Subject("Your API key")
 	msg.SetDate()

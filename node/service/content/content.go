@@ -30,7 +30,7 @@ type Content struct {
 	Expires     int64 // 0: inline content without a live reference
 	MaxAge      time.Duration
 
-	ctx    context.Context //nolint:containedctx // methods of io.ReadSeeker take no context
+	ctx    context.Context // methods of io.ReadSeeker take no context
 	open   func(ctx context.Context, part storage.CID, offset int64) (storage.PieceReader, error)
 	parts  []storage.CID // read one after the other
 	size   int64
@@ -294,7 +294,7 @@ func (c *Content) Close() error {
 	}
 	r := c.reader
 	c.reader = nil
-	return r.Close() //nolint:wrapcheck // a reader passes errors on
+	return r.Close()
 }
 
 // Extend adds days to the current expiry of the caller's live upload of cid. The bool reports

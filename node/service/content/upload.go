@@ -409,7 +409,7 @@ func (s *Service) replicateHashed(ctx context.Context, d storage.Digest, body io
 func verifyInline(cid storage.CID, body io.Reader) error {
 	b, err := io.ReadAll(io.LimitReader(body, storage.InlineMax+1))
 	if err != nil {
-		return err //nolint:wrapcheck // bodyError reports an incomplete body
+		return err
 	}
 	if int64(len(b)) != cid.Size() {
 		return lengthMismatch(cid.Size(), int64(len(b)))
@@ -570,7 +570,7 @@ func (h *headReader) Read(p []byte) (int, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		h.err = err
 	}
-	return n, err //nolint:wrapcheck // a reader passes errors on
+	return n, err
 }
 
 // bodyError returns incomplete_body if the client's body broke off. Other errors

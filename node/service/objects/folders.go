@@ -129,7 +129,7 @@ func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, ren
 	for _, o := range all {
 		group.Go(func() error { return s.move(ctx, c, o, rename(o.Key)) })
 	}
-	return group.Wait() //nolint:wrapcheck // an error of move
+	return group.Wait()
 }
 
 // move copies an object and deletes the old one, unless somebody has replaced it in the meantime.

@@ -12,7 +12,7 @@ const twicePiece = 16 << 10
 
 // TwiceRead is a body that can be read twice: first through Read, then through Again.
 type TwiceRead struct {
-	ctx   context.Context //nolint:containedctx // of the request whose body it is
+	ctx   context.Context // of the request whose body it is
 	body  io.Reader
 	kept  File      // the bytes that were read, except for those in last; it has no Digest
 	last  piece     // the piece that is being filled; its Piece is nil if there is none

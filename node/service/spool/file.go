@@ -197,5 +197,5 @@ func (r *fileReader) Close() error {
 	if r.disk == nil {
 		return nil
 	}
-	return r.disk.Close() //nolint:wrapcheck // a reader returns errors unchanged
+	return r.disk.Close()
 }

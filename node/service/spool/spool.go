@@ -156,7 +156,7 @@ func (d *diskWriter) Write(p []byte) (int, error) {
 	if err != nil {
 		d.err = storage.DiskError(op, err)
 	}
-	return n, err //nolint:wrapcheck // a writer passes errors on
+	return n, err
 }
 
 // Close implements io.Closer. The file stays until it is removed. Further calls do nothing.
