@@ -33,58 +33,26 @@ try-install: ## the commands of docs/install.md, in a root directory without any
 try-cluster: ## the commands of docs/cluster.md and others, on machines that are network namespaces
 	RINGBIN_MACHINES=1 $(GO) test -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
 
-# Tests of clusters wait most of the time. So more tests and packages run at once than there are cores, and the longest
-# packages, those with clusters, start first. `make lint` vets the code. A compiler that collects its garbage less often
-# needs a sixth less time.
+# A long test skips itself unless this variable is set (see testcluster/testenv). Only `make test` omits long tests.
+export RINGBIN_TEST_LONG := 1
+
+# Tests of clusters wait most of the time, so more tests and packages run concurrently than there are cores.
+# `make lint` vets the code. A compiler that collects its garbage less often needs a sixth less time.
 AT_ONCE   := $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
-ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 40m
+ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 60m
 
-# What `make test` leaves to `make check`: long tests, and second looks at what a quicker one covers. Each word is a test,
-# or TEST/SUBTEST.
-LONG := \
-	TestAllAreKilled TestPartitions TestNoMajority TestNodeWasAway TestUnknownOutcome TestRevokedEverywhere \
-	TestTwoDeadAreRemoved TestJoin TestUploadsAreCutOff TestBinUpdates TestTamperedBackup TestS3KeyIsRevoked \
-	TestAwayWhileCondemned TestUploadsWhileCondemned TestNamesakeReplacesDeadVoter TestFormerOwnersErase \
-	TestSlowUploadRenewsItsReceipts TestSlowFieldsKeepTheContent \
-	TestNoDetour TestStrongReadsWhileLeadershipFlaps TestClockIsSetMidway TestGossipPlacesNothing \
-	TestEachPutIsOneVersion TestWrongClockEndsNoLock \
-	TestUnopenableStore TestLoneNodeReplacesItsDatabase TestScrubFindsSilentRot \
-	TestGrowAndShrinkUnderLoad TestMoveOutlastsRestarts \
-	TestMoveIsDropped TestNewOwnerDies TestDrainIsTakenBack \
-	TestGivenNameAfterTenMinutes TestDeadMemberComesBackInTime TestHeirDies TestCloneEvictsNobody \
-	TestDiskIsNotMounted TestHealthNamesUnfinishedUpgrade TestOldNodeJoinsWhileLevelRises \
-	TestChaos TestSim TestSimIdle TestSimGossipWithNames TestSimOneAddressFillsNoDisk TestSimRateWindows \
-	TestProcesses TestProcessFaults TestProcessFailover TestProcessFrozenFollower TestProcessBurnRaces \
-	TestCompletelyFullDisk TestMemberWithAnotherSecret TestProcessLogs TestProcessPastes TestProcessClickBurst TestCloneOfProcesses \
-	TestDashboardWithoutLeader TestOperatorDrainsInBrowser TestPasswordPage TestKeysPage TestAdminPages \
-	TestDashboardFitsScreens TestPagesInBrowser TestDroppedFilesKeepTheirNames TestTextSurvivesErrors \
-	TestUploadWhileLeaderDies TestProcessSecrets \
-	TestTenThousandFiles TestScripts/names TestScripts/mistakes TestPutDuringAnUpgrade \
-	TestImportChecksFirst TestOtherHostsIDs TestFetchFromRingbin TestMoveManyFiles TestMoveManyLinks TestMovingPage \
-	TestProcessBackupOnSchedule TestBackupInBucket TestEncryptedBackup TestBackupsAreKept TestScripts/backup TestScripts/devstop \
-	TestProcessPlainWords TestProcessOperatorsMorning TestProcessShortLinkRows TestLargeFilesInBrowser TestStoppedFormInBrowser \
-	TestPagesOfAllKinds TestExamplesOfNewKeys TestShorteningAsksFirst TestSettingsForm \
-	TestDeletionDuringBackup TestPruneInBucket TestFailedPruningShowsInHealth \
-	TestIncompleteBackupDoesNotCount TestLoginThroughRealProvider TestAlertsFire TestMetricsSumAllAccounts TestHealthReportsWrongLinks \
-	TestAbsenceErasesNothing TestLifecycle TestRecoverFromOneOfThree TestLostOnAllNodes TestFiveNodes TestLaggingMembersReadStrongly TestHealthNamesRequestLog \
-	TestEncryptedSecretInBrowser TestEncryptedInBrowser TestPeopleUploadFiles TestOneLinkForManyFiles TestGuessedNamesAreLanguages \
-	TestPowerLossWhileReplacing TestPowerLossDuringRestore TestDeterminism TestBinDeterminism TestModelHandOver TestLargestXLRecord \
-	TestScripts/operator TestScripts/input TestScripts/login \
-	TestUploadsSendNoForms TestPages/docs TestConsumer TestServeEndsAfterADiskErrorInAPeersUpload \
-	TestScripts/bench TestScripts/removed TestScripts/leave TestScripts/exit TestScripts/complete TestScripts/abuse
-
-LONG_TESTS    = ^$(subst $() $(),$$|^,$(strip $(LONG)))$$
-LONG_PACKAGES = $(sort $(dir $(shell grep -rlwE --include='*_test.go' 'func ($(subst /,|,$(subst $() $(),|,$(strip $(LONG)))))' .)))
-
-test: ## each part of the program, in minutes
+# go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
+test: export RINGBIN_TEST_LONG := 0
+test: ## the quick tests, as in `go test ./...`
 	@sh testcluster/needs.sh
-	@echo "This takes some minutes, and longer the first time. Packages with clusters come first."
-	@$(ALL_TESTS) -skip '$(LONG_TESTS)' ./testcluster/... ./...
-	@echo "All passed. make check runs the long tests, and .ci/run everything that a change must pass."
+	@echo "Running the quick tests. The first run also compiles the dependencies, which takes a few minutes."
+	@$(ALL_TESTS) ./storage/... ./cluster/... ./testcluster/... ./...
+	@echo "The quick tests passed. make check adds the long tests, and .ci/run runs everything that a change must pass."
 
-check: ## the tests that `make test` leaves out
+# The slowest packages start first, so that the others run beside them.
+check: ## all tests, quick and long
 	@sh testcluster/needs.sh
-	@$(ALL_TESTS) -run '$(LONG_TESTS)' ./testcluster $(LONG_PACKAGES)
+	@$(ALL_TESTS) ./testcluster/... ./...
 
 # Under the race detector one cluster keeps a core busy. With more tests at once than cores, nodes miss Raft's timeouts.
 race: ## all tests with the race detector, which makes them several times slower

@@ -16,11 +16,13 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
 // An earlier end of a paste, a secret or a short link needs a second click. A later one does not.
 func TestShorteningAsksFirst(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	ann := d.login("hashbin")
@@ -55,6 +57,7 @@ func TestShorteningAsksFirst(t *testing.T) {
 
 // A form that got no answer can be sent again, after a warning. A double click sends it once.
 func TestStoppedFormInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	r.logIn()
@@ -90,6 +93,7 @@ var keyExample = regexp.MustCompile(`(?s)<code id="example">(.*?)</code>`)
 
 // The example beside a new key works as it stands.
 func TestExamplesOfNewKeys(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("NO CURL: the examples beside new keys were not tried")
@@ -139,6 +143,7 @@ func TestOwnLoginIsMarked(t *testing.T) {
 
 // Settings can be found by a word. A flag has a box, which turns it on and off.
 func TestSettingsForm(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	cookie := d.asOperator()

@@ -17,10 +17,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"ringbin/api/web/encrypted"
+	"ringbin/testcluster/testenv"
 )
 
 // The script of the pages decrypts the test vectors of package encrypted.
 func TestVectorsInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	vectors, err := os.ReadFile("paste69/encrypted/testdata/vectors.json")
 	if err != nil {
@@ -87,6 +89,7 @@ func (r *reader) tap() (sent func() string) {
 // A paste that is encrypted in the browser opens with its whole link alone. No request has its name, its text
 // or its key.
 func TestEncryptedInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	sent := r.tap()
@@ -147,6 +150,7 @@ func (r *reader) stored(link, key string) string {
 
 // Encrypted secrets burn and ask for a password, too. The key survives the forms on the way to the text.
 func TestEncryptedSecretInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	sent := r.tap()

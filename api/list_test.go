@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 var listedName = regexp.MustCompile(`class="badge" aria-hidden="true">(\w+)</span><div><a href="[^"]+">([^< ]+)`)
@@ -59,6 +61,7 @@ func TestOneListForAllKinds(t *testing.T) {
 
 // The pages of the list of all kinds have each thing once, also if many have the same size and second.
 func TestPagesOfAllKinds(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	d.set(`{"paste69":{"rates":{"write_key":{"per_second":0,"burst":0}}}}`)

@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
 // The node reads accounts in pages of 100 for its sums.
 func TestMetricsSumAllAccounts(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	n, _ := openNode(t)
 	admin := "http://" + n.Addresses().Admin

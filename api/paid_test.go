@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // pay sends the form for a paid upload. The fields come before the file, which is left out if it is empty.
@@ -96,6 +97,7 @@ func TestPaidUploadByForm(t *testing.T) {
 
 // On the front page, a file that is too large for a paste becomes an upload. Its price is on the button before.
 func TestLargeFilesInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	r.set(`{"max_upload_bytes":1048576,"paste69":{"max_upload":1024,"max_upload_key":2048},` + dearPrice + `}`)

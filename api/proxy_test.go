@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/testcluster/testenv"
 )
 
 func TestWrongLinks(t *testing.T) {
@@ -53,6 +54,7 @@ func TestWrongLinks(t *testing.T) {
 }
 
 func TestHealthReportsWrongLinks(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	n, _ := openNode(t)
 	public := "http://" + n.Addresses().HTTP

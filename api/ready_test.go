@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"ringbin/testcluster/testenv"
 )
 
 // The author of something new gets a card with its link, and with what will happen to it. Others do not.
@@ -64,6 +66,7 @@ func TestAuthorsGetTheirLink(t *testing.T) {
 // An author makes a secret and sends its link. Reloading, Back and a double click burn nothing. The first reader
 // gets the text, and nobody after that.
 func TestSecretInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	r.logIn()
@@ -107,6 +110,7 @@ func TestSecretInBrowser(t *testing.T) {
 
 // The links of several files can be copied at once, and one link leads to all of them.
 func TestOneLinkForManyFiles(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	r.open("/")

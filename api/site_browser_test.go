@@ -21,6 +21,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // reader drives a browser through the pages of a node.
@@ -96,6 +97,7 @@ func (r *reader) logIn() {
 
 // People type, drop files, lose no text and manage their keys.
 func TestPeopleUseTheSite(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	r.open("/")
@@ -141,6 +143,7 @@ func TestPeopleUseTheSite(t *testing.T) {
 
 // A dropped file keeps its name: the dashboard lists and finds it, and a download offers it.
 func TestDroppedFilesKeepTheirNames(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	r.logIn()
@@ -180,6 +183,7 @@ func TestDroppedFilesKeepTheirNames(t *testing.T) {
 // Pages in public buckets below the site's host set cookies for it. The site shows none of them as a new
 // key, and opens with as many as the browser keeps.
 func TestCookiesOfBucketsDoNoHarm(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t, func(c *node.Config) { c.S3Domain = "s3.ringbin.localhost" })
 	cookie := r.login("hashbin")
@@ -204,6 +208,7 @@ func TestCookiesOfBucketsDoNoHarm(t *testing.T) {
 
 // Too long a text is still there after the error, with the page's script and without it.
 func TestTextSurvivesErrors(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	limit := func(size int) {
@@ -247,6 +252,7 @@ func TestTextSurvivesErrors(t *testing.T) {
 // An uploaded page can't send a form with the visitor's cookies, even if the operator serves such pages
 // as HTML. Neither can a drawing.
 func TestUploadsSendNoForms(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	if a := request(t, http.MethodPatch, r.base+"/api/admin/settings", `{"paste69":{"serve_html":true}}`, "X-Admin-Token", r.n.AdminToken()); a.status != http.StatusOK {
@@ -281,6 +287,7 @@ var keyPage = regexp.MustCompile(`/dashboard/keys/key_[^"]+`)
 
 // Every page behind a login fits the screens, and the browser has no complaint about it.
 func TestDashboardFitsScreens(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	bearer := []string{"Authorization", "Bearer " + r.keys["paste69"]}

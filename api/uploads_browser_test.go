@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"ringbin/testcluster/testenv"
 )
 
 // People choose a folder, drop files, and learn why one of them was refused. The others are stored.
 func TestPeopleUploadFiles(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	b := bucketDesk{desk: r.desk, cookie: r.login("hashbin"), page: "/dashboard/buckets/photos"}

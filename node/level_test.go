@@ -13,6 +13,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // longer is how long a test waits for something that must not happen.
@@ -99,6 +100,7 @@ func TestOldMemberHoldsLevel(t *testing.T) {
 // TestHealthNamesUnfinishedUpgrade checks that health reports an unfinished upgrade
 // while the node stays ready.
 func TestHealthNamesUnfinishedUpgrade(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, 2, func(t *testing.T) {
 		t.Helper()
@@ -247,6 +249,7 @@ func TestOldNodeIsNotLetIn(t *testing.T) {
 // TestOldNodeJoinsWhileLevelRises lets an old node join while the level rises. The
 // node may be admitted or refused, but no node may halt.
 func TestOldNodeJoinsWhileLevelRises(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	joined := 0
 	for seed := range uint64(8) {

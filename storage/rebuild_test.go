@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"ringbin/testcluster/testenv"
 )
 
 // openDamaged opens a store that reports its damage through the returned flag.
@@ -229,6 +231,7 @@ func TestFailingCompactionsReplaceTheDatabase(t *testing.T) {
 // TestPowerLossWhileReplacing (invariants I1, I3): power may be lost before any write operation
 // while a database is being replaced. Acknowledged blobs are there, and erased ones are not.
 func TestPowerLossWhileReplacing(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newCrasher(t)
 	tiny, small, large := crashBlobs()

@@ -8,6 +8,7 @@ import (
 	"ringbin/node"
 	"ringbin/testcluster"
 	"ringbin/testcluster/internal/simnet"
+	"ringbin/testcluster/testenv"
 )
 
 // TestSimAllAddressesChange restarts all nodes of a cluster at new addresses. The
@@ -56,6 +57,7 @@ func TestSimAllAddressesChange(t *testing.T) {
 // join members again that it already knows. It must look for a member that is
 // away, at the current address of that member's name.
 func TestSimGossipWithNames(t *testing.T) {
+	testenv.Long(t)
 	const span = 10 * time.Minute
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()

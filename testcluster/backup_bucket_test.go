@@ -22,6 +22,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // meddler handles a request on its way to a store. It may pass it on to next.
@@ -87,6 +88,7 @@ func newBackupKey(t *testing.T) string {
 
 // TestBackupInBucket makes backups to a store that loses bytes, breaks off, and has other users.
 func TestBackupInBucket(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, store := testcluster.Start(t, 1, testcluster.Options{}), testcluster.Start(t, 1, testcluster.Options{})
 	_, key := c.Account(1000)
@@ -205,6 +207,7 @@ func TestBackupInBucket(t *testing.T) {
 // TestEncryptedBackup checks that the files of an encrypted backup reveal nothing, and that one backup never
 // mixes keys.
 func TestEncryptedBackup(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 1, testcluster.Options{})
 	account, key := c.Account(1000)
@@ -270,6 +273,7 @@ func TestEncryptedBackup(t *testing.T) {
 
 // TestBackupsAreKept checks that pruning spares the backups of some days, with content that was deleted since.
 func TestBackupsAreKept(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const day = 24 * time.Hour
 	c, dir := testcluster.Start(t, 1, testcluster.Options{}), t.TempDir()

@@ -18,10 +18,12 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestPruneInBucket prunes in stores with and without versions and DeleteObjects.
 func TestPruneInBucket(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const blobs = 5
 	c, store := testcluster.Start(t, 1, testcluster.Options{}), testcluster.Start(t, 1, testcluster.Options{})
@@ -150,6 +152,7 @@ func TestFirstBackupIsRecorded(t *testing.T) {
 
 // TestFailedPruningShowsInHealth lets a manifest of a newer version stop the pruning.
 func TestFailedPruningShowsInHealth(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	dir := t.TempDir()
 	obstacle := filepath.Join(dir, "snapshots", "1.json")

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // source takes each part of a backup through the next node.
@@ -255,6 +256,7 @@ func comparePairs(t *testing.T, was, is map[string]string) {
 // TestTamperedBackup flips a bit in each kind of file of a backup. Verify must
 // find it, and a restore must refuse the backup.
 func TestTamperedBackup(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 1, testcluster.Options{})
 	_, key := c.Account(1000)

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestLeaderIsKilled kills the leader. Reads through the other nodes never fail
@@ -46,6 +47,7 @@ func TestLeaderIsKilled(t *testing.T) {
 
 // TestAllAreKilled kills all nodes at once. No acknowledged content may be lost.
 func TestAllAreKilled(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1_000_000)
@@ -69,6 +71,7 @@ func TestAllAreKilled(t *testing.T) {
 // TestPartitions cuts the leader off in one or both directions. Another leader
 // must replace it, and it must not acknowledge any write that the others lack.
 func TestPartitions(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	cuts := map[string]func(c *testcluster.Cluster, leader int){
 		"isolated": func(c *testcluster.Cluster, leader int) { c.Isolate(leader) },
@@ -100,6 +103,7 @@ func TestPartitions(t *testing.T) {
 // TestNoMajority leaves one node of three. It must refuse uploads with 503,
 // charge nothing, and still serve the content that it has.
 func TestNoMajority(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(100)
@@ -137,6 +141,7 @@ func TestNoMajority(t *testing.T) {
 // TestNodeWasAway uploads content while a node is down. After its return the node
 // must fetch its copies and serve them.
 func TestNodeWasAway(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1000)
@@ -161,6 +166,7 @@ func TestNodeWasAway(t *testing.T) {
 // Idempotency-Key, as if the first answer had been lost. There must be one
 // reference and one charge.
 func TestUnknownOutcome(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(100)
@@ -189,6 +195,7 @@ func TestUnknownOutcome(t *testing.T) {
 // TestRevokedEverywhere disables an account. After the answer, no node may accept
 // a write with the account's key.
 func TestRevokedEverywhere(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	account, key := c.Account(100)
@@ -206,6 +213,7 @@ func TestRevokedEverywhere(t *testing.T) {
 // first removal still contains the second dead node, so it must be cancelled.
 // Every blob gets its R copies again.
 func TestTwoDeadAreRemoved(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 5, testcluster.Options{})
 	_, key := c.Account(1000)

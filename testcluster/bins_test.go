@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -208,6 +209,7 @@ func (l *binLoad) stop(t *testing.T) {
 // client read. No acknowledged update may be lost or applied twice, and every
 // read must return the record of its revision.
 func TestBinUpdates(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	l := startBinLoad(t, c)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -162,6 +163,7 @@ func TestUploadOutlivesItsNode(t *testing.T) {
 
 // TestS3KeyIsRevoked revokes a key of S3. No node may then accept it, nor a URL that it signed.
 func TestS3KeyIsRevoked(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	k := newBucketKey(t, c)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Sizes of the races for burn-after-read pastes. RINGBIN_BURN_PASTES sets the
@@ -125,6 +126,7 @@ func TestBurnRaces(t *testing.T) {
 
 // TestProcessBurnRaces is [TestBurnRaces] with processes, whose leader is killed.
 func TestProcessBurnRaces(t *testing.T) {
+	testenv.Long(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	burnRaces{
 		race:   testcluster.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: p.Len(), Client: p.Client},

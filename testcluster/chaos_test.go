@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // The length of a normal run with faults, and what it must show.
@@ -40,6 +41,7 @@ func seedOf(t *testing.T) uint64 {
 // TestChaos causes faults one after the other, in a random order drawn from a
 // seed, while clients work. All checks run at the end.
 func TestChaos(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	o := testcluster.Chaos{Seed: seedOf(t), Time: chaosShort, Spenders: 6, Kinds: chaosKinds, RetriedLeast: retriedShort}
 	if s := os.Getenv("RINGBIN_CHAOS_TIME"); s != "" {

@@ -11,6 +11,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // The grace of deletion in these tests, and the interval of garbage collection.
@@ -75,6 +76,7 @@ func TestDeletedBytesGo(t *testing.T) {
 // TestUploadsWhileCondemned uploads content again around the time at which it is
 // condemned. Either the upload is refused, or every node can read the content.
 func TestUploadsWhileCondemned(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	c.SetGrace(time.Second)
@@ -109,6 +111,7 @@ func TestUploadsWhileCondemned(t *testing.T) {
 // TestAwayWhileCondemned condemns content while a node is down, until the cluster
 // has forgotten that content. The node must erase its copies after its return.
 func TestAwayWhileCondemned(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	kept, gone := putAll(t, c, key, 1), putAll(t, c, key, 2)
@@ -159,6 +162,7 @@ func erased(c *testcluster.Cluster, why storage.Fate) (all int64) {
 // TestFormerOwnersErase adds a node. Former owners must erase their copies after
 // the grace, but only once all new owners have theirs.
 func TestFormerOwnersErase(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	cids := putAll(t, c, key, 1)
@@ -231,6 +235,7 @@ func (s *slowBody) Read(p []byte) (int, error) {
 // receipts are valid. The node asks the owners for new receipts and commits the
 // upload under the same Idempotency-Key.
 func TestSlowUploadRenewsItsReceipts(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	const grace = 3 * testGrace // new receipts are valid for a part of it, also on a slow machine
@@ -255,6 +260,7 @@ func TestSlowUploadRenewsItsReceipts(t *testing.T) {
 // TestSlowFieldsKeepTheContent sends the fields after the content for longer than owners
 // keep bytes without a reference. The node confirms the copies meanwhile.
 func TestSlowFieldsKeepTheContent(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	const grace = 3 * testGrace // so that a slow machine confirms in time

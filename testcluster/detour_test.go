@@ -11,6 +11,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // dialFilter is the network of a node behind a firewall that drops its new
@@ -96,6 +97,7 @@ func TestDetour(t *testing.T) {
 // TestNoDetour does the same without a third member. The node must refuse quickly
 // instead of keeping its clients waiting.
 func TestNoDetour(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, filters := filtered(t, 2)
 	_, key := c.Account(100_000)

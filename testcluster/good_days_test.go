@@ -16,6 +16,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -168,6 +169,7 @@ func TestUploadsThroughAnyNode(t *testing.T) {
 // TestFiveNodes stores three copies on five nodes, so each node has about three
 // fifths of the content. Nodes without a copy must serve the content too.
 func TestFiveNodes(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const blobs = 60
 	c := testcluster.Start(t, 5, testcluster.Options{})
@@ -195,6 +197,7 @@ func TestFiveNodes(t *testing.T) {
 // TestLaggingMembersReadStrongly writes through one of seven nodes, so that others get the log in batches.
 // A balance that is read on any node must still show the upload before it (invariant I4).
 func TestLaggingMembersReadStrongly(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const nodes, cents = 7, 1000
 	c := testcluster.Start(t, nodes, testcluster.Options{})
@@ -270,6 +273,7 @@ func TestPoorAccounts(t *testing.T) {
 // TestJoin adds a fourth and a fifth node. They must get their share of the
 // partitions and serve requests.
 func TestJoin(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Joining: 2})
 	_, key := c.Account(1000)
@@ -289,6 +293,7 @@ func TestJoin(t *testing.T) {
 // TestUploadsAreCutOff ends an upload in the middle of its body. It must leave no
 // charge, no content and no goroutine.
 func TestUploadsAreCutOff(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(100)

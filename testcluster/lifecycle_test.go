@@ -10,6 +10,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/offline"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // logKinds are the kinds of Raft log, production's default first.
@@ -31,6 +32,7 @@ func snapshotIndex(c *testcluster.Cluster, i int) (newest uint64) {
 // It is away until the others have truncated their logs, catches up by a snapshot, passes fsck and restarts. After a
 // second absence it becomes the only survivor, and the cluster is recovered from it.
 func TestLifecycle(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {

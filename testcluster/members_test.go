@@ -10,6 +10,7 @@ import (
 	nodehealth "ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // inVirtualTime runs a test in virtual time. The rules about dead members count
@@ -62,6 +63,7 @@ func stays(t *testing.T, c *testcluster.Cluster, through int, id storage.NodeID,
 // share a host name. One of them restarts while a fourth joins. No member may
 // lose its place.
 func TestCloneEvictsNobody(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: named("", "", "", "")})
@@ -105,6 +107,7 @@ func TestCloneEvictsNobody(t *testing.T) {
 // member. The node takes that member's place once the same leader has seen it
 // dead for ten minutes.
 func TestGivenNameAfterTenMinutes(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Later: 2, Configure: named("a", "b", "c", "b", "b")})
@@ -148,6 +151,7 @@ func TestGivenNameAfterTenMinutes(t *testing.T) {
 // TestDeadMemberComesBackInTime restarts a dead member before the ten minutes are
 // over. It keeps its place, and the new node is told that the name is taken.
 func TestDeadMemberComesBackInTime(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: named("a", "b", "c", "b")})
@@ -224,6 +228,7 @@ func TestReplacedCloneLeavesItsName(t *testing.T) {
 // TestHeirDies kills a new node before it has taken over a dead member's place.
 // The dead member must keep the place.
 func TestHeirDies(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: func(i int, cfg *node.Config) {
@@ -253,6 +258,7 @@ func TestHeirDies(t *testing.T) {
 // TestDiskIsNotMounted restarts a node with an empty directory. It is a new node,
 // and must not take its old member's place at once.
 func TestDiskIsNotMounted(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})

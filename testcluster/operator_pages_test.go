@@ -9,11 +9,13 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // TestOperatorDrainsInBrowser drains a node on the operator's page and changes its mind, and reads there
 // what a lost node means.
 func TestOperatorDrainsInBrowser(t *testing.T) {
+	testenv.Long(t)
 	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
 	defer cancel()
 	c := testcluster.Start(t, 4, testcluster.Options{})

@@ -13,14 +13,13 @@ import (
 	nodehealth "ringbin/node/health"
 	"ringbin/node/offline"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestProcessBackupOnSchedule lets three processes back themselves up to the bucket of a fourth. The leader
 // dies in the middle of a backup, and later a follower and the store. The backup is then verified and restored.
 func TestProcessBackupOnSchedule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the command line and starts processes")
-	}
+	testenv.Long(t)
 	bin := testcluster.Build(t)
 	ringbin := func(args ...string) string {
 		t.Helper()

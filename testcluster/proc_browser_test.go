@@ -13,6 +13,7 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // TestProcessBrowser tests one paste and one short link with a browser through
@@ -20,6 +21,7 @@ import (
 // the second, and clicks the link through the third. The first node's page must
 // show the click. Then one node is killed, and everything must still work.
 func TestProcessBrowser(t *testing.T) {
+	testenv.Long(t)
 	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
 	defer cancel()
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -67,6 +68,7 @@ const sendAgain = `(() => {
 // TestDashboardWithoutLeader types into forms of the dashboard while the leader is killed, while no
 // majority is left, and while the node itself is down. No text is lost, and the pages say what happened.
 func TestDashboardWithoutLeader(t *testing.T) {
+	testenv.Long(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	key, leader := p.Account(100), p.WaitLeader()

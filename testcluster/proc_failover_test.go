@@ -10,6 +10,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
@@ -28,6 +29,7 @@ const (
 // other nodes must go on, and no client may be refused. The test logs its
 // measurements.
 func TestProcessFailover(t *testing.T) {
+	testenv.Long(t)
 	kills, steady, away := failoverKills, time.Second, 2*time.Second
 	if long() {
 		kills, steady, away = failoverKillsLong, 3*time.Second, 4*time.Second

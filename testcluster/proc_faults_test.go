@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // long reports whether a test may take minutes.
@@ -20,6 +21,7 @@ func long() bool { return os.Getenv("RINGBIN_CHAOS") != "" }
 
 // TestProcessFaults runs real node processes while their machines have faults.
 func TestProcessFaults(t *testing.T) {
+	testenv.Long(t)
 	bin := testcluster.Build(t)
 	for _, s := range []struct {
 		name string

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -17,6 +18,7 @@ const frozenUploads = 4
 // connections, but nothing answers. Only the first upload may wait for it. After
 // it resumes, the follower gets its copies.
 func TestProcessFrozenFollower(t *testing.T) {
+	testenv.Long(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	key := p.Account(100_000_000)
 	leader := p.WaitLeader()

@@ -15,6 +15,7 @@ import (
 	nodehealth "ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // tinyDiskBytes is the size of the volumes that these tests fill completely.
@@ -22,9 +23,7 @@ const tinyDiskBytes = 256 << 20
 
 // TestCompletelyFullDisk runs nodes on volumes on which another program takes every byte that becomes free.
 func TestCompletelyFullDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the command line and starts processes")
-	}
+	testenv.Long(t)
 	bin := testcluster.Build(t)
 	t.Run("one node", func(t *testing.T) { deletesOnFullDisks(t, bin, 1, "bolt") })
 	t.Run("one node with the Pebble log", func(t *testing.T) { deletesOnFullDisks(t, bin, 1, "pebble") })

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -63,6 +64,7 @@ var apiNames = regexp.MustCompile(`(?i)HashBin|Paste69|JSONBin|PasteWizard`)
 // TestProcessPlainWords makes keys by what they are for. Then a node is killed. Each key logs in at another one, and
 // no page names an API outside its small print and the descriptions of settings.
 func TestProcessPlainWords(t *testing.T) {
+	testenv.Long(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	base := "http://" + p.Addr(0)
@@ -97,6 +99,7 @@ func TestProcessPlainWords(t *testing.T) {
 // TestProcessOperatorsMorning reports a paste as abuse, and kills the leader. At another node the operator reads
 // what waits and what happened, and takes the paste down. The killed node comes back, and has the same record.
 func TestProcessOperatorsMorning(t *testing.T) {
+	testenv.Long(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	p.Account(1250)
@@ -125,6 +128,7 @@ func TestProcessOperatorsMorning(t *testing.T) {
 // TestProcessShortLinkRows makes a short link with its own ending, and kills the leader. At other nodes the ending is
 // taken, the target can be changed, and the row has the clicks from before and after.
 func TestProcessShortLinkRows(t *testing.T) {
+	testenv.Long(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	base := "http://" + p.Addr(0)

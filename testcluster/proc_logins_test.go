@@ -22,6 +22,7 @@ import (
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
 	"ringbin/testcluster/links"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -133,6 +134,7 @@ func (p person) signsIn(name string) {
 // TestLoginThroughRealProvider logs users and the operator in through a real provider, in a real browser, on three
 // nodes. Keys and the token work before the provider starts and after it has stopped.
 func TestLoginThroughRealProvider(t *testing.T) {
+	testenv.Long(t)
 	provider := newRealProvider(t)
 	u := newPerson(t)
 	p := testcluster.StartProcessesWith(t, testcluster.Build(t), 3, testcluster.ProcessOptions{Args: func(int) []string {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Sizes of the test of request logs.
@@ -219,6 +220,7 @@ func (l *logRun) away(i int) {
 // TestProcessLogs checks that every request with a token is logged once and in
 // order. This must hold through any node, and after a restart of each node.
 func TestProcessLogs(t *testing.T) {
+	testenv.Long(t)
 	n := logRequests
 	if long() {
 		n = logRequestsLong

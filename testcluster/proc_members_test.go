@@ -9,12 +9,14 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestCloneOfProcesses starts three nodes with the same host name and ports, each
 // on its own address. One is killed, a fourth node joins, and the killed node
 // comes back. It must still have its place.
 func TestCloneOfProcesses(t *testing.T) {
+	testenv.Long(t)
 	bin := testcluster.Build(t)
 	_, port, err := net.SplitHostPort(testcluster.FreeAddr(t))
 	if err != nil {

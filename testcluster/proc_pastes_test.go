@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -144,6 +145,7 @@ func (u *pasteUser) clicked(i int, id string, want int64) {
 // clicks a short link through the third and reads the statistics through the
 // first. Then nodes are killed one at a time, and everything must still work.
 func TestProcessPastes(t *testing.T) {
+	testenv.Long(t)
 	const target = "https://example.com/a?b=c"
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	u := newPasteUser(t, p)
@@ -188,6 +190,7 @@ func quoted(s string) string {
 // TestProcessClickBurst clicks a short link as fast as possible through all
 // nodes. It checks that clicks do not cost a log entry each.
 func TestProcessClickBurst(t *testing.T) {
+	testenv.Long(t)
 	n := int64(burstClicks)
 	if long() {
 		n = burstClicksLong

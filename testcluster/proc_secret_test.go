@@ -11,6 +11,7 @@ import (
 	"ringbin/cluster"
 	nodehealth "ringbin/node/health"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestMemberWithAnotherSecret gives one of three members another cluster secret. The member must end
@@ -18,9 +19,7 @@ import (
 // directory. With the right secret it is a member again. After a crash in a new cluster, the member's
 // metadata is empty, and only its Raft log names the other members.
 func TestMemberWithAnotherSecret(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the command line and starts processes")
-	}
+	testenv.Long(t)
 	bin := testcluster.Build(t)
 	t.Run("after a shutdown", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Stop) })
 	t.Run("after a crash", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Kill) })

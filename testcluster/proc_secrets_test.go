@@ -9,12 +9,14 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestProcessSecrets makes a secret and an encrypted paste in a browser. Then a node is killed. Through
 // another one, the author still has the link, one reader gets the secret, and "ringbin get" reads the
 // encrypted paste. The browser reads what "ringbin paste --encrypt" made. No log has a key.
 func TestProcessSecrets(t *testing.T) {
+	testenv.Long(t)
 	u := newPerson(t)
 	program := testcluster.Build(t)
 	p := testcluster.StartProcesses(t, program, 3)

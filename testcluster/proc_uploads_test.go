@@ -12,12 +12,14 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
 // TestUploadWhileLeaderDies uploads a folder and a file in parts on the page of a bucket, through a node that
 // loses its leader in between. The files arrive unchanged, without another click.
 func TestUploadWhileLeaderDies(t *testing.T) {
+	testenv.Long(t)
 	u := newPerson(t)
 	dir := t.TempDir()
 	files := map[string][]byte{"trip/film.mp4": bytes.Repeat([]byte("film"), 100<<20/4), "trip/day 1/a.txt": []byte("first"), "trip/day 2/a.txt": []byte("second")}

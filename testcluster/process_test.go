@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Limits of the tests with processes.
@@ -38,6 +39,7 @@ func noLongGap(t *testing.T, w *testcluster.Writers, since time.Time) {
 // TestProcesses kills real processes, which can neither close nor flush nor hand
 // over anything.
 func TestProcesses(t *testing.T) {
+	testenv.Long(t)
 	bin := testcluster.Build(t)
 	t.Run("leader is killed", func(t *testing.T) { leaderProcessIsKilled(t, bin) })
 	t.Run("all are killed", func(t *testing.T) { allProcessesAreKilled(t, bin) })

@@ -16,6 +16,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -52,6 +53,7 @@ func report(t *testing.T, c *testcluster.Cluster, w *testcluster.Workload, seed 
 // every write that its predecessor acknowledged before it answers a strong read (invariant I4). The
 // network is slow, so that the new leader learns of them late.
 func TestStrongReadsWhileLeadershipFlaps(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const handOvers = 12
 	seed := seedOf(t)
@@ -188,6 +190,7 @@ func TestPowerLossOfAll(t *testing.T) {
 // log restores them only when there is a leader again. Until then, nodes that compare their copies
 // with the outdated catalogue must not erase any (invariants I1, I13).
 func TestAbsenceErasesNothing(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const old, all = 10, 30
 	c := testcluster.Start(t, 3, chaosOptions)
@@ -404,6 +407,7 @@ func TestClocksJumpTogether(t *testing.T) {
 // voters about it. The leader must not advance the cluster's time by the old,
 // wrong value.
 func TestClockIsSetMidway(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const (
 		year = 365 * 24 * time.Hour
@@ -436,6 +440,7 @@ func TestClockIsSetMidway(t *testing.T) {
 // TestGossipPlacesNothing cuts a node's gossip but not its Raft connections. The node must keep its
 // place in the ring (invariant I11).
 func TestGossipPlacesNothing(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	onlyInChaos(t)
 	c := testcluster.Start(t, 3, chaosOptions)

@@ -13,6 +13,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestSimOneAddressFillsNoDisk lets a client without a key store pastes for an hour,
@@ -20,6 +21,7 @@ import (
 // those of a new cluster for a volume of 200 MB. Uploads that are paid for must go on
 // all the time.
 func TestSimOneAddressFillsNoDisk(t *testing.T) {
+	testenv.Long(t)
 	hours := 1
 	if os.Getenv("RINGBIN_CHAOS_TIME") != "" {
 		hours = 24

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Numbers for the limit per minute, by the rules R1 to R6 of PasteWizard.
@@ -168,6 +169,7 @@ func rateKinds(nodes int) int { return nodes + 4 }
 // are accepted. While nodes are killed and restarted, the number must stay within
 // the bounds of R6.
 func TestSimRateWindows(t *testing.T) {
+	testenv.Long(t)
 	started := time.Now()
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()

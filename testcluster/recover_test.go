@@ -14,6 +14,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // refusedWait is the longest time in which a removed node must notice its
@@ -24,6 +25,7 @@ const refusedWait = 30 * time.Second
 // own with all its content, and lists the missing blobs. It must refuse the old disks of the others
 // (invariant I15), and accept new nodes.
 func TestRecoverFromOneOfThree(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(100_000)

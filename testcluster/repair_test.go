@@ -11,6 +11,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -101,6 +102,7 @@ func reopen(t *testing.T, c *testcluster.Cluster, i int) bool {
 // TestLoneNodeReplacesItsDatabase: a node without peers replaces a damaged database, too, and keeps
 // all copies that are good.
 func TestLoneNodeReplacesItsDatabase(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebuildKeep = time.Millisecond }})
 	_, key := c.Account(1_000_000)
@@ -193,6 +195,7 @@ func TestWipedAndRotten(t *testing.T) {
 // and reads return 503. The damaged copies are kept, and other blobs are not
 // affected. A new upload of the same content ends the alarm.
 func TestLostOnAllNodes(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1_000_000)
@@ -251,6 +254,7 @@ func TestLostOnAllNodes(t *testing.T) {
 // TestUnopenableStore makes a blob store unreadable. The node sets it aside and
 // fetches all its copies from its peers into a new store, with a new incarnation.
 func TestUnopenableStore(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebuildKeep = time.Millisecond }})
 	_, key := c.Account(1_000_000)
@@ -270,6 +274,7 @@ func TestUnopenableStore(t *testing.T) {
 // TestScrubFindsSilentRot corrupts a copy that no client reads. The scrub must
 // find it and repair it.
 func TestScrubFindsSilentRot(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.ScrubEvery = 4 * time.Second }})
 	_, key := c.Account(1_000_000)

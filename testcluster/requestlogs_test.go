@@ -15,6 +15,7 @@ import (
 	"ringbin/node/service/requestlog"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // logStored is the time after which a request's log entry must be on disk. The
@@ -231,6 +232,7 @@ func collect(t *testing.T, s *node.Service, c accounts.Caller, q requestlog.Quer
 // TestHealthNamesRequestLog creates a request log that was set aside on one node. Every node's
 // health must report it until the operator removes it (invariant I18).
 func TestHealthNamesRequestLog(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 2, testcluster.Options{})
 	aside := filepath.Join(c.DataDir(1), "logs.bad-1")

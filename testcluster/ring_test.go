@@ -13,6 +13,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/replica"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // preload uploads contents before a test changes the ring.
@@ -167,6 +168,7 @@ func placed(c *testcluster.Cluster, through, members int) {
 // bytes may move than necessary. Half of the content is uploaded before the ring
 // grows, the other half before it shrinks.
 func TestGrowAndShrinkUnderLoad(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Later: 2})
 	_, key := c.Account(10_000_000)
@@ -250,6 +252,7 @@ func halfWay(c *testcluster.Cluster, through, i int) {
 // and then the leader. Partitions that were handed over stay with the new owner,
 // and the change completes.
 func TestMoveOutlastsRestarts(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: slowly})
 	_, key := c.Account(10_000_000)
@@ -284,6 +287,7 @@ func TestMoveOutlastsRestarts(t *testing.T) {
 // content can be read and written. Once the operator allows moves again, the rest
 // of the partitions move.
 func TestMoveIsDropped(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: slowly})
 	_, key := c.Account(10_000_000)
@@ -320,6 +324,7 @@ func TestMoveIsDropped(t *testing.T) {
 // TestNewOwnerDies kills a joining node half-way for good. After its removal the
 // ring has only the other nodes.
 func TestNewOwnerDies(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: slowly})
 	_, key := c.Account(10_000_000)
@@ -362,6 +367,7 @@ func TestLeaderLeaves(t *testing.T) {
 // TestDrainIsTakenBack cancels the departure of a node, which then keeps its
 // place.
 func TestDrainIsTakenBack(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	// At the rate of slowly, the node may have left before a slow machine takes the departure back.
 	c := testcluster.Start(t, 4, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebalanceRate = replica.RateMin }})
@@ -379,6 +385,7 @@ func TestDrainIsTakenBack(t *testing.T) {
 // its old name. It is a new node, which takes the place and the vote of its old
 // member.
 func TestNamesakeReplacesDeadVoter(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1_000_000)

@@ -23,6 +23,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -113,6 +114,7 @@ func simSeed(t *testing.T) uint64 {
 // and the oracles run at the end of each seed. RINGBIN_CHAOS_TIME sets the length
 // of the run and RINGBIN_CHAOS_SEED the first seed.
 func TestSim(t *testing.T) {
+	testenv.Long(t)
 	first, span, started := simSeed(t), simTime(t), time.Now()
 	seeds := simSeeds
 	if span > 0 {
@@ -527,6 +529,7 @@ func (n *logLines) Write(p []byte) (int, error) {
 
 // TestSimIdle measures how fast virtual time passes while a cluster is idle.
 func TestSimIdle(t *testing.T) {
+	testenv.Long(t)
 	started := time.Now()
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()

@@ -17,6 +17,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -157,6 +158,7 @@ func (r *versionRace) check(t *testing.T, through int) {
 // TestEachPutIsOneVersion kills the leader while clients write one name through all nodes. Each upload that
 // was answered must be one version. A version must be newer than all that were answered before it began.
 func TestEachPutIsOneVersion(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const writers, before, after = 8, 40, 80
 	c := testcluster.Start(t, 3, testcluster.Options{})
@@ -209,6 +211,7 @@ func (k bucketKey) lockedVersion(t *testing.T, c *testcluster.Cluster, bucket st
 // needs to believe a date. No node may then delete a version that is locked for a month. Once all
 // clocks say that the month is over, the version can be deleted.
 func TestWrongClockEndsNoLock(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const year, proof = 365 * 24 * time.Hour, time.Second
 	c := testcluster.Start(t, 3, testcluster.Options{})

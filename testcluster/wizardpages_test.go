@@ -12,6 +12,7 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // wizardSite is the pages of PasteWizard on several nodes, with one browser and
@@ -113,6 +114,7 @@ func (w *wizardSite) wantPage(what string, want int64, parts ...string) func(sta
 // not burn it. A user sees a warning and then the text, once. After that the
 // paste is burned on every node.
 func TestBurnPage(t *testing.T) {
+	testenv.Long(t)
 	w := newWizardSite(t, 2)
 	const content = "burn me: <b>once</b>"
 	path, short := w.paste(`{"content":"` + content + `","burn_after_read":1,"title":"Secret"}`)
@@ -148,6 +150,7 @@ func TestBurnPage(t *testing.T) {
 // TestPasswordPage unlocks a paste with its password, for all nodes. A
 // burn-after-read paste still shows its warning.
 func TestPasswordPage(t *testing.T) {
+	testenv.Long(t)
 	w := newWizardSite(t, 2)
 	path, _ := w.paste(`{"content":"locked text","password":"open sesame","language":"markdown"}`)
 	w.wantPage("form", 403, "Password required", "!locked text", "!Invalid")(w.open(0, path))
@@ -175,6 +178,7 @@ func (w *wizardSite) login(node int, path, key string) (status int64, text strin
 // TestKeysPage creates a token, which is shown only once, and revokes it. Private
 // pastes are visible only after a login.
 func TestKeysPage(t *testing.T) {
+	testenv.Long(t)
 	w := newWizardSite(t, 2)
 	private, _ := w.paste(`{"content":"mine alone","privacy":"private"}`)
 	w.wantPage("private", 404, "Paste not found")(w.open(0, private))
@@ -204,6 +208,7 @@ func TestKeysPage(t *testing.T) {
 // TestAdminPages changes the scopes and the limit of a token as an administrator,
 // and finds the token's requests in the logs.
 func TestAdminPages(t *testing.T) {
+	testenv.Long(t)
 	w := newWizardSite(t, 3)
 	w.paste(`{"content":"x"}`)
 	call(t, w.c.Operator(1), http.MethodPatch, "/api/admin/accounts/"+w.account, `{"role":"admin"}`, nil)

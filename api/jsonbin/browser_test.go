@@ -13,6 +13,7 @@ import (
 
 	"ringbin/testcluster/browser"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // page is a page that uses a bin from another origin. It writes the answers into its
@@ -43,6 +44,7 @@ async function ask(method, more, body) {
 // A page of another origin reads and updates a bin. It can't delete the bin, because its
 // access key lacks that right.
 func TestPageOfAnotherOrigin(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
 	defer cancel()

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // A record of the largest size is stored and read back unchanged. One more byte gives
@@ -42,6 +43,7 @@ func TestLargestRecord(t *testing.T) {
 // TestLargestXLRecord checks that the record of an XL bin may have exactly the largest size, with and
 // without a Content-Length, and that it is read back unchanged.
 func TestLargestXLRecord(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const limit = 10 << 20
 	r := dialect.NewFixture(t, nil)

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/chroma/v2/lexers"
+
+	"ringbin/testcluster/testenv"
 )
 
 func TestGuessLanguage(t *testing.T) {
@@ -34,6 +36,7 @@ func TestGuessLanguage(t *testing.T) {
 
 // Every name that guessLanguage returns is valid in the field language.
 func TestGuessedNamesAreLanguages(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, lexer := range lexers.GlobalLexerRegistry.Lexers {
 		for _, pattern := range lexer.Config().Filenames {

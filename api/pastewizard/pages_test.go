@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/requestlog"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // evil is text that breaks a page unless it is escaped everywhere.
@@ -180,6 +181,7 @@ const screensDir = "testdata/screens"
 // phones. The browser reports no errors and no violations of the policy. Nothing is
 // wider than the screen, and the style sheet is applied.
 func TestPagesInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	ctx := browser.Start(t)
 	p := openPages(t)

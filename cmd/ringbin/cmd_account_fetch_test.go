@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/testcluster/testenv"
 )
 
 // hostedAnswers are what only other hosts answer: ids of other forms, JSON with white space, and flags as texts.
@@ -33,6 +34,7 @@ var hostedAnswers = map[string]string{
 
 // TestOtherHostsIDs: ids that ringbin would not draw work after an import.
 func TestOtherHostsIDs(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
+	testenv.Long(t)
 	to := startHost(t, 0)
 	hosted := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if answer, found := hostedAnswers[r.URL.Path]; found {

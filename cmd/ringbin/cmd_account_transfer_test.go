@@ -23,6 +23,7 @@ import (
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // host is a cluster of one node, with an account that has a key of each API.
@@ -377,6 +378,7 @@ func TestExportAndImport(t *testing.T) { //nolint:paralleltest // whole clusters
 
 // TestImportChecksFirst: an import that can't finish stores nothing, and names the way on.
 func TestImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	from, to, dir := startHost(t, 100), startHost(t, 0), t.TempDir()
 	from.putFile("a.txt", long("a"))
 	from.putFile("b.txt", long("b"))
@@ -416,6 +418,7 @@ func TestImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole cluste
 
 // TestFetchFromRingbin reads a cluster through the APIs of the hosted services.
 func TestFetchFromRingbin(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	from, to := startHost(t, 0), startHost(t, 0)
 	links, xl := from.addBins()
 	links = append(links, from.addPastes(2)...)
@@ -441,6 +444,7 @@ func TestFetchFromRingbin(t *testing.T) { //nolint:paralleltest // whole cluster
 
 // TestMoveManyFiles: 10,000 files in folders, and an object in parts, are equal after an export and an import.
 func TestMoveManyFiles(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	from, to, first, second := startHost(t, 10_000), startHost(t, 10_000), t.TempDir(), t.TempDir()
 	want := map[string]string{}
 	for i := range 10_000 {
@@ -472,6 +476,7 @@ func TestMoveManyFiles(t *testing.T) { //nolint:paralleltest // whole clusters, 
 // TestMoveManyLinks: every old link of 1,000 pastes and 1,000 short links gives the same bytes on the new host,
 // whether they were fetched or exported.
 func TestMoveManyLinks(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	from, second, third, fetched, exported := startHost(t, 0), startHost(t, 0), startHost(t, 0), t.TempDir(), t.TempDir()
 	links := from.addPastes(1000)
 	from.fetch("paste69", fetched)

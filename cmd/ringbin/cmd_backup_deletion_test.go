@@ -18,6 +18,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // busyCluster is a cluster that erases content after each snapshot that a backup takes.
@@ -109,6 +110,7 @@ func (c *busyCluster) front(add func() (remove func()), times int, released bool
 //
 //nolint:paralleltest // whole clusters, which look for leaked goroutines
 func TestDeletionDuringBackup(t *testing.T) {
+	testenv.Long(t)
 	const always = -1
 	for name, test := range map[string]struct {
 		add      func(*busyCluster) func()

@@ -12,10 +12,12 @@ import (
 	"testing"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestIncompleteBackupDoesNotCount checks that the cluster is told only of a backup with all content.
 func TestIncompleteBackupDoesNotCount(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
+	testenv.Long(t)
 	c := testcluster.Start(t, 1, testcluster.Options{})
 	ringbin(t, strings.Repeat("A text that is longer than what a CID holds by itself. ", 9), "paste", "--url=http://"+c.Addr(0))
 	token := filepath.Join(t.TempDir(), "token")

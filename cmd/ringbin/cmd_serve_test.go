@@ -16,6 +16,7 @@ import (
 	"ringbin/api"
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/testcluster/testenv"
 )
 
 func localConfig(t *testing.T, name string, secret []byte) node.Config {
@@ -31,6 +32,7 @@ func localConfig(t *testing.T, name string, secret []byte) node.Config {
 // the server recovers. The process must end all the same, so that a supervisor
 // can restart it.
 func TestServeEndsAfterADiskErrorInAPeersUpload(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name  string

@@ -30,6 +30,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"ringbin/testcluster/testenv"
 )
 
 // Timeout of a script's waits, pause between two polls, and pause of a slow
@@ -49,7 +51,8 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir:       "testdata/script",
+		Condition: condition,
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"freeports":  freePorts,
 			"freeblock":  freeBlock,
@@ -70,6 +73,15 @@ func TestScripts(t *testing.T) {
 			"sendform":   sendForm,
 		},
 	})
+}
+
+// condition evaluates the conditions that testscript does not know. A long script begins with
+// "[!long] skip".
+func condition(name string) (bool, error) {
+	if name != "long" {
+		return false, fmt.Errorf("unknown condition %q", name)
+	}
+	return testenv.IsLong(), nil
 }
 
 // poll returns once holds returns true. On a timeout the script fails.

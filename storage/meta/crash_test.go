@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // crashDisk is a disk that can lose power at any time. A plain MemFS cannot: its
@@ -276,6 +277,7 @@ func TestPowerLossHasTeeth(t *testing.T) {
 // restore. The node must have the whole old or the whole new state, and the new
 // one if the restore was acknowledged. It must be able to go on from either.
 func TestPowerLossDuringRestore(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	h := madeUp(t, 60)
 	const oldIndex, newIndex = 20, 50

@@ -16,6 +16,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // model predicts the behaviour of the replicated metadata, in code as simple as
@@ -844,6 +845,7 @@ func TestModel(t *testing.T) {
 // TestDeterminism checks I10: one log gives one state, however its entries are
 // batched, and even if a snapshot replaces its beginning.
 func TestDeterminism(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)

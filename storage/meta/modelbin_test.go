@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // binModel predicts the behaviour of JSONBin's metadata, in code as simple as
@@ -565,6 +566,7 @@ func (m *binModel) compare(t *testing.T, rt *rapid.T, w *world) {
 // TestBinDeterminism checks that one log gives one state, however its entries are
 // batched, and even if a snapshot replaces its beginning.
 func TestBinDeterminism(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func partitionSet(partitions ...int) PartitionSet {
@@ -245,6 +246,7 @@ type ringModel struct {
 // its owners in the current ring. That must hold for any order of uploads, rings,
 // reports, aborts and holds, and for any change of R.
 func TestModelHandOver(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		f, err := Open(testDir, testOptions(vfs.NewMem()))

@@ -3,6 +3,8 @@ package meta
 import (
 	"strings"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 // The states that a search starts from. Content 1 is live in all of them.
@@ -51,7 +53,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 			s := newSearch(t, c.bug)
 			s.grace = c.grace
 			steps := depth
-			if !testing.Short() {
+			if testenv.IsLong() {
 				steps += c.deep
 			}
 			bad, worlds := s.run(s.start(c.start...), steps)

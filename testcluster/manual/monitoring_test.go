@@ -15,6 +15,7 @@ import (
 
 	"ringbin/node/health"
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
 )
 
 const monitoringPage = "docs/monitoring.md"
@@ -108,6 +109,7 @@ func TestMonitoringNames(t *testing.T) {
 }
 
 func TestAlertsFire(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("left out: there is no promtool on this machine")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
 )
 
 // oldHost fills the account on the host that docs/moving.md calls old.example. It writes the reader's keys
@@ -26,6 +27,7 @@ bins() { curl -fsS -H "X-Master-Key: $MASTER" -H 'Content-Type: application/json
 
 // TestMovingPage types docs/moving.md with a second cluster as the old host.
 func TestMovingPage(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, program := range []string{"bash", "curl", "rclone"} {
 		if _, err := exec.LookPath(program); err != nil {

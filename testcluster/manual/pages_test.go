@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
 )
 
 // leftOut are the blocks that TestPages does not run: those that begin with a text, or all of a
@@ -84,6 +85,7 @@ func onMachines(t *testing.T, b block) bool {
 
 // TestPages runs the blocks of each page on a new cluster.
 func TestPages(t *testing.T) {
+	testenv.Long(t)
 	for _, program := range []string{"bash", "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("no %s on this machine: the commands of the manual need it", program)

@@ -10,6 +10,7 @@ import (
 	"ringbin/node"
 	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // encryptedText is the content of a fixture's encrypted paste.
@@ -47,6 +48,7 @@ func (f *fixture) checkImport(t *testing.T, bin string, r *dialogue.Fixture, add
 
 // TestFixtureExports checks that this version imports the exports of releases and decrypts their encrypted pastes.
 func TestFixtureExports(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	bin := testcluster.Build(t)
 	for name, f := range fixtures(t) {

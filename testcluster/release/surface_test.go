@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 // promised lists the packages that other programs may import, with the names that
@@ -174,6 +176,7 @@ func (s *surface) list(vars *types.Tuple, variadic bool) []string {
 // upgrade" runs it, it instead runs the tests of the program for that release. Each
 // program is a module of its own.
 func TestConsumer(t *testing.T) {
+	testenv.Long(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

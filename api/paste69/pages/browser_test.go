@@ -14,6 +14,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/storage"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // screensDir is the directory for pictures of the pages. Git ignores it.
@@ -58,6 +59,7 @@ func sampleSite(t *testing.T) *httptest.Server {
 // phones. The browser reports no error and nothing that the policy refuses, the style
 // sheet has loaded, and no page is wider than the screen.
 func TestPagesInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	ctx := browser.Start(t)
 	server := sampleSite(t)
@@ -106,6 +108,7 @@ func TestPagesInBrowser(t *testing.T) {
 // In a browser, the copy button copies the paste, the line in the URL's fragment is
 // marked, and an inline script does not run.
 func TestBehaviourInBrowser(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	ctx := browser.Start(t)
 	server := sampleSite(t)

@@ -1,0 +1,32 @@
+// Package testenv separates quick tests, which "go test ./..." runs, from long tests, which also
+// need the environment variable RINGBIN_TEST_LONG=1.
+//
+// A test is long if it starts a process or a browser, waits in real time, or computes for more than
+// about a second. One smoke test of each kind stays quick.
+package testenv
+
+import (
+	"os"
+	"testing"
+)
+
+// IsLong reports whether long tests are enabled.
+func IsLong() bool { return os.Getenv("RINGBIN_TEST_LONG") == "1" }
+
+// Long skips the test unless long tests are enabled. Call it in the test itself, because a skip in
+// a shared helper would silently drop every test that uses the helper.
+func Long(tb testing.TB) {
+	tb.Helper()
+	if !IsLong() {
+		tb.Skip("long test: set RINGBIN_TEST_LONG=1 or run make check")
+	}
+}
+
+// Rounds returns long if long tests are enabled, and quick otherwise. It lets a randomized or
+// exhaustive test run a sample of its rounds as a quick test.
+func Rounds(quick, long int) int {
+	if IsLong() {
+		return long
+	}
+	return quick
+}
