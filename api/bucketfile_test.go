@@ -10,6 +10,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 var signedLink = regexp.MustCompile(`<code>([^<]*X-Amz-Signature[^<]*)</code>`)
@@ -74,7 +75,7 @@ func TestPreviewsOfFiles(t *testing.T) {
 		{"a.heic", "image/heic", "\x00\x01", "There is no preview", "application/octet-stream"},
 		{"long", "text/plain", strings.Repeat("ü", 40_000), "Only the first 64\u00a0KiB are shown", "application/octet-stream"},
 	} {
-		b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: tt.name, Header: objects.Header{ContentType: tt.mediaType}}, tt.text)
+		b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: tt.name, Header: meta.ObjectHeader{ContentType: tt.mediaType}}, tt.text)
 		a := b.get(b.page+"/file?key="+tt.name, b.cookie)
 		if a.status != http.StatusOK || !strings.Contains(a.body, tt.shown) || strings.Contains(a.body, "alert(1)</script>") {
 			t.Errorf("%s: %d %.3000s", tt.name, a.status, a.body)

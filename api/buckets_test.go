@@ -12,6 +12,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // caller returns the rights of a login.
@@ -53,7 +54,7 @@ func (b bucketDesk) fill(want int, path string, fields ...string) answer {
 	return a
 }
 
-func (b bucketDesk) put(key, text string, access ...objects.Traits) {
+func (b bucketDesk) put(key, text string, access ...meta.ObjectTraits) {
 	b.t.Helper()
 	w := objects.Write{Bucket: "photos", Key: key}
 	for _, a := range access {
@@ -200,7 +201,7 @@ func TestSharedFolderOnPages(t *testing.T) {
 
 	b.fill(http.StatusSeeOther, b.page, "do", "open")
 	b.fill(http.StatusSeeOther, b.page, "do", "keep")
-	private := objects.Traits{Access: objects.AccessPrivate}
+	private := meta.ObjectTraits{Access: meta.AccessPrivate}
 	b.put("secret", "one", private)
 	b.put("secret", "two", private)
 	b.fill(http.StatusSeeOther, b.page+"/versions", "do", "restore", "key", "secret", "version", b.ids("secret")[1])

@@ -18,6 +18,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
 )
 
@@ -93,7 +94,7 @@ func (o office) connect(first, then string, token claims) answer {
 }
 
 // accountOf returns the account of the login that an answer has opened.
-func (o office) accountOf(a answer) accounts.Account {
+func (o office) accountOf(a answer) meta.Account {
 	o.t.Helper()
 	var session struct{ User struct{ ID string } }
 	if err := json.Unmarshal([]byte(o.get("/api/auth/session", cookieIn(a, userCookie)).body), &session); err != nil || session.User.ID == "" {
@@ -165,7 +166,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 		o.refused(c.name, o.callback(ticket, query), c.status, c.message)
 		o.logs(c.logged)
 	}
-	for _, code := range []string{openid.CodeStale, openid.CodeUnusable, accounts.CodeIdentityUnknown} { // the manual names them
+	for _, code := range []string{openid.CodeStale, openid.CodeUnusable, meta.CodeIdentityUnknown} { // the manual names them
 		o.logs(code)
 	}
 	o.refused("the operator without a role for it", o.get(asOperator, ""), http.StatusNotFound, "not set up here")

@@ -20,6 +20,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/browser"
 	"ringbin/testcluster/testenv"
 )
@@ -189,7 +190,7 @@ func TestCookiesOfBucketsDoNoHarm(t *testing.T) {
 	cookie := r.login("hashbin")
 	r.post("/dashboard/buckets", "do=create&name=evil", cookie)
 	r.post("/dashboard/buckets/evil", "do=open", cookie)
-	r.putObject(cookie, objects.Write{Bucket: "evil", Key: "index.html", Header: objects.Header{ContentType: "text/html"}}, `<script>
+	r.putObject(cookie, objects.Write{Bucket: "evil", Key: "index.html", Header: meta.ObjectHeader{ContentType: "text/html"}}, `<script>
 		document.cookie = "new_secret=PLANTED; domain=ringbin.localhost; path=/dashboard/keys";
 		document.cookie = "__Host-ringbin-new-key.dashboard.keys=PLANTED; domain=ringbin.localhost; path=/; secure";
 		for (let i = 0; i < 170; i++) document.cookie = "b" + i + "=" + "x".repeat(4000) + "; domain=ringbin.localhost; path=/";

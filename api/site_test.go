@@ -24,6 +24,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // desk is a node with an account that has one key of each kind.
@@ -556,7 +557,7 @@ func TestPagesAreSmall(t *testing.T) {
 func (d *desk) putObject(cookie string, at objects.Write, text string) {
 	d.t.Helper()
 	if _, err := d.n.Service().Objects.Put(d.t.Context(), d.caller(cookie), at, int64(len(text)), strings.NewReader(text),
-		func() (string, objects.Checksum, error) { return "e", objects.Checksum{}, nil }); err != nil {
+		func() (string, meta.ObjectChecksum, error) { return "e", meta.ObjectChecksum{}, nil }); err != nil {
 		d.t.Fatal(err)
 	}
 }

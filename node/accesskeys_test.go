@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 var binKeyForm = regexp.MustCompile(`^\$2b\$10\$[./A-Za-z0-9]{53}$`)
@@ -29,15 +30,15 @@ func TestAuthenticateBin(t *testing.T) {
 	t.Parallel()
 	r := newBinRig(t, 1)
 	ctx, s, owner := t.Context(), r.s(0), r.caller(0)
-	k := must(s.Accounts.CreateAccessKey(ctx, owner, "k", []string{accounts.RightRead, accounts.RightCreate}))(t)
+	k := must(s.Accounts.CreateAccessKey(ctx, owner, "k", []string{meta.ScopeRead, meta.ScopeCreate}))(t)
 	if !binKeyForm.MatchString(k.Key) || !binKeyForm.MatchString(r.master) {
 		t.Errorf("keys of a strange form")
 	}
 	c := must(s.Accounts.AuthenticateBin(ctx, "", k.Key))(t)
-	if c.Account != r.account || c.Master || !c.CanBins(accounts.RightRead) || !c.CanBins(accounts.RightCreate) || c.CanBins(accounts.RightUpdate) || c.CanBins(accounts.RightDelete) {
+	if c.Account != r.account || c.Master || !c.CanBins(meta.ScopeRead) || !c.CanBins(meta.ScopeCreate) || c.CanBins(meta.ScopeUpdate) || c.CanBins(meta.ScopeDelete) {
 		t.Errorf("the access key stands for %+v", c)
 	}
-	if !owner.Master || !owner.CanBins(accounts.RightDelete) {
+	if !owner.Master || !owner.CanBins(meta.ScopeDelete) {
 		t.Errorf("the master key stands for %+v", owner)
 	}
 	for name, c := range map[string]struct{ master, access, code string }{
@@ -68,7 +69,7 @@ func TestRotationKillsTheOldKey(t *testing.T) {
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx, old, caller := t.Context(), r.master, r.caller(0)
-	k := must(r.s(0).Accounts.CreateAccessKey(ctx, caller, "k", []string{accounts.RightRead}))(t)
+	k := must(r.s(0).Accounts.CreateAccessKey(ctx, caller, "k", []string{meta.ScopeRead}))(t)
 	for i := range r.nodes {
 		r.caller(i)
 	}
@@ -134,13 +135,13 @@ func TestAccessKeyLimit(t *testing.T) {
 	}
 	_, err := r.s(0).Accounts.AccessKey(ctx, r.caller(0), keys[0].ID)
 	wantCode(t, "a deleted key", err, storage.KindNotFound, "key_not_found")
-	changed := must(r.s(0).Accounts.UpdateAccessKey(ctx, r.caller(0), keys[1].ID, []string{accounts.RightDelete}, new("new")))(t)
+	changed := must(r.s(0).Accounts.UpdateAccessKey(ctx, r.caller(0), keys[1].ID, []string{meta.ScopeDelete}, new("new")))(t)
 	if changed.Key != keys[1].Key || changed.Name != "new" || fmt.Sprint(changed.Rights) != "[delete]" {
 		t.Error("an update changed more or less than it was to")
 	}
 	bare := must(r.s(1).Accounts.UpdateAccessKey(ctx, r.caller(1), keys[1].ID, nil, nil))(t)
 	c := must(r.s(1).Accounts.AuthenticateBin(ctx, "", keys[1].Key))(t)
-	if len(bare.Rights) != 0 || c.CanBins(accounts.RightDelete) {
+	if len(bare.Rights) != 0 || c.CanBins(meta.ScopeDelete) {
 		t.Error("a key that was left no right has one")
 	}
 }
@@ -203,7 +204,7 @@ func TestSealedKeysOutliveASecret(t *testing.T) {
 	}
 	n := start(first)
 	r := rigOf(t, n)
-	want := []accounts.AccessKey{must(r.s(0).Accounts.CreateAccessKey(t.Context(), r.caller(0), "one", []string{accounts.RightRead}))(t)}
+	want := []accounts.AccessKey{must(r.s(0).Accounts.CreateAccessKey(t.Context(), r.caller(0), "one", []string{meta.ScopeRead}))(t)}
 	s3 := newObjectKey(t, r)
 	if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", "https://example.org", "the token"); err != nil {
 		t.Fatal(err)
@@ -272,7 +273,7 @@ func TestSealedKeysOutliveARestore(t *testing.T) {
 	dir, secret := t.TempDir(), cluster.NewSecret()
 	n := openIn(t, filepath.Join(dir, "0"), secret, nil)
 	r := rigOf(t, n)
-	want := must(r.s(0).Accounts.CreateAccessKey(t.Context(), r.caller(0), "one", []string{accounts.RightRead}))(t)
+	want := must(r.s(0).Accounts.CreateAccessKey(t.Context(), r.caller(0), "one", []string{meta.ScopeRead}))(t)
 	record := recordOf(1000, "restored")
 	b := r.bin(0, bins.NewBin{Record: record})
 	s3 := newObjectKey(t, r)

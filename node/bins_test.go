@@ -310,7 +310,7 @@ func TestBinRights(t *testing.T) {
 		k := must(s.Accounts.CreateAccessKey(ctx, owner, "k", rights))(t)
 		return must(s.Accounts.AuthenticateBin(ctx, "", k.Key))(t)
 	}
-	updates, reads, deletes := withKey(accounts.RightUpdate), withKey(accounts.RightRead), withKey(accounts.RightDelete)
+	updates, reads, deletes := withKey(meta.ScopeUpdate), withKey(meta.ScopeRead), withKey(meta.ScopeDelete)
 	for _, c := range []struct {
 		name            string
 		caller          accounts.Caller

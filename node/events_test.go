@@ -91,7 +91,7 @@ func TestEventsArrive(t *testing.T) {
 	k := newObjectKey(t, r)
 	c := k.caller(t, r.s(0))
 	must(r.s(0).Objects.CreateBucket(t.Context(), c, objects.NewBucket{Name: "one"}))(t)
-	if err := r.s(0).Objects.SetEvents(t.Context(), c, "one", []byte("<a/>"), []objects.EventRule{{Target: "thumbs", Created: true, Removed: true}}); err != nil {
+	if err := r.s(0).Objects.SetEvents(t.Context(), c, "one", []byte("<a/>"), []meta.EventRule{{Target: "thumbs", Created: true, Removed: true}}); err != nil {
 		t.Fatal(err)
 	}
 	var want []string
@@ -149,15 +149,15 @@ func TestPausedTargetGetsNoEvents(t *testing.T) {
 		level, knows := r.nodes[0].Levels()
 		return level == knows
 	})
-	add := func(name string, h *hook) objects.EventRule {
+	add := func(name string, h *hook) meta.EventRule {
 		t.Helper()
 		h.has(func() bool { h.fails = false; return true })()
 		if err := r.s(0).SetEventTarget(t.Context(), r.op, name, h.URL, "secret"); err != nil {
 			t.Fatal(err)
 		}
-		return objects.EventRule{Target: name, Created: true}
+		return meta.EventRule{Target: name, Created: true}
 	}
-	rules := []objects.EventRule{add("paused", paused)}
+	rules := []meta.EventRule{add("paused", paused)}
 	if err := r.nodes[0].Propose(t.Context(), meta.FenceEpoch{PauseEvents: true}); err != nil {
 		t.Fatal(err)
 	}

@@ -13,9 +13,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// EventTarget is an address to which the cluster posts events of buckets.
-type EventTarget = meta.EventTarget
-
 // eventTokenMax is the maximum length in bytes of a webhook's authorization token.
 const eventTokenMax = 512
 
@@ -48,7 +45,7 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 }
 
 // EventTargets returns all targets, sorted by name. Only the operator may call it.
-func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]EventTarget, error) {
+func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]meta.EventTarget, error) {
 	if err := accounts.RequireOperator("node.EventTargets", c); err != nil {
 		return nil, err
 	}
@@ -88,7 +85,7 @@ func (n *Node) pausedTargets() (names []string) {
 }
 
 // eventToken returns the token of a target, or "".
-func (n *Node) eventToken(t EventTarget) (string, error) {
+func (n *Node) eventToken(t meta.EventTarget) (string, error) {
 	if len(t.Sealed) == 0 {
 		return "", nil
 	}

@@ -13,12 +13,14 @@ import (
 )
 
 // AuditReport is the result of an audit of the metadata.
+//
+// Deprecated: Use meta.AuditReport.
 type AuditReport = meta.AuditReport
 
 // Audit checks this node's metadata: debits equal credits, each balance is the sum of its entries
 // (invariants I5, I6), and each charge has its reference (invariant I7). It returns KindCorrupt and
 // the failed check if the metadata is wrong; such a node must not serve (invariant I16).
-func (n *Node) Audit(ctx context.Context) (AuditReport, error) {
+func (n *Node) Audit(ctx context.Context) (meta.AuditReport, error) {
 	return n.fsm.Audit(ctx)
 }
 

@@ -39,9 +39,9 @@ func noteRigOf(t *testing.T, nodes ...*node.Node) *noteRig {
 	t.Helper()
 	r := &noteRig{t: t, nodes: nodes}
 	r.op = must(r.s(0).Accounts.AuthenticateOperator(t.Context(), r.nodes[0].AdminToken()))(t)
-	r.owner = r.token("owner@example.com", accounts.TokenRead, accounts.TokenWrite)
-	r.stranger = r.token("stranger@example.com", accounts.TokenRead, accounts.TokenWrite)
-	r.admin = r.token("admin@example.com", accounts.TokenAdmin)
+	r.owner = r.token("owner@example.com", meta.TokenRead, meta.TokenWrite)
+	r.stranger = r.token("stranger@example.com", meta.TokenRead, meta.TokenWrite)
+	r.admin = r.token("admin@example.com", meta.TokenAdmin)
 	return r
 }
 
@@ -193,9 +193,9 @@ func TestNoteRights(t *testing.T) {
 	} {
 		for _, burned := range []bool{false, true} {
 			name := fmt.Sprintf("%s, private %t, burned %t", c.name, c.private, burned)
-			wish := notes.NewNote{Content: []byte("x"), Burn: burned, Privacy: notes.PrivacyUnlisted}
+			wish := notes.NewNote{Content: []byte("x"), Burn: burned, Privacy: meta.PrivacyUnlisted}
 			if c.private {
-				wish.Privacy = notes.PrivacyPrivate
+				wish.Privacy = meta.PrivacyPrivate
 			}
 			n := r.note(0, wish)
 			if burned {
@@ -253,7 +253,7 @@ func TestNoteEdits(t *testing.T) {
 		if was.Language != "go" {
 			t.Fatalf("guessed %q", was.Language)
 		}
-		private := notes.PrivacyPrivate
+		private := meta.PrivacyPrivate
 		for _, c := range []struct {
 			name string
 			edit notes.NoteEdit
@@ -269,7 +269,7 @@ func TestNoteEdits(t *testing.T) {
 				notes.NoteEdit{Content: new([]byte("three")), Language: new(notes.LanguageAuto)},
 				func(n meta.Note) bool { return n.Language == "plaintext" },
 			},
-			{"privacy", notes.NoteEdit{Privacy: &private}, func(n meta.Note) bool { return n.Privacy == notes.PrivacyPrivate }},
+			{"privacy", notes.NoteEdit{Privacy: &private}, func(n meta.Note) bool { return n.Privacy == meta.PrivacyPrivate }},
 			{"expiry", notes.NoteEdit{Expiry: notes.NoteExpiry{Span: time.Hour}}, func(n meta.Note) bool {
 				left := n.Expires - s.Now()
 				return n.Expires%1000 == 0 && left <= 3_600_000 && left > 3_540_000
@@ -351,7 +351,7 @@ func TestFindOnEachNode(t *testing.T) {
 	t.Parallel()
 	r := newNoteRig(t, 3)
 	n := r.note(0, notes.NewNote{Content: []byte("x"), Burn: true})
-	private := r.note(0, notes.NewNote{Content: []byte("x"), Privacy: notes.PrivacyPrivate})
+	private := r.note(0, notes.NewNote{Content: []byte("x"), Privacy: meta.PrivacyPrivate})
 	p, _, err := createPaste(t, r.s(0), accounts.Caller{}, strings.NewReader("y"), -1, pastes.NewPaste{Filename: "f", MediaType: "text/plain"})
 	if err != nil {
 		t.Fatal(err)

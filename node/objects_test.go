@@ -43,10 +43,10 @@ func (k objectKey) caller(t *testing.T, s *node.Service) accounts.Caller {
 }
 
 // sumOf returns a body, and a function that returns its MD5 once it was read.
-func sumOf(content []byte) (io.Reader, func() (string, objects.Checksum, error)) {
+func sumOf(content []byte) (io.Reader, func() (string, meta.ObjectChecksum, error)) {
 	sum := md5.New()
-	return io.TeeReader(bytes.NewReader(content), sum), func() (string, objects.Checksum, error) {
-		return hex.EncodeToString(sum.Sum(nil)), objects.Checksum{}, nil
+	return io.TeeReader(bytes.NewReader(content), sum), func() (string, meta.ObjectChecksum, error) {
+		return hex.EncodeToString(sum.Sum(nil)), meta.ObjectChecksum{}, nil
 	}
 }
 
@@ -79,7 +79,7 @@ func (k objectKey) read(t *testing.T, s *node.Service, key string) []byte {
 }
 
 // part sends a part of an upload to a node.
-func (k objectKey) part(t *testing.T, s *node.Service, u objects.Upload, number int, content []byte) objects.Part {
+func (k objectKey) part(t *testing.T, s *node.Service, u meta.Upload, number int, content []byte) objects.Part {
 	t.Helper()
 	body, finish := sumOf(content)
 	p, err := s.Objects.PutPart(t.Context(), k.caller(t, s), u.Bucket, u.Key, u.ID, number, int64(len(content)), body, finish)
@@ -94,7 +94,7 @@ func (k objectKey) fill(t *testing.T, services ...*node.Service) []byte {
 	t.Helper()
 	at := func(i int) *node.Service { return services[i%len(services)] }
 	must(at(0).Objects.CreateBucket(t.Context(), k.caller(t, at(0)), objects.NewBucket{Name: "one"}))(t)
-	w := objects.Write{Bucket: "one", Key: "large", Header: objects.Header{ContentType: "text/plain", Meta: map[string]string{"a": "b"}}}
+	w := objects.Write{Bucket: "one", Key: "large", Header: meta.ObjectHeader{ContentType: "text/plain", Meta: map[string]string{"a": "b"}}}
 	u := must(at(0).Objects.Begin(t.Context(), k.caller(t, at(0)), w))(t)
 	first, second := bytes.Repeat([]byte("first "), 1<<20), []byte(strings.Repeat("second", 1000))
 	named := []objects.Part{k.part(t, at(1), u, 3, first), k.part(t, at(2), u, 7, second)}
@@ -369,9 +369,9 @@ func TestCopiesAndDeletions(t *testing.T) {
 		code(t, what, err, "precondition_failed")
 	}
 
-	deletions := []objects.Deletion{{Key: "large", ETag: "x"}, {Key: "copy", ETag: large.ETag}, {Key: strings.Repeat("k", 2000)}}
+	deletions := []meta.ObjectDeletion{{Key: "large", ETag: "x"}, {Key: "copy", ETag: large.ETag}, {Key: strings.Repeat("k", 2000)}}
 	for i := range 200 {
-		deletions = append(deletions, objects.Deletion{Key: fmt.Sprintf("%0900d", i)})
+		deletions = append(deletions, meta.ObjectDeletion{Key: fmt.Sprintf("%0900d", i)})
 	}
 	if err := k.put(t, s, objects.Write{Bucket: "one", Key: deletions[202].Key}, "last"); err != nil {
 		t.Fatal(err)
@@ -419,7 +419,7 @@ func TestNames(t *testing.T) {
 		err := k.put(t, s, objects.Write{Bucket: "a.b-1", Key: key}, "x")
 		code(t, fmt.Sprintf("%.10q", key), err, want)
 	}
-	err := k.put(t, s, objects.Write{Bucket: "a.b-1", Key: "a", Header: objects.Header{Meta: map[string]string{"a": strings.Repeat("x", 2048)}}}, "x")
+	err := k.put(t, s, objects.Write{Bucket: "a.b-1", Key: "a", Header: meta.ObjectHeader{Meta: map[string]string{"a": strings.Repeat("x", 2048)}}}, "x")
 	code(t, "metadata", err, "metadata_too_large")
 }
 
@@ -434,8 +434,8 @@ func TestUnfinishedBody(t *testing.T) {
 	must(s.Objects.CreateBucket(t.Context(), c, objects.NewBucket{Name: "one"}))(t)
 	wrong := &storage.Error{Op: "test", Kind: storage.KindInvalid, Code: "bad_digest"}
 	for want, size := range map[string]int64{"bad_digest": 3, "incomplete_body": 4} {
-		_, err := s.Objects.Put(t.Context(), c, objects.Write{Bucket: "one", Key: "a"}, size, strings.NewReader("abc"), func() (string, objects.Checksum, error) {
-			return "", objects.Checksum{}, wrong
+		_, err := s.Objects.Put(t.Context(), c, objects.Write{Bucket: "one", Key: "a"}, size, strings.NewReader("abc"), func() (string, meta.ObjectChecksum, error) {
+			return "", meta.ObjectChecksum{}, wrong
 		})
 		code(t, want, err, want)
 	}
@@ -463,8 +463,8 @@ func TestObjectsExpire(t *testing.T) {
 		err := s.Objects.SetRules(t.Context(), newObjectKey(t, r, scope).caller(t, s), "one", nil)
 		code(t, scope, err, map[string]string{"append": "append_only", "read": "access_denied"}[scope])
 	}
-	code(t, "later than the cluster ends uploads", s.Objects.SetRules(t.Context(), c, "one", []objects.Rule{{ID: "a", UploadDays: 8}}), "upload_days")
-	if err := s.Objects.SetRules(t.Context(), c, "one", []objects.Rule{{ID: "old logs", Prefix: "logs/", Days: 2}}); err != nil {
+	code(t, "later than the cluster ends uploads", s.Objects.SetRules(t.Context(), c, "one", []meta.ExpiryRule{{ID: "a", UploadDays: 8}}), "upload_days")
+	if err := s.Objects.SetRules(t.Context(), c, "one", []meta.ExpiryRule{{ID: "old logs", Prefix: "logs/", Days: 2}}); err != nil {
 		t.Fatal(err)
 	}
 	o := must(s.Objects.Object(t.Context(), c, objects.Name{Bucket: "one", Key: "logs/1"}))(t)
@@ -518,7 +518,7 @@ func TestPublicBucket(t *testing.T) {
 	code(t, "delete", errorOf(s.Objects.Delete(t.Context(), stranger, objects.Name{Bucket: "one", Key: "a"}, objects.Condition{})), "access_denied")
 	code(t, "make public", s.Objects.SetPublic(t.Context(), stranger, "two", true), "access_denied")
 
-	for bucket, access := range map[string]objects.Traits{"one": {Access: objects.AccessPrivate}, "two": {Access: objects.AccessPublic}} {
+	for bucket, access := range map[string]meta.ObjectTraits{"one": {Access: meta.AccessPrivate}, "two": {Access: meta.AccessPublic}} {
 		code(t, "object with an ACL", k.put(t, s, objects.Write{Bucket: bucket, Key: "b", Traits: access}, "text"), "")
 		u := must(s.Objects.Begin(t.Context(), c, objects.Write{Bucket: bucket, Key: "parts", Traits: access}))(t)
 		named := []objects.Part{k.part(t, s, u, 1, []byte("part"))}
@@ -572,8 +572,8 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	code(t, "read without a policy", read(1, "in/a"), "access_denied")
 	code(t, "write without a policy", put(1, "in/b"), "access_denied")
 
-	all := objects.Grant{Account: a.ID, Acts: objects.ActsOnObjects | objects.ActList, Prefix: "in/"}
-	if err := r.s(1).Objects.SetPolicy(t.Context(), owner, "one", []byte("{}"), []objects.Grant{all}); err != nil {
+	all := meta.Grant{Account: a.ID, Acts: meta.ActsOnObjects | meta.ActList, Prefix: "in/"}
+	if err := r.s(1).Objects.SetPolicy(t.Context(), owner, "one", []byte("{}"), []meta.Grant{all}); err != nil {
 		t.Fatal(err)
 	}
 	code(t, "read", read(2, "in/a"), "")

@@ -47,9 +47,9 @@ func TestSessionScopes(t *testing.T) {
 	ctx := t.Context()
 	_, hashKey := r.keyOf(accounts.APIHashBin)
 	_, pasteKey := r.keyOf(accounts.APIPaste69)
-	_, reader := r.token(60, accounts.TokenRead)
-	_, root := r.token(60, accounts.TokenAdmin)
-	access := must(r.s(0).Accounts.CreateAccessKey(ctx, r.caller(0), "k", []string{accounts.RightRead, accounts.RightCreate}))(t)
+	_, reader := r.token(60, meta.TokenRead)
+	_, root := r.token(60, meta.TokenAdmin)
+	access := must(r.s(0).Accounts.CreateAccessKey(ctx, r.caller(0), "k", []string{meta.ScopeRead, meta.ScopeCreate}))(t)
 	all := []struct {
 		name, secret    string
 		asUser, asAdmin string // scopes of the session
@@ -70,7 +70,7 @@ func TestSessionScopes(t *testing.T) {
 			for j := range r.nodes {
 				must(r.s(j).Accounts.Account(ctx, accounts.Caller{Account: r.account}))(t) // a strong read: the role is known there
 				c := must(r.s(j).Accounts.Session(ctx, cookie))(t)
-				got := strings.Join(slices.DeleteFunc([]string{accounts.TokenRead, accounts.TokenWrite, accounts.TokenAdmin}, func(s string) bool { return !c.Can(s) }), " ")
+				got := strings.Join(slices.DeleteFunc([]string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}, func(s string) bool { return !c.Can(s) }), " ")
 				want := key.asUser
 				if admin {
 					want = key.asAdmin

@@ -137,17 +137,17 @@ func TestTokenScopes(t *testing.T) {
 	t.Parallel()
 	r := newBinRig(t, 1)
 	for _, c := range []struct{ given, can []string }{
-		{nil, []string{accounts.TokenRead, accounts.TokenWrite}},
-		{[]string{accounts.TokenRead}, []string{accounts.TokenRead}},
-		{[]string{accounts.TokenWrite}, []string{accounts.TokenWrite}},
-		{[]string{accounts.TokenAdmin}, []string{accounts.TokenRead, accounts.TokenWrite, accounts.TokenAdmin}},
+		{nil, []string{meta.TokenRead, meta.TokenWrite}},
+		{[]string{meta.TokenRead}, []string{meta.TokenRead}},
+		{[]string{meta.TokenWrite}, []string{meta.TokenWrite}},
+		{[]string{meta.TokenAdmin}, []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}},
 	} {
 		k, secret := r.token(7, c.given...)
 		caller := r.wizard(0, secret)
 		if !tokenForm.MatchString(secret) || caller.Account != r.account || caller.Token != k.Number || k.RatePerMinute != 7 {
 			t.Errorf("scopes %v: token %d of %d requests, which stands for %+v", c.given, k.Number, k.RatePerMinute, caller)
 		}
-		for _, scope := range []string{accounts.TokenRead, accounts.TokenWrite, accounts.TokenAdmin} {
+		for _, scope := range []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin} {
 			if caller.Can(scope) != slices.Contains(c.can, scope) {
 				t.Errorf("scopes %v can %s: %v", c.given, scope, caller.Can(scope))
 			}
@@ -161,7 +161,7 @@ func TestTokenScopes(t *testing.T) {
 	}
 	_, _, err = r.s(0).Accounts.CreateKey(t.Context(), r.op, r.account, accounts.NewKey{API: accounts.APIPasteWizard, ExpiresInDays: new(1)})
 	wantCode(t, "one that expires", err, storage.KindInvalid, "invalid_parameter")
-	if (accounts.Caller{}).Can(accounts.TokenRead) || r.caller(0).Can(accounts.TokenRead) {
+	if (accounts.Caller{}).Can(meta.TokenRead) || r.caller(0).Can(meta.TokenRead) {
 		t.Error("who has no token can read")
 	}
 }
@@ -181,9 +181,9 @@ func TestTokenRights(t *testing.T) {
 		}
 		return must(s.Accounts.Session(ctx, cookie))(t)
 	}
-	_, adminText := r.token(0, accounts.TokenAdmin)
+	_, adminText := r.token(0, meta.TokenAdmin)
 	_, plainText := r.token(0)
-	_, readerText := r.token(0, accounts.TokenRead)
+	_, readerText := r.token(0, meta.TokenRead)
 	master := session(r.master)
 	callers := map[string]accounts.Caller{
 		"operator": r.op, "admin token": r.wizard(0, adminText), "token": r.wizard(0, plainText), "nobody": {},
@@ -209,12 +209,12 @@ func TestTokenRights(t *testing.T) {
 				wantCode(t, name+": "+what, err, storage.KindForbidden, "scope_missing")
 			}
 		}
-		scopes := []string{accounts.TokenRead}
+		scopes := []string{meta.TokenRead}
 		_, _, err := s.Accounts.CreateToken(ctx, c, accounts.NewToken{Account: r.account, Name: name, Scopes: scopes})
 		try("create", want.own, err)
 		_, _, err = s.Accounts.CreateToken(ctx, c, accounts.NewToken{Account: other, Name: name, Scopes: scopes})
 		try("create for another account", want.foreign, err)
-		_, _, err = s.Accounts.CreateToken(ctx, c, accounts.NewToken{Account: r.account, Name: name, Scopes: []string{accounts.TokenAdmin}})
+		_, _, err = s.Accounts.CreateToken(ctx, c, accounts.NewToken{Account: r.account, Name: name, Scopes: []string{meta.TokenAdmin}})
 		try("create an admin's", want.admins, err)
 		_, _, err = s.Accounts.CreateToken(ctx, c, accounts.NewToken{Account: r.account, Name: name, Scopes: scopes, RatePerMinute: &limit})
 		try("create with a limit", want.limited, err)
@@ -233,7 +233,7 @@ func TestTokenRights(t *testing.T) {
 			must(s.Accounts.RevokeToken(ctx, r.op, mine.Number))(t)
 		}
 	}
-	theirs, _, err := s.Accounts.CreateToken(ctx, r.op, accounts.NewToken{Account: other, Name: "theirs", Scopes: []string{accounts.TokenRead}})
+	theirs, _, err := s.Accounts.CreateToken(ctx, r.op, accounts.NewToken{Account: other, Name: "theirs", Scopes: []string{meta.TokenRead}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +256,7 @@ func TestTokensAreManaged(t *testing.T) {
 		k, _ := r.token(60)
 		numbers = append(numbers, k.Number)
 	}
-	k := must(s.Accounts.EditToken(ctx, r.op, numbers[1], accounts.TokenPatch{Name: new(" new "), Scopes: &[]string{accounts.TokenAdmin}, RatePerMinute: new(int64(0))}))(t)
+	k := must(s.Accounts.EditToken(ctx, r.op, numbers[1], accounts.TokenPatch{Name: new(" new "), Scopes: &[]string{meta.TokenAdmin}, RatePerMinute: new(int64(0))}))(t)
 	if k.Name != "new" || fmt.Sprint(k.Scopes) != "[admin]" || k.RatePerMinute != 0 {
 		t.Errorf("edited to %+v", k)
 	}
@@ -275,7 +275,7 @@ func TestTokensAreManaged(t *testing.T) {
 	wantCode(t, "edit a revoked one", err, storage.KindNotFound, "token_not_found")
 	_, err = s.Accounts.RevokeToken(ctx, r.op, 1000)
 	wantCode(t, "revoke none", err, storage.KindNotFound, "token_not_found")
-	_, _, err = s.Accounts.CreateToken(ctx, r.op, accounts.NewToken{Account: "user_unknown", Name: "x", Scopes: []string{accounts.TokenRead}})
+	_, _, err = s.Accounts.CreateToken(ctx, r.op, accounts.NewToken{Account: "user_unknown", Name: "x", Scopes: []string{meta.TokenRead}})
 	wantCode(t, "for no account", err, storage.KindNotFound, "user_not_found")
 	_, err = s.Accounts.AccountByNumber(ctx, r.op, 1000)
 	wantCode(t, "no account", err, storage.KindNotFound, "user_not_found")

@@ -9,6 +9,7 @@ import (
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 // shownJSON describes, for the operator's abuse endpoints, what a URL on this site points to: a
@@ -26,7 +27,7 @@ type shownJSON struct {
 	Blocked bool    `json:"blocked"`
 }
 
-func renderShown(s abuse.Shown) shownJSON {
+func renderShown(s meta.Shown) shownJSON {
 	out := shownJSON{
 		Link: abuse.LinkTo(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
 		Account: web.OrNull(s.Account), Created: stampOrNull(s.Created), Expires: stampOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
@@ -69,9 +70,9 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 	if err != nil {
 		return err
 	}
-	var page state.Page[abuse.Waiting]
+	var page state.Page[meta.Waiting]
 	if link := r.URL.Query().Get("link"); link != "" {
-		page.Items = make([]abuse.Waiting, 1)
+		page.Items = make([]meta.Waiting, 1)
 		page.Items[0], err = d.s.Abuse.ReportsOf(r.Context(), c, link)
 	} else {
 		page, err = d.s.Abuse.Reports(r.Context(), c, limit, at)

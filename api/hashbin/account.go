@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Number of items on a page of a list.
@@ -200,9 +201,9 @@ type entryJSON struct {
 }
 
 func (d *dialect) history(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	entries, next, err := listed(r, func(limit int, at string) (state.Page[accounts.HistoryEntry], error) {
+	entries, next, err := listed(r, func(limit int, at string) (state.Page[meta.HistoryEntry], error) {
 		return d.s.Accounts.History(r.Context(), c, limit, at)
-	}, func(e accounts.HistoryEntry) entryJSON {
+	}, func(e meta.HistoryEntry) entryJSON {
 		j := entryJSON{ID: e.ID, Type: e.Type, AmountCents: e.AmountCents, BalanceAfter: e.BalanceAfterCents, CreatedAt: stamp(e.Created)}
 		if e.CID != nil {
 			j.CID = e.CID.String()

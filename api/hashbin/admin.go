@@ -7,9 +7,9 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 type accountJSON struct {
@@ -29,7 +29,7 @@ const (
 	roleAdmin = "admin"
 )
 
-func renderAccount(a accounts.Account) accountJSON {
+func renderAccount(a meta.Account) accountJSON {
 	shown := accountJSON{
 		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: stamp(a.Created),
 		Number: web.OrNull(a.Number),
@@ -109,7 +109,7 @@ func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httpro
 }
 
 func (d *dialect) listAccounts(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	all, next, err := listed(r, func(limit int, at string) (state.Page[accounts.Account], error) {
+	all, next, err := listed(r, func(limit int, at string) (state.Page[meta.Account], error) {
 		return d.s.Accounts.Accounts(r.Context(), c, r.URL.Query().Get("email"), limit, at)
 	}, renderAccount)
 	if err != nil {
@@ -228,9 +228,9 @@ func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter
 		At      string  `json:"at"`
 		Index   uint64  `json:"index"`
 	}
-	all, next, err := listed(r, func(limit int, at string) (state.Page[content.Takedown], error) {
+	all, next, err := listed(r, func(limit int, at string) (state.Page[meta.Takedown], error) {
 		return d.s.Content.Takedowns(r.Context(), c, limit, at)
-	}, func(t content.Takedown) entry {
+	}, func(t meta.Takedown) entry {
 		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: stamp(t.Time), Index: t.Index}
 		if t.Target == "" {
 			e.CID = new(t.CID.String())
@@ -250,7 +250,7 @@ func (d *dialect) settings(w http.ResponseWriter, _ *http.Request, _ httprouter.
 	return d.writeSettings(w, d.s.Settings())
 }
 
-func (d *dialect) writeSettings(w http.ResponseWriter, s state.Settings) error {
+func (d *dialect) writeSettings(w http.ResponseWriter, s meta.Settings) error {
 	if s.CORSOrigins == nil {
 		s.CORSOrigins = []string{}
 	}
@@ -262,20 +262,20 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 	if err != nil {
 		return err
 	}
-	patch := state.SettingsPatch{
+	patch := meta.SettingsPatch{
 		MaxUploadBytes: in.Int("max_upload_bytes"), PriceCentsPerGiB: in.Int("price_cents_per_gib_month"),
 		RateKeyPerMinute: in.Int("rate_limit_key_per_minute"), RateIPPerMinute: in.Int("rate_limit_ip_per_minute"),
 		CORSOrigins: in.Strings("cors_origins"), AdminAPI: in.Bool("admin_api"),
 		QuotaBytes: in.Int("quota_bytes"), AnonymousQuotaBytes: in.Int("anonymous_quota_bytes"),
 		Copies: toInt(in.Int("copies")), VoterTarget: toInt(in.Int("voter_target")),
 		DeletionGraceSeconds: in.Int("deletion_grace_seconds"), ClockProofSeconds: in.Int("clock_proof_seconds"),
-		Paste69:       web.Decode[state.Paste69Patch](in, "paste69"),
-		JSONBin:       web.Decode[state.JSONBinPatch](in, "jsonbin"),
-		PasteWizard:   web.Decode[state.PasteWizardPatch](in, "pastewizard"),
+		Paste69:       web.Decode[meta.Paste69Patch](in, "paste69"),
+		JSONBin:       web.Decode[meta.JSONBinPatch](in, "jsonbin"),
+		PasteWizard:   web.Decode[meta.PasteWizardPatch](in, "pastewizard"),
 		ConcurrentKey: in.Int("concurrent_requests_key"), ConcurrentIP: in.Int("concurrent_requests_ip"),
 		FreeQuotaBytes: in.Int("free_quota_bytes"), AnonymousDailyBytes: in.Int("anonymous_daily_bytes"), UnlimitedOK: in.Bool("unlimited_ok"),
-		HideAfterReports: in.Int("hide_after_reports"), HashBin: web.Decode[state.HashBinPatch](in, "hashbin"),
-		S3: web.Decode[state.S3Patch](in, "s3"), Contact: in.String("contact"),
+		HideAfterReports: in.Int("hide_after_reports"), HashBin: web.Decode[meta.HashBinPatch](in, "hashbin"),
+		S3: web.Decode[meta.S3Patch](in, "s3"), Contact: in.String("contact"),
 	}
 	if err := in.Err(); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // bucketJSON is a bucket of the S3 API, with its sizes. Through S3, a client would have to list all
@@ -32,13 +32,13 @@ func (d *dialect) buckets(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	return answer(w, http.StatusOK, map[string][]bucketJSON{"buckets": shown})
 }
 
-func versioningName(v objects.Versioning) string {
+func versioningName(v meta.Versioning) string {
 	switch v {
-	case objects.VersionsEnabled:
+	case meta.VersionsEnabled:
 		return "enabled"
-	case objects.VersionsSuspended:
+	case meta.VersionsSuspended:
 		return "suspended"
-	case objects.VersionsNever:
+	case meta.VersionsNever:
 	}
 	return "never"
 }

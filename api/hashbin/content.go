@@ -12,9 +12,9 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 func (d *dialect) read(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
@@ -103,8 +103,8 @@ func (d *dialect) list(w http.ResponseWriter, r *http.Request, _ httprouter.Para
 }
 
 // references returns the function that reads a page of the caller's uploads.
-func (d *dialect) references(r *http.Request, c accounts.Caller) func(limit int, cursor string) (state.Page[content.Reference], error) {
-	return func(limit int, cursor string) (state.Page[content.Reference], error) {
+func (d *dialect) references(r *http.Request, c accounts.Caller) func(limit int, cursor string) (state.Page[meta.Reference], error) {
+	return func(limit int, cursor string) (state.Page[meta.Reference], error) {
 		return d.s.Content.References(r.Context(), c, limit, cursor)
 	}
 }
@@ -123,7 +123,7 @@ func (d *dialect) uploads(w http.ResponseWriter, r *http.Request, _ httprouter.P
 		ExpiresAt  string `json:"expires_at"`
 		Inline     bool   `json:"is_inline"` // the CID contains the content
 	}
-	uploads, next, err := listed(r, d.references(r, c), func(ref content.Reference) upload {
+	uploads, next, err := listed(r, d.references(r, c), func(ref meta.Reference) upload {
 		uploaded := stamp(ref.Uploaded)
 		return upload{ref.CID.String(), ref.CID.Size(), uploaded, uploaded, stamp(ref.Expires), ref.CID.Inline()}
 	})
@@ -211,7 +211,7 @@ func (d *dialect) remove(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 	if err != nil {
 		return err
 	}
-	var got content.DeleteResult
+	var got meta.DeleteResult
 	var again bool
 	if named {
 		got, again, err = d.s.Content.DeleteFile(r.Context(), c, cid, name, idem)

@@ -9,9 +9,9 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 const oneEscapedValue = "one value, with %25 for a percent sign"
@@ -39,7 +39,7 @@ type namedJSON struct {
 	Former   string `json:"former_cid,omitempty"` // the content that had the filename before
 }
 
-func newNamed(got content.UploadResult) namedJSON {
+func newNamed(got meta.UploadResult) namedJSON {
 	n := namedJSON{Filename: got.Filename}
 	if got.Former != nil {
 		n.Former = got.Former.String()
@@ -56,8 +56,8 @@ type ownItemJSON struct {
 }
 
 // answerItems responds with one page of the list of the caller's uploads.
-func answerItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[content.Reference], error)) error {
-	items, next, err := listed(r, read, func(ref content.Reference) ownItemJSON {
+func answerItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[meta.Reference], error)) error {
+	items, next, err := listed(r, read, func(ref meta.Reference) ownItemJSON {
 		return ownItemJSON{newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
 	})
 	if err != nil {
@@ -75,7 +75,7 @@ func (d *dialect) files(w http.ResponseWriter, r *http.Request, _ httprouter.Par
 	if err != nil {
 		return err
 	}
-	return answerItems(w, r, func(limit int, cursor string) (state.Page[content.Reference], error) {
+	return answerItems(w, r, func(limit int, cursor string) (state.Page[meta.Reference], error) {
 		return d.s.Content.Files(r.Context(), c, prefix, limit, cursor)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 const formType = "multipart/form-data"
@@ -105,7 +106,7 @@ func (f *formBody) field(part *fields.Field) error {
 
 // uploadForm stores the content of a form. It commits the upload after the last field,
 // since fields after the content may set its retention.
-func (d *dialect) uploadForm(r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got content.UploadResult, again bool, err error) {
+func (d *dialect) uploadForm(r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got meta.UploadResult, again bool, err error) {
 	form, err := readForm(r, keep)
 	if err != nil {
 		return got, false, err

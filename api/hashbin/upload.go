@@ -15,6 +15,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // retentionMax is the longest retention in days. A retention must also be a multiple
@@ -227,7 +228,7 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 			return err
 		}
 	}
-	var got content.UploadResult
+	var got meta.UploadResult
 	var again bool
 	var err error
 	if mediaType == formType {

@@ -5,6 +5,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 type permissions struct {
@@ -17,10 +18,10 @@ type permissions struct {
 }
 
 func permissionsOf(rights []string) (p permissions) {
-	p.Bins.Update = slices.Contains(rights, accounts.RightUpdate)
-	p.Bins.Delete = slices.Contains(rights, accounts.RightDelete)
-	p.Bins.Create = slices.Contains(rights, accounts.RightCreate)
-	p.Bins.Read = slices.Contains(rights, accounts.RightRead)
+	p.Bins.Update = slices.Contains(rights, meta.ScopeUpdate)
+	p.Bins.Delete = slices.Contains(rights, meta.ScopeDelete)
+	p.Bins.Create = slices.Contains(rights, meta.ScopeCreate)
+	p.Bins.Read = slices.Contains(rights, meta.ScopeRead)
 	return p
 }
 

@@ -5,8 +5,8 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Error codes of the node's services for missing and invalid keys.
@@ -38,7 +38,7 @@ func (c *call) requireRight(right string) error {
 
 // requireBinRight requires a key of the bin's owner, and sets c.caller. It accepts the master key, or an
 // access key that has the given right. If the argument `right` is "", it accepts only the master key.
-func (c *call) requireBinRight(b bins.Bin, right string) error {
+func (c *call) requireBinRight(b meta.Bin, right string) error {
 	access := ""
 	if right != "" {
 		access = c.header("X-Access-Key")
@@ -60,7 +60,7 @@ func (c *call) requireBinRight(b bins.Bin, right string) error {
 
 // identifyOptional sets c.caller for a public bin, which needs no key. The caller is anonymous unless the
 // request has the owner's master key, or an access key of the owner with the given right.
-func (c *call) identifyOptional(b bins.Bin, right string) error {
+func (c *call) identifyOptional(b meta.Bin, right string) error {
 	master, access := c.header("X-Master-Key"), c.header("X-Access-Key")
 	if right == "" {
 		access = ""

@@ -10,9 +10,9 @@ import (
 
 	"ringbin/api/jsonbin/jsonpath"
 	"ringbin/api/web"
-	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // binCreated is the metadata of a new bin. It differs from binMeta only in the order of the JSON
@@ -79,7 +79,7 @@ func (c *call) createBin() error {
 	if err := c.needJSON(); err != nil {
 		return err
 	}
-	if err := c.requireRight(accounts.RightCreate); err != nil {
+	if err := c.requireRight(meta.ScopeCreate); err != nil {
 		return err
 	}
 	record, release, err := c.record("Record", c.settings.RecordMaxBytes, blankBin, c.settings.AllowBlank)
@@ -99,7 +99,7 @@ func (c *call) createBin() error {
 		return invalid(invalidCollectionHeader)
 	}
 	b.Name = name
-	made, err := withSchema(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (bins.Bin, error) {
+	made, err := withSchema(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (meta.Bin, error) {
 		b.Schema = used
 		return c.s.Bins.CreateBin(c.r.Context(), c.caller, b)
 	})
@@ -200,16 +200,16 @@ func (c *call) read(id string, version int64) error {
 }
 
 // mayRead checks that the caller may read a bin. Public bins need no key.
-func (c *call) mayRead(b bins.Bin) error {
+func (c *call) mayRead(b meta.Bin) error {
 	if b.Private {
-		return c.requireBinRight(b, accounts.RightRead)
+		return c.requireBinRight(b, meta.ScopeRead)
 	}
-	return c.identifyOptional(b, accounts.RightRead)
+	return c.identifyOptional(b, meta.ScopeRead)
 }
 
 // mayReadAsOwner checks that the caller may read a bin, for routes that do not accept access keys.
 // A private bin requires its owner's master key. A public bin needs no key.
-func (c *call) mayReadAsOwner(b bins.Bin) error {
+func (c *call) mayReadAsOwner(b meta.Bin) error {
 	if b.Private {
 		return c.requireBinRight(b, "")
 	}
@@ -222,7 +222,7 @@ const pathTimeMax = time.Second
 // render answers with a record. If path is not nil, it answers with the list of JSONPath matches
 // instead. It adds the bin's metadata unless the client declined it. With metadata, the list appears
 // twice, as "record" and as "records", because some clients read one name and some the other.
-func (c *call) render(b bins.Bin, record []byte, path *jsonpath.Path) error {
+func (c *call) render(b meta.Bin, record []byte, path *jsonpath.Path) error {
 	answer := asParts(record)
 	if path != nil {
 		values, release, err := c.find(path, record)
@@ -306,7 +306,7 @@ func (c *call) updateBin() error {
 	}
 	c.setETag(b)
 	u := bins.BinUpdate{Record: record, Versioning: c.flag("X-Bin-Versioning"), IfMatch: c.ifMatch()}
-	made, err := withSchema(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (bins.Updated, error) {
+	made, err := withSchema(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
 		u.Schema = used
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
 	})
@@ -322,16 +322,16 @@ func (c *call) updateBin() error {
 
 // binToUpdate returns the bin with the given id if the request may update it. It also sets
 // c.caller.
-func (c *call) binToUpdate(id string) (bins.Bin, error) {
+func (c *call) binToUpdate(id string) (meta.Bin, error) {
 	b, err := c.s.Bins.Bin(c.r.Context(), id)
 	c.bin = b
 	switch {
 	case err != nil:
 		return b, c.withShortMessage(err)
 	case b.Private || !c.settings.PublicUpdate:
-		return b, c.requireBinRight(b, accounts.RightUpdate)
+		return b, c.requireBinRight(b, meta.ScopeUpdate)
 	}
-	return b, c.identifyOptional(b, accounts.RightUpdate)
+	return b, c.identifyOptional(b, meta.ScopeUpdate)
 }
 
 // withShortMessage replaces the message of bin_not_found by the shorter one that JSONBin has for
@@ -349,7 +349,7 @@ func (c *call) deleteBin() error {
 	if err != nil {
 		return err
 	}
-	if err := c.requireRight(accounts.RightDelete); err != nil {
+	if err := c.requireRight(meta.ScopeDelete); err != nil {
 		return err
 	}
 	b, err := c.s.Bins.Bin(c.r.Context(), id)
@@ -366,14 +366,14 @@ func (c *call) deleteBin() error {
 
 // ownBin returns the bin whose id is in the URL path. The request must carry the owner's master
 // key. A bin of another account gives the same error as a bin that does not exist.
-func (c *call) ownBin() (bins.Bin, error) {
+func (c *call) ownBin() (meta.Bin, error) {
 	c.setCaching()
 	id, err := c.id(invalidBinID)
 	if err != nil {
-		return bins.Bin{}, err
+		return meta.Bin{}, err
 	}
 	if err := c.requireMaster(); err != nil {
-		return bins.Bin{}, err
+		return meta.Bin{}, err
 	}
 	b, err := c.s.Bins.Bin(c.r.Context(), id)
 	c.bin = b

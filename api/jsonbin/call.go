@@ -19,8 +19,7 @@ import (
 	"ringbin/api/web/rawjson"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/bins"
-	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 // call holds the state of one request to this API. Handlers are its methods.
@@ -30,9 +29,9 @@ type call struct {
 	r        *http.Request
 	params   httprouter.Params
 	keys     keyMessages // this route's error messages for missing and invalid keys
-	settings state.JSONBinSettings
+	settings meta.JSONBinSettings
 	caller   accounts.Caller // zero: anonymous
-	bin      bins.Bin        // the bin that the request is about, for its owner's log; zero: none found
+	bin      meta.Bin        // the bin that the request is about, for its owner's log; zero: none found
 }
 
 // idLength is the length of all ids in hex digits.

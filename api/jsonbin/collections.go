@@ -6,6 +6,7 @@ import (
 
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 type collectionMade struct {
@@ -16,7 +17,7 @@ type collectionMade struct {
 	} `json:"metadata"`
 }
 
-func asMade(l bins.Collection) (m collectionMade) {
+func asMade(l meta.Collection) (m collectionMade) {
 	m.Record, m.Metadata.CreatedAt, m.Metadata.Name = l.ID, date(l.Created), l.Name
 	return m
 }
@@ -71,7 +72,7 @@ func (c *call) listCollections() error {
 }
 
 // ownCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
-func (c *call) ownCollection() (bins.Collection, error) {
+func (c *call) ownCollection() (meta.Collection, error) {
 	return owned(c, invalidCollectionID, c.s.Bins.Collection)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/node/service/bins"
+	"ringbin/storage/meta"
 )
 
 // ifMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is
@@ -31,13 +32,13 @@ func (c *call) ifMatch() *bins.IfMatch {
 }
 
 // setETag sets the ETag to the revision of a bin.
-func (c *call) setETag(b bins.Bin) {
+func (c *call) setETag(b meta.Bin) {
 	c.w.Header().Set("ETag", `"`+strconv.FormatUint(b.Revision, 10)+`"`)
 }
 
 // setFormETag sets the ETag of an answer to a read. It is the revision of the bin. If the client
 // asked for a JSONPath or for no metadata, a hash of these options is appended.
-func (c *call) setFormETag(b bins.Bin, path string) {
+func (c *call) setFormETag(b meta.Bin, path string) {
 	c.setETag(b)
 	if form := c.form(path); form != "" {
 		c.w.Header().Set("ETag", fmt.Sprintf(`"%d-%s"`, b.Revision, form))

@@ -7,12 +7,13 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // SaveFor stores a record that a logged-in user submitted on a web page, with the same rules and
 // error messages as the API. If b.ID is empty, it creates a bin with b.Name and b.Private.
 // Otherwise it updates the bin b.ID, provided that the bin's revision is still b.Revision.
-func (d *Dialect) SaveFor(r *http.Request, user accounts.Caller, b bins.Bin, text []byte) (bins.Bin, error) {
+func (d *Dialect) SaveFor(r *http.Request, user accounts.Caller, b meta.Bin, text []byte) (meta.Bin, error) {
 	c := &call{s: d.s, r: r, caller: user, settings: d.s.Settings().JSONBin}
 	saved, err := c.save(b, text)
 	e, ok := errors.AsType[*storage.Error](err)
@@ -24,7 +25,7 @@ func (d *Dialect) SaveFor(r *http.Request, user accounts.Caller, b bins.Bin, tex
 	return saved, &explained
 }
 
-func (c *call) save(b bins.Bin, text []byte) (bins.Bin, error) {
+func (c *call) save(b meta.Bin, text []byte) (meta.Bin, error) {
 	record, err := asRecord(text, blankBin, c.settings.AllowBlank)
 	switch {
 	case err != nil:
@@ -45,7 +46,7 @@ func (c *call) save(b bins.Bin, text []byte) (bins.Bin, error) {
 	if !c.caller.OwnsBin(stored) {
 		return b, &storage.Error{Op: "jsonbin.save", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}
-	updated, err := withSchema(c, stored.Collection, stored.Account, record, func(used *bins.SchemaUsed) (bins.Updated, error) {
+	updated, err := withSchema(c, stored.Collection, stored.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, b.ID, bins.BinUpdate{Record: record, Schema: used, IfMatch: &bins.IfMatch{Revisions: []uint64{b.Revision}}})
 	})
 	return updated.Bin, err

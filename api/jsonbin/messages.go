@@ -3,8 +3,8 @@ package jsonbin
 import (
 	"fmt"
 
-	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Messages for clients, in the words that JSONBin uses.
@@ -121,7 +121,7 @@ func tooLong(thing string, limit int64) error {
 
 // messageOf returns the message for an error that has a code but no text. It returns "" if there
 // is no message for the code.
-func messageOf(e *storage.Error, settings state.JSONBinSettings) string {
+func messageOf(e *storage.Error, settings meta.JSONBinSettings) string {
 	switch e.Code {
 	case "bin_not_found":
 		return foreignOrNoBin

@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"ringbin/api/web/rawjson"
-	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 // These patterns repair request bodies that were copied from JSONBin's API reference. Its example of
@@ -47,7 +47,7 @@ const payloadMembers = 5
 
 func isRight(name string) bool {
 	switch name {
-	case accounts.RightRead, accounts.RightUpdate, accounts.RightDelete, accounts.RightCreate:
+	case meta.ScopeRead, meta.ScopeUpdate, meta.ScopeDelete, meta.ScopeCreate:
 		return true
 	}
 	return false

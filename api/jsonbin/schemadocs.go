@@ -10,6 +10,7 @@ import (
 	"ringbin/api/web/rawjson"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 type schemaDocMeta struct {
@@ -23,7 +24,7 @@ type schemaDocRenamed struct {
 }
 
 // withSchemaDoc answers with a schema and its metadata. If err is not nil, it only returns err.
-func (c *call) withSchemaDoc(d bins.SchemaDoc, text []byte, err error) error {
+func (c *call) withSchemaDoc(d meta.SchemaDoc, text []byte, err error) error {
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (c *call) createSchemaDoc() error {
 }
 
 // ownSchemaDoc returns the schema doc whose id is in the URL path. The request must carry the owner's master key.
-func (c *call) ownSchemaDoc() (bins.SchemaDoc, error) {
+func (c *call) ownSchemaDoc() (meta.SchemaDoc, error) {
 	return owned(c, invalidSchemaID, c.s.Bins.SchemaDoc)
 }
 
@@ -130,7 +131,7 @@ func isEmptySchema(body []byte) bool {
 	return isBlank(body) || ok && string(text) == "{}"
 }
 
-func (c *call) onlyRename(d bins.SchemaDoc, name string) error {
+func (c *call) onlyRename(d meta.SchemaDoc, name string) error {
 	d, err := c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
 	if err != nil {
 		return err
@@ -185,7 +186,7 @@ type attached struct {
 }
 
 // attach sets the schema doc of a collection. If doc is "", it removes the schema doc.
-func (c *call) attach(l bins.Collection, doc string) error {
+func (c *call) attach(l meta.Collection, doc string) error {
 	l, d, err := c.s.Bins.AttachSchema(c.r.Context(), c.caller, l.ID, doc)
 	a := attached{CollectionName: l.Name, SchemaDocID: d.ID}
 	a.Metadata.ID, a.Metadata.CreatedAt = l.ID, date(l.Created)

@@ -12,8 +12,8 @@ import (
 	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
-	"ringbin/node/service/pastes"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // pageRoutes returns the routes of the web pages.
@@ -149,7 +149,7 @@ const (
 )
 
 // showPaste redirects a browser that sent an upload form to the page of the new paste.
-func (c *call) showPaste(p pastes.Paste, deleteKey string) error {
+func (c *call) showPaste(p meta.Paste, deleteKey string) error {
 	at := c.base() + "/" + pasteTail(p)
 	c.keepDeleteKey(p, deleteKey)
 	c.secretHeaders()
@@ -161,7 +161,7 @@ func (c *call) showPaste(p pastes.Paste, deleteKey string) error {
 }
 
 // keepDeleteKey stores the delete URL of a new paste in a short-lived cookie, so that the paste's page can show it.
-func (c *call) keepDeleteKey(p pastes.Paste, deleteKey string) {
+func (c *call) keepDeleteKey(p meta.Paste, deleteKey string) {
 	path, secure := "/", false
 	if u, err := url.Parse(c.base()); err == nil {
 		path, secure = strings.TrimRight(u.EscapedPath(), "/")+"/"+pasteTail(p), u.Scheme == "https"
@@ -173,7 +173,7 @@ func (c *call) keepDeleteKey(p pastes.Paste, deleteKey string) {
 
 // cookieKey returns the delete key from this paste's cookie. It returns "" if the request has no
 // such cookie.
-func (c *call) cookieKey(p pastes.Paste) string {
+func (c *call) cookieKey(p meta.Paste) string {
 	cookie, err := c.r.Cookie(cookieName)
 	if err != nil {
 		return ""
@@ -187,7 +187,7 @@ func (c *call) cookieKey(p pastes.Paste) string {
 
 // viewPaste answers with the page of a paste. For the paste's author, the page begins with a box
 // that has the links to share and to delete it.
-func (c *call) viewPaste(p pastes.Paste) error {
+func (c *call) viewPaste(p meta.Paste) error {
 	var text []byte
 	if _, media := pages.MediaKind(p.MediaType); !media {
 		release, err := c.room(p, pages.TextMax)

@@ -5,8 +5,8 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/node"
-	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // messages are the answers to a request for an API key, by the delivery mode that the operator has configured.
@@ -122,7 +122,7 @@ func (c *call) describeKey() error {
 }
 
 // keysMode returns how new API keys are delivered, for the docs page.
-func keysMode(cfg node.Config, settings state.Settings) string {
+func keysMode(cfg node.Config, settings meta.Settings) string {
 	if cfg.SMTP.Host != "" {
 		return "email"
 	}

@@ -11,11 +11,12 @@ import (
 	"ringbin/node/service/counters"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/pastes"
+	"ringbin/storage/meta"
 )
 
 // putLink adds the fields of a short link to a JSON response. The field "url" appears twice. Inside the "data"
 // object it is the link's target. At the top level, where "url" always means the URL to share, it is the short URL.
-func putLink(u *union, l pastes.Link, deleteKey string) {
+func putLink(u *union, l meta.Link, deleteKey string) {
 	short := "/u/" + l.ID
 	u.put("id", l.ID)
 	u.split("url", l.Target, u.base+short)
@@ -24,7 +25,7 @@ func putLink(u *union, l pastes.Link, deleteKey string) {
 	u.link("delete_url", linkDeletePath(l.ID, deleteKey))
 }
 
-func putLinkRest(u *union, l pastes.Link) {
+func putLinkRest(u *union, l meta.Link) {
 	u.put("original_url", l.Target)
 	u.link("short_url", "/u/"+l.ID)
 	u.put("title", l.Title)
@@ -50,7 +51,7 @@ func (c *call) shorten() error {
 
 // ShortenFor makes a short link from a form on a page, for the user who is logged in. The argument
 // `ending` is a custom id for the link. It may be empty, and so may expiresIn.
-func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, title, ending, expiresIn string) (l pastes.Link, err error) {
+func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, title, ending, expiresIn string) (l meta.Link, err error) {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.admit(limits.RateWrites); err != nil {
 		return l, err
@@ -69,7 +70,7 @@ func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, titl
 }
 
 // createLink makes a short link for the caller.
-func (c *call) createLink(in shortenForm) (l pastes.Link, deleteKey string, err error) {
+func (c *call) createLink(in shortenForm) (l meta.Link, deleteKey string, err error) {
 	if err := c.refuseOwn(in.URL); err != nil {
 		return l, "", err
 	}
@@ -176,7 +177,7 @@ func (c *call) listLinks() error {
 
 // putListed adds the fields of a short link to one item of a list response. Unlike in the response
 // for a single link, "url" is always the link's target; the short URL is in "short_url".
-func putListed(u *union, l pastes.Link) {
+func putListed(u *union, l meta.Link) {
 	u.put("id", l.ID)
 	u.put("url", l.Target)
 	putLinkRest(u, l)

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site/chart"
 	"ringbin/node/service/pastes"
+	"ringbin/storage/meta"
 )
 
 // topMax is how many referrers, countries or browsers each ranking lists.
@@ -16,7 +17,7 @@ const topMax = 10
 
 // clicks holds the statistics of a short link for a range of days.
 type clicks struct {
-	link                           pastes.Link
+	link                           meta.Link
 	days                           chart.Range
 	views, visitors                int64
 	referrers, countries, browsers []pages.Tally
@@ -52,9 +53,9 @@ func countClicks(stats pastes.LinkStats, from, to int32) clicks {
 		k.views += d.Clicks
 		k.visitors += d.Visitors
 	}
-	k.referrers = top(stats.Days, func(d pastes.LinkDay) map[string]int64 { return d.Referrers })
-	k.countries = top(stats.Days, func(d pastes.LinkDay) map[string]int64 { return d.Countries })
-	k.browsers = top(stats.Days, func(d pastes.LinkDay) map[string]int64 { return d.Browsers })
+	k.referrers = top(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })
+	k.countries = top(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Countries })
+	k.browsers = top(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Browsers })
 	return k
 }
 
@@ -77,7 +78,7 @@ func putClicks(u *union, k clicks) {
 func dayTime(day int32) time.Time { return time.Unix(int64(day)*24*60*60, 0).UTC() }
 
 // top ranks referrers, countries or browsers. It sums their daily counts and returns the topMax most frequent.
-func top(days []pastes.LinkDay, counts func(pastes.LinkDay) map[string]int64) []pages.Tally {
+func top(days []meta.LinkDay, counts func(meta.LinkDay) map[string]int64) []pages.Tally {
 	sums := map[string]int64{}
 	for _, d := range days {
 		for name, n := range counts(d) {

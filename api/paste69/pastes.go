@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // contentMax is the size in bytes of the longest paste whose text is included in an answer with metadata.
@@ -25,7 +26,7 @@ func (c *call) pasteID() string {
 }
 
 // putPaste adds the JSON fields of a paste to the answer u, except its delete URL.
-func putPaste(u *union, p pastes.Paste) {
+func putPaste(u *union, p meta.Paste) {
 	tail := pasteTail(p)
 	u.put("id", p.ID)
 	u.put("filename", p.Filename)
@@ -41,7 +42,7 @@ func putPaste(u *union, p pastes.Paste) {
 
 // putOwned adds a paste's JSON fields and its delete URL to the answer u. An anonymous paste gets no delete URL,
 // because that URL would have to contain the paste's secret delete key.
-func putOwned(u *union, p pastes.Paste) {
+func putOwned(u *union, p meta.Paste) {
 	putPaste(u, p)
 	if p.Account != "" {
 		u.link("delete_url", deletePath(p.ID, ""))
@@ -51,7 +52,7 @@ func putOwned(u *union, p pastes.Paste) {
 // createPaste handles an upload in any format. It checks whether the caller may upload before it
 // reads the body.
 func (c *call) createPaste() error {
-	return c.create(func(p pastes.Paste, deleteKey string) error {
+	return c.create(func(p meta.Paste, deleteKey string) error {
 		if wantsLink(c.r) {
 			return c.sendLink(p, deleteKey)
 		}
@@ -87,7 +88,7 @@ func (c *call) putFile() error {
 // paste and answers with the paste's id.
 func (c *call) createDocument() error {
 	c.r.Header.Set("Content-Type", rawType)
-	return c.create(func(p pastes.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
+	return c.create(func(p meta.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
 }
 
 // rawType is the media type for raw content. A body of this type is stored unparsed, even if it looks like a form.
@@ -95,7 +96,7 @@ const rawType = "application/octet-stream"
 
 // create reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
 // the callback `answer` sends the response.
-func (c *call) create(answer func(p pastes.Paste, deleteKey string) error) error {
+func (c *call) create(answer func(p meta.Paste, deleteKey string) error) error {
 	s := c.service()
 	if c.caller.Account == "" && !s.Settings().Paste69.AnonymousUploads {
 		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: "anonymous_disabled"}
@@ -126,7 +127,7 @@ func (c *call) create(answer func(p pastes.Paste, deleteKey string) error) error
 }
 
 // sendLink answers with nothing but the URL of a new paste, for people at a command line.
-func (c *call) sendLink(p pastes.Paste, deleteKey string) error {
+func (c *call) sendLink(p meta.Paste, deleteKey string) error {
 	c.secretHeaders()
 	h, base := c.w.Header(), c.base()
 	h.Set("Content-Type", "text/plain; charset=utf-8")
@@ -141,7 +142,7 @@ func (c *call) keep(body io.Reader) *spool.TwiceRead {
 }
 
 // storePaste stores the uploaded content, reads any form fields that follow it in the body, and creates the paste.
-func (c *call) storePaste(in *create) (p pastes.Paste, deleteKey string, err error) {
+func (c *call) storePaste(in *create) (p meta.Paste, deleteKey string, err error) {
 	incoming, err := c.service().Pastes.Begin(c.r.Context(), c.caller, pastes.Announcement{ContentLength: in.size()})
 	if err != nil {
 		return p, "", err
@@ -209,13 +210,13 @@ func (c *call) readPaste() error {
 }
 
 // paste returns the paste whose id is in the path, if the caller may read it.
-func (c *call) paste() (pastes.Paste, error) {
+func (c *call) paste() (meta.Paste, error) {
 	p, err := c.service().Pastes.Paste(c.r.Context(), c.caller, c.pasteID())
 	return p, c.named(err, noPaste)
 }
 
 // countView counts a view for GET, but not for HEAD.
-func (c *call) countView(p pastes.Paste) {
+func (c *call) countView(p meta.Paste) {
 	if c.r.Method == http.MethodGet {
 		c.service().Counts.View(p.ID)
 	}
@@ -223,7 +224,7 @@ func (c *call) countView(p pastes.Paste) {
 
 // text returns the content of a paste, or nil if it is longer than limit bytes or not UTF-8. If `part` is true,
 // as for display on a page, text instead truncates long content and converts other text encodings to UTF-8.
-func (c *call) text(p pastes.Paste, limit int64, part bool) ([]byte, error) {
+func (c *call) text(p meta.Paste, limit int64, part bool) ([]byte, error) {
 	if !p.UTF8 && (!part || !isOldText(p)) || p.CID.Size() > limit && !part {
 		return nil, nil
 	}
@@ -243,7 +244,7 @@ func (c *call) text(p pastes.Paste, limit int64, part bool) ([]byte, error) {
 
 // isOldText reports whether a paste is text in UTF-16 or a legacy encoding such as Latin-1. Pages convert it to
 // UTF-8 for display; the stored bytes do not change.
-func isOldText(p pastes.Paste) bool { return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/") }
+func isOldText(p meta.Paste) bool { return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/") }
 
 func (c *call) rawPaste() error {
 	p, err := c.paste()
@@ -281,7 +282,7 @@ func (c *call) downloadPaste() error {
 const bytesPolicy = "default-src 'none'; img-src data:; style-src 'unsafe-inline'; sandbox"
 
 // sendBytes answers with a paste's bytes.
-func (c *call) sendBytes(p pastes.Paste) error {
+func (c *call) sendBytes(p meta.Paste) error {
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {
 		return c.named(err, noPaste)
@@ -309,7 +310,7 @@ func (c *call) sendBytes(p pastes.Paste) error {
 
 // bytesType returns the Content-Type for a paste's bytes. An HTML page could run scripts with the
 // origin of this host. So it is sent as plain text unless the operator allows HTML.
-func (c *call) bytesType(p pastes.Paste) string {
+func (c *call) bytesType(p meta.Paste) string {
 	mediaType := p.MediaType
 	if (mediaType == "text/html" || mediaType == "application/xhtml+xml") && !c.service().Settings().Paste69.ServeHTML {
 		mediaType = "text/plain"
@@ -385,7 +386,7 @@ func (c *call) listPastes() error {
 		return err
 	}
 	u := c.union()
-	data, flat := items(u, page, func(u *union, p pastes.Paste) {
+	data, flat := items(u, page, func(u *union, p meta.Paste) {
 		putOwned(u, p)
 		u.put("views", p.Views)
 	})

@@ -6,7 +6,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/service/pastes"
+	"ringbin/storage/meta"
 )
 
 // base returns the start of absolute URLs, without a slash at its end. It is the URL
@@ -28,7 +28,7 @@ func ownOrigin(r *http.Request, cfg node.Config) string {
 func (c *call) base() string { return c.d.base(c.r) }
 
 // pasteTail returns the end of a paste's URLs: its id, and its extension if it has one.
-func pasteTail(p pastes.Paste) string {
+func pasteTail(p meta.Paste) string {
 	if p.Extension == "" {
 		return p.ID
 	}

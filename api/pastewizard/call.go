@@ -8,7 +8,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/requestlog"
-	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 // call is one request for the API.
@@ -16,7 +16,7 @@ type call struct {
 	d        *Dialect
 	w        http.ResponseWriter
 	r        *http.Request
-	settings state.PasteWizardSettings
+	settings meta.PasteWizardSettings
 	endpoint endpoint
 	known    bool            // the path has an endpoint
 	caller   accounts.Caller // zero until the token is checked

@@ -11,9 +11,9 @@ import (
 
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
-	"ringbin/node/service/accounts"
 	"ringbin/node/service/notes"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Limits of fields.
@@ -156,12 +156,12 @@ func (in *input) language() string {
 }
 
 // privacies are the values of the field privacy.
-var privacies = map[string]notes.Privacy{
-	"public": notes.PrivacyPublic, "unlisted": notes.PrivacyUnlisted, "private": notes.PrivacyPrivate,
+var privacies = map[string]meta.Privacy{
+	"public": meta.PrivacyPublic, "unlisted": meta.PrivacyUnlisted, "private": meta.PrivacyPrivate,
 }
 
 // privacyWord returns the API's word for p: "public", "unlisted" or "private".
-func privacyWord(p notes.Privacy) string {
+func privacyWord(p meta.Privacy) string {
 	for word, of := range privacies {
 		if of == p {
 			return word
@@ -171,7 +171,7 @@ func privacyWord(p notes.Privacy) string {
 }
 
 // privacy reads who may read a note.
-func (in *input) privacy() notes.Privacy {
+func (in *input) privacy() meta.Privacy {
 	p, ok := privacies[in.fields["privacy"].text]
 	if !ok {
 		in.wrong("privacy")
@@ -254,7 +254,7 @@ func (in *input) scopes() []string {
 }
 
 // scopeNames are all scopes, in the order that answers use.
-var scopeNames = []string{accounts.TokenRead, accounts.TokenWrite, accounts.TokenAdmin}
+var scopeNames = []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}
 
 // paging reads the page size and the cursor of a list request. The cursor of the first page is "".
 func (in *input) paging() (limit int, cursor string) {

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 // tokensPerPage is the number of tokens on a page.
@@ -46,7 +47,7 @@ func (v *visit) tokenList(path, account string, query fields) (tokensPage, error
 	return page, nil
 }
 
-func (v *visit) tokenRow(key accounts.Key) (row tokenRow, err error) {
+func (v *visit) tokenRow(key meta.Key) (row tokenRow, err error) {
 	row.Key = key
 	row.User, row.UserName, _ = v.service().Accounts.PublicProfile(key.Account)
 	creator, found, err := v.service().Accounts.Creator(key)

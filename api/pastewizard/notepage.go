@@ -14,6 +14,7 @@ import (
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // After a visitor has entered a paste's password, the unlock cookie replaces that password for a while. It holds
@@ -27,7 +28,7 @@ const (
 // logged in with an API key that lacks the read scope counts as anonymous.
 func (v *visit) noteReader(hash string) notes.NoteReader {
 	r := notes.NoteReader{Web: true, Addr: v.addr()}
-	if v.caller.Can(accounts.TokenRead) {
+	if v.caller.Can(meta.TokenRead) {
 		r.Caller = v.caller
 	}
 	if cookie, err := v.r.Cookie(unlockCookie + hash); err == nil {
@@ -97,7 +98,7 @@ func (v *visit) openNote() error {
 
 // ready returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
 // the author, or if the paste is neither burn-after-reading nor protected by a password.
-func (v *visit) ready(n notes.Note) *site.Ready {
+func (v *visit) ready(n meta.Note) *site.Ready {
 	if n.Account != v.caller.Account || !n.Burn && n.Password == "" {
 		return nil
 	}
@@ -114,7 +115,7 @@ func (v *visit) ready(n notes.Note) *site.Ready {
 	if n.Password != "" {
 		card.Facts = append(card.Facts, "Asks for the password you set. Send that another way")
 	}
-	if n.Privacy == notes.PrivacyPrivate {
+	if n.Privacy == meta.PrivacyPrivate {
 		card.Advice = ""
 		card.Facts = append(card.Facts, "Only you can read it, after a login")
 	}
@@ -150,7 +151,7 @@ func (v *visit) setUnlock(hash, unlock string) {
 
 // deliver reads a paste and answers with the page that shows it. It reserves memory for the page before it
 // reads. Reading deletes a burn-after-reading paste, so running out of memory afterwards would lose the content.
-func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
+func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 	ctx := v.r.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
 		release, err := v.d.room.Take(ctx, size)
@@ -174,7 +175,7 @@ func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
 	if !n.Burn {
 		page.Ready = v.ready(n)
 	}
-	if view.Note.Privacy != notes.PrivacyPublic {
+	if view.Note.Privacy != meta.PrivacyPublic {
 		page.Privacy = privacyWord(view.Note.Privacy)
 	}
 	if view.Owner != nil {
@@ -182,7 +183,7 @@ func (v *visit) deliver(reader notes.NoteReader, n notes.Note) error {
 	}
 	title := cmp.Or(view.Note.Title, "Paste "+view.Note.Hash)
 	f := v.frame("note", title, nil)
-	if !view.Note.Burn && view.Note.Privacy != notes.PrivacyPrivate {
+	if !view.Note.Burn && view.Note.Privacy != meta.PrivacyPrivate {
 		f.About = f.URL("/p/" + n.Hash)
 		if view.Note.Password == "" && !encrypted.Is(view.Content) {
 			f.Preview = &site.Preview{Link: f.About, Text: site.Excerpt(view.Content)}

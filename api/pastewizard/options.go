@@ -1,11 +1,14 @@
 package pastewizard
 
-import "ringbin/node/service/notes"
+import (
+	"ringbin/node/service/notes"
+	"ringbin/storage/meta"
+)
 
 // newNote reads the fields of a new paste.
 func (in *input) newNote(contentMax int64) notes.NewNote {
 	in.checkSize(contentMax)
-	n := notes.NewNote{Title: in.title(), Content: in.content(), Language: notes.LanguageAuto, Privacy: notes.PrivacyPublic}
+	n := notes.NewNote{Title: in.title(), Content: in.content(), Language: notes.LanguageAuto, Privacy: meta.PrivacyPublic}
 	if in.sent("language") {
 		n.Language = in.language()
 	}

@@ -14,8 +14,8 @@ import (
 	"ringbin/api/site/highlight"
 	"ringbin/api/site/markdown"
 	"ringbin/api/web/encrypted"
-	"ringbin/node/service/accounts"
 	"ringbin/node/service/requestlog"
+	"ringbin/storage/meta"
 )
 
 //go:embed templates
@@ -76,7 +76,7 @@ func (b scopeBoxes) Has(scope string) bool { return slices.Contains(b.ticked, sc
 
 // tokenRow is a token in a list.
 type tokenRow struct {
-	accounts.Key
+	meta.Key
 
 	User     int64 // number of the account; 0 if it is gone
 	UserName string
@@ -99,8 +99,8 @@ func (t tokenRow) Choice() scopeBoxes { return scopeBoxes{adminScopes, t.Key.Sco
 
 // Scopes that users and administrators can give to tokens.
 var (
-	userScopes  = []string{accounts.TokenRead, accounts.TokenWrite}
-	adminScopes = []string{accounts.TokenRead, accounts.TokenWrite, accounts.TokenAdmin}
+	userScopes  = []string{meta.TokenRead, meta.TokenWrite}
+	adminScopes = []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}
 )
 
 // tokensPage lists the user's own tokens or, for administrators, those of any

@@ -11,6 +11,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // OpenAPI is the OpenAPI description of this API. Nodes serve it to clients.
@@ -57,16 +58,16 @@ var (
 
 func endpoints() []endpoint {
 	return []endpoint{
-		{"paste.php", reads, accounts.TokenRead, (*call).readPaste},
-		{"raw.php", reads, accounts.TokenRead, (*call).rawPaste},
-		{"paste_create.php", writes, accounts.TokenWrite, (*call).createPaste},
-		{"paste_edit.php", writes, accounts.TokenWrite, (*call).editPaste},
-		{"paste_delete.php", writes, accounts.TokenWrite, (*call).deletePaste},
-		{"tokens.php", lists, accounts.TokenAdmin, (*call).listTokens},
-		{"token_create.php", writes, accounts.TokenAdmin, (*call).createToken},
-		{"token_edit.php", writes, accounts.TokenAdmin, (*call).editToken},
-		{"token_revoke.php", writes, accounts.TokenAdmin, (*call).revokeToken},
-		{"logs.php", lists, accounts.TokenAdmin, (*call).listLogs},
+		{"paste.php", reads, meta.TokenRead, (*call).readPaste},
+		{"raw.php", reads, meta.TokenRead, (*call).rawPaste},
+		{"paste_create.php", writes, meta.TokenWrite, (*call).createPaste},
+		{"paste_edit.php", writes, meta.TokenWrite, (*call).editPaste},
+		{"paste_delete.php", writes, meta.TokenWrite, (*call).deletePaste},
+		{"tokens.php", lists, meta.TokenAdmin, (*call).listTokens},
+		{"token_create.php", writes, meta.TokenAdmin, (*call).createToken},
+		{"token_edit.php", writes, meta.TokenAdmin, (*call).editToken},
+		{"token_revoke.php", writes, meta.TokenAdmin, (*call).revokeToken},
+		{"logs.php", lists, meta.TokenAdmin, (*call).listLogs},
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // access is the kind of login that a page needs.
@@ -135,7 +136,7 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	if err := v.identify(); err != nil {
 		return false, err
 	}
-	if need == adminRequired && !v.caller.Can(accounts.TokenAdmin) && v.service().Settings().AdminAPI {
+	if need == adminRequired && !v.caller.Can(meta.TokenAdmin) && v.service().Settings().AdminAPI {
 		if c, ends := v.logins().Operator(v.r); c.Operator {
 			v.caller, v.ends = c, ends
 			return true, nil
@@ -145,9 +146,9 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	case need == loginOptional:
 	case v.caller.Account == "":
 		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.r.URL.Path}}.Encode())
-	case !v.caller.Can(accounts.TokenRead) && !v.caller.Can(accounts.TokenWrite):
+	case !v.caller.Can(meta.TokenRead) && !v.caller.Can(meta.TokenWrite):
 		return false, refused(storage.KindForbidden, insufficientScope)
-	case need == adminRequired && !v.caller.Can(accounts.TokenAdmin):
+	case need == adminRequired && !v.caller.Can(meta.TokenAdmin):
 		return false, refused(storage.KindForbidden, adminsOnly)
 	}
 	return true, nil

@@ -17,6 +17,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // xmlMax is the size of the largest XML body in bytes. 1,000 keys of 1,024 bytes fit, also when every
@@ -196,7 +197,7 @@ func incomplete(text string) error {
 
 // finish verifies the content against the size and checksums in the request, and returns the ETag and the client's
 // checksum. The caller must have read the content. If finish returns an error, the content must not be stored.
-func (b *body) finish() (etag string, sum objects.Checksum, err error) {
+func (b *body) finish() (etag string, sum meta.ObjectChecksum, err error) {
 	if !b.ended && b.failed == nil { // the caller may have stopped at the announced size, before the trailer
 		_, _ = b.Read(make([]byte, 1)) // sets failed or ended
 	}
@@ -223,22 +224,22 @@ func badDigest(header string) error {
 
 // verifyChecksum compares the client's checksum with the computed one. It also rejects a checksum in the body's
 // trailer that the request's headers did not announce.
-func (b *body) verifyChecksum() (objects.Checksum, error) {
+func (b *body) verifyChecksum() (meta.ObjectChecksum, error) {
 	for name, values := range b.trailer {
 		algorithm, ok := strings.CutPrefix(name, checksumHeader)
 		if algorithm = strings.ToLower(algorithm); ok && (algorithm != b.algorithm || b.own || len(values) > 1) {
-			return objects.Checksum{}, badDigest(strings.ToLower(name) + ", which x-amz-trailer does not announce")
+			return meta.ObjectChecksum{}, badDigest(strings.ToLower(name) + ", which x-amz-trailer does not announce")
 		}
 	}
 	if b.checksum == nil {
-		return objects.Checksum{}, nil
+		return meta.ObjectChecksum{}, nil
 	}
 	if b.expected == "" {
 		b.expected = b.trailer.Get(checksumHeader + b.algorithm)
 	}
-	sum := objects.Checksum{Algorithm: b.algorithm, Value: base64.StdEncoding.EncodeToString(b.checksum.Sum(nil))}
+	sum := meta.ObjectChecksum{Algorithm: b.algorithm, Value: base64.StdEncoding.EncodeToString(b.checksum.Sum(nil))}
 	if !b.own && sum.Value != b.expected {
-		return objects.Checksum{}, badDigest("x-amz-checksum-" + b.algorithm)
+		return meta.ObjectChecksum{}, badDigest("x-amz-checksum-" + b.algorithm)
 	}
 	return sum, nil
 }

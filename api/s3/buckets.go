@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 func (c *call) listBuckets() error {
@@ -28,7 +29,7 @@ func (c *call) listBuckets() error {
 		return err
 	}
 	prefix, region := c.query.Get("prefix"), c.query.Get("bucket-region")
-	all = slices.DeleteFunc(all, func(b objects.Bucket) bool {
+	all = slices.DeleteFunc(all, func(b meta.Bucket) bool {
 		return !strings.HasPrefix(b.Name, prefix) || b.Name <= after || region != "" && region != Region
 	})
 	type item struct {
@@ -56,8 +57,8 @@ func (c *call) listBuckets() error {
 // createBucket creates a bucket with the tags in the request's body. It accepts any region.
 func (c *call) createBucket() error {
 	var in struct {
-		XMLName xml.Name      `xml:"CreateBucketConfiguration"`
-		Tags    []objects.Tag `xml:"Tags>Tag"`
+		XMLName xml.Name   `xml:"CreateBucketConfiguration"`
+		Tags    []meta.Tag `xml:"Tags>Tag"`
 	}
 	if err := c.readXML(&in, true); err != nil && !errors.Is(err, io.EOF) { // most clients send no body
 		return err

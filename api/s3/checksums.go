@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Values of x-amz-checksum-type. The checksum covers either the object's bytes or the checksums of its parts.
@@ -17,15 +18,15 @@ const (
 	typeComposite = "COMPOSITE"
 )
 
-func sumsType(s objects.Sums) string {
+func sumsType(s meta.UploadSums) string {
 	if s.Whole {
 		return typeWhole
 	}
 	return typeComposite
 }
 
-func checksumType(sum objects.Checksum) string {
-	return sumsType(objects.Sums{Whole: !strings.Contains(sum.Value, "-")})
+func checksumType(sum meta.ObjectChecksum) string {
+	return sumsType(meta.UploadSums{Whole: !strings.Contains(sum.Value, "-")})
 }
 
 // checksumElements is a checksum in XML. At most one of the algorithms is set.
@@ -45,7 +46,7 @@ func (e *checksumElements) byAlgorithm() map[string]*string {
 	}
 }
 
-func newChecksum(sum objects.Checksum) (e checksumElements) {
+func newChecksum(sum meta.ObjectChecksum) (e checksumElements) {
 	if value := e.byAlgorithm()[sum.Algorithm]; value != nil {
 		*value, e.Type = sum.Value, checksumType(sum)
 	}
@@ -54,19 +55,19 @@ func newChecksum(sum objects.Checksum) (e checksumElements) {
 
 // newPartChecksum returns the XML elements for the checksum of one part of a multipart upload. It omits
 // ChecksumType, which applies only to whole objects.
-func newPartChecksum(sum objects.Checksum) checksumElements {
+func newPartChecksum(sum meta.ObjectChecksum) checksumElements {
 	e := newChecksum(sum)
 	e.Type = ""
 	return e
 }
 
-func (e *checksumElements) checksum() objects.Checksum {
+func (e *checksumElements) checksum() meta.ObjectChecksum {
 	for algorithm, value := range e.byAlgorithm() {
 		if *value != "" {
-			return objects.Checksum{Algorithm: algorithm, Value: *value}
+			return meta.ObjectChecksum{Algorithm: algorithm, Value: *value}
 		}
 	}
-	return objects.Checksum{}
+	return meta.ObjectChecksum{}
 }
 
 // uploadChecksum is the checksum algorithm and type of a multipart upload, in XML.
@@ -75,7 +76,7 @@ type uploadChecksum struct {
 	Type      string `xml:"ChecksumType,omitempty"`
 }
 
-func newUploadChecksum(s objects.Sums) uploadChecksum {
+func newUploadChecksum(s meta.UploadSums) uploadChecksum {
 	if s.Algorithm == "" {
 		return uploadChecksum{}
 	}
@@ -83,9 +84,9 @@ func newUploadChecksum(s objects.Sums) uploadChecksum {
 }
 
 // chosenSums returns the checksum algorithm and type that a client wants for a multipart upload or a copy.
-func chosenSums(h http.Header) (objects.Sums, error) {
+func chosenSums(h http.Header) (meta.UploadSums, error) {
 	algorithm, kind := h.Get(checksumHeader+"Algorithm"), h.Get(checksumHeader+"Type")
-	s := objects.Sums{Algorithm: strings.ToLower(algorithm), Whole: kind == typeWhole}
+	s := meta.UploadSums{Algorithm: strings.ToLower(algorithm), Whole: kind == typeWhole}
 	switch {
 	case algorithm == "" && kind == "":
 	case algorithm == "":
@@ -110,13 +111,13 @@ func invalidRequest(text string) error {
 }
 
 // wholeChecksum returns the checksum of the whole object from the headers of a CompleteMultipartUpload request.
-func wholeChecksum(h http.Header) objects.Checksum {
+func wholeChecksum(h http.Header) meta.ObjectChecksum {
 	for algorithm := range objects.Hashes {
 		if value := h.Get(checksumHeader + algorithm); value != "" {
-			return objects.Checksum{Algorithm: algorithm, Value: value}
+			return meta.ObjectChecksum{Algorithm: algorithm, Value: value}
 		}
 	}
-	return objects.Checksum{}
+	return meta.ObjectChecksum{}
 }
 
 // setAskedSums sets the ETag header of an object. If the request has X-Amz-Checksum-Mode: ENABLED, it also sets
@@ -124,7 +125,7 @@ func wholeChecksum(h http.Header) objects.Checksum {
 func (c *call) setAskedSums(o objects.Object) {
 	sum := o.Checksum
 	if !strings.EqualFold(c.r.Header.Get("X-Amz-Checksum-Mode"), "ENABLED") {
-		sum = objects.Checksum{}
+		sum = meta.ObjectChecksum{}
 	} else if o.Parts > 0 && c.query.Has(partNumber) {
 		sum = c.partSum(o)
 	}
@@ -136,14 +137,14 @@ func (c *call) setAskedSums(o objects.Object) {
 
 // partSum returns the checksum of the part of o that the query parameter partNumber selects. It returns the zero
 // Checksum if the object has been overwritten since o was read.
-func (c *call) partSum(o objects.Object) objects.Checksum {
+func (c *call) partSum(o objects.Object) meta.ObjectChecksum {
 	_, number, err := c.uploadedPart()
 	if err != nil {
-		return objects.Checksum{}
+		return meta.ObjectChecksum{}
 	}
 	found, parts, _, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.name(), number-1, 1)
 	if err != nil || found.ETag != o.ETag || len(parts) == 0 {
-		return objects.Checksum{}
+		return meta.ObjectChecksum{}
 	}
 	return parts[0].Checksum
 }

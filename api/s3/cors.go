@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"ringbin/api/web"
-	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // This file implements CORS. A browser lets a page read another host's responses only if that host allows it,
@@ -90,14 +90,14 @@ func (c *call) putCORS() error {
 	if err != nil || len(in.Rules) == 0 || len(in.Rules) > corsRulesMax || len(text) > corsBytesMax {
 		return &storage.Error{Op: "s3.putCORS", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "A bucket has 1 to 100 CORS rules, with at most 16 KiB", Err: err}
 	}
-	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, objects.TextCORS, text); err != nil {
+	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextCORS, text); err != nil {
 		return err
 	}
 	return c.ok(http.StatusOK)
 }
 
 func (c *call) getCORS() error {
-	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, objects.TextCORS)
+	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, meta.TextCORS)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (c *call) getCORS() error {
 }
 
 func (c *call) deleteCORS() error {
-	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, objects.TextCORS, nil); err != nil {
+	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextCORS, nil); err != nil {
 		return err
 	}
 	return c.ok(http.StatusNoContent)

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
-	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // notification is a bucket's event configuration: which changes of objects are posted to which webhooks. PUT
@@ -43,7 +43,7 @@ const (
 )
 
 // rule validates a QueueConfiguration and converts it to an event rule.
-func (q queueRule) rule() (out objects.EventRule, err error) {
+func (q queueRule) rule() (out meta.EventRule, err error) {
 	if err := known("QueueConfiguration", q.Other); err != nil {
 		return out, err
 	}
@@ -74,7 +74,7 @@ func (q queueRule) rule() (out objects.EventRule, err error) {
 }
 
 // read copies the filter's key prefix and suffix into the notification rule `out`.
-func (f queueFilter) read(out *objects.EventRule) error {
+func (f queueFilter) read(out *meta.EventRule) error {
 	if err := known("Filter", f.Other); err != nil || f.Key == nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (c *call) putNotification() error {
 	if err := known("NotificationConfiguration", in.Other); err != nil {
 		return err
 	}
-	var rules []objects.EventRule
+	var rules []meta.EventRule
 	for _, q := range in.Queues {
 		r, err := q.rule()
 		if err != nil {
@@ -128,7 +128,7 @@ func (c *call) putNotification() error {
 }
 
 func (c *call) getNotification() error {
-	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, objects.TextEvents)
+	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, meta.TextEvents)
 	if err != nil {
 		return err
 	}

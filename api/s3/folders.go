@@ -8,8 +8,8 @@ import (
 
 	"ringbin/api/web/rawjson"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // ShareFolder grants or revokes public read access to the objects of a folder. It edits the bucket's policy
@@ -25,7 +25,7 @@ func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder
 	case !strings.HasSuffix(folder, "/") || isPattern(folder):
 		return storage.Invalid(op, "invalid_parameter", "folder", "a name that ends with /, without *, ? and ${")
 	}
-	text, err := d.s.Objects.Text(r.Context(), c, bucket, objects.TextPolicy)
+	text, err := d.s.Objects.Text(r.Context(), c, bucket, meta.TextPolicy)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ type statement struct {
 
 // withFolder edits the bucket policy in `text`: it grants public read access to a folder if `shared` is true,
 // and revokes it otherwise. It returns the new policy and its parsed grants, or nil if no statement is left.
-func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []objects.Grant, error) {
+func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta.Grant, error) {
 	out := struct {
 		Version   string
 		ID        json.RawMessage `json:"Id,omitempty"`
@@ -59,7 +59,7 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []obje
 		}
 		if !shared {
 			all = slices.DeleteFunc(all, func(s oneStatement) bool {
-				return s.isOnly(func(g objects.Grant) bool { return g.Prefix == folder && g.Acts != objects.ActLocate })
+				return s.isOnly(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActLocate })
 			})
 			all = withoutLocation(all)
 		}
@@ -88,7 +88,7 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []obje
 		return nil, nil, malformed("Policy", "must have at most 20 KiB")
 	}
 	grants, err := newGrants(text, bucket)
-	if err == nil && !shared && slices.ContainsFunc(grants, func(g objects.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&objects.ActGet != 0 }) {
+	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActGet != 0 }) {
 		err = &storage.Error{
 			Op: "s3.withFolder", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
 		}
@@ -99,12 +99,12 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []obje
 // oneStatement is one statement of a bucket policy: its JSON text and the permissions parsed from it.
 type oneStatement struct {
 	text   json.RawMessage
-	grants []objects.Grant
+	grants []meta.Grant
 }
 
 // isOnly reports whether every grant of the statement is public and satisfies the predicate `fits`.
-func (s oneStatement) isOnly(fits func(objects.Grant) bool) bool {
-	return !slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account != "" || !fits(g) })
+func (s oneStatement) isOnly(fits func(meta.Grant) bool) bool {
+	return !slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account != "" || !fits(g) })
 }
 
 // statementsOf parses a bucket's stored policy, and returns its Id and its statements.
@@ -132,9 +132,9 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 // grants other public access. MinIO's client adds such a statement whenever it makes a folder public.
 func withoutLocation(all []oneStatement) []oneStatement {
 	for _, s := range all {
-		if slices.ContainsFunc(s.grants, func(g objects.Grant) bool { return g.Account == "" && g.Acts != objects.ActLocate }) {
+		if slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account == "" && g.Acts != meta.ActLocate }) {
 			return all
 		}
 	}
-	return slices.DeleteFunc(all, func(s oneStatement) bool { return s.isOnly(func(objects.Grant) bool { return true }) })
+	return slices.DeleteFunc(all, func(s oneStatement) bool { return s.isOnly(func(meta.Grant) bool { return true }) })
 }

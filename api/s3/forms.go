@@ -21,6 +21,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // This file implements S3's POST uploads, with which an HTML form can upload an object without an access key.
@@ -327,7 +328,7 @@ func (c *call) storeFile(least int64) (objects.Object, error) {
 	if err := c.s.Objects.Check(c.r.Context(), c.caller, to, b.size); err != nil {
 		return objects.Object{}, err
 	}
-	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, func() (string, objects.Checksum, error) {
+	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, func() (string, meta.ObjectChecksum, error) {
 		etag, sum, err := b.finish()
 		if err == nil && b.read < least {
 			err = refused(codeFileTooSmall)

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // testForm is a form for the bucket photos. An empty value leaves a field out.
@@ -159,7 +159,7 @@ func TestFormRedirects(t *testing.T) {
 		t.Errorf("%+v", answer)
 	}
 	o := r.buckets["photos"].objects["up/a"]
-	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.traits.Tags, []objects.Tag{{Key: "team", Value: "a & b"}}) {
+	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.traits.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
 		t.Errorf("stored %+v", o)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 const (
@@ -90,8 +91,8 @@ func withParameters(h http.Header, q url.Values) http.Header {
 }
 
 // keptHeader returns the headers of an upload that are stored with the object.
-func keptHeader(h http.Header) (objects.Header, error) {
-	kept := objects.Header{Meta: map[string]string{}}
+func keptHeader(h http.Header) (meta.ObjectHeader, error) {
+	kept := meta.ObjectHeader{Meta: map[string]string{}}
 	total := 0
 	add := func(name, value string) error {
 		if !utf8.ValidString(value) || !httpguts.ValidHeaderFieldValue(value) {
@@ -126,7 +127,7 @@ func keptHeader(h http.Header) (objects.Header, error) {
 }
 
 // fieldsOf maps the names of the standard HTTP headers that an object stores to their fields in h.
-func fieldsOf(h *objects.Header) map[string]*string {
+func fieldsOf(h *meta.ObjectHeader) map[string]*string {
 	return map[string]*string{
 		"Cache-Control": &h.CacheControl, "Content-Disposition": &h.ContentDisposition, "Content-Encoding": &h.ContentEncoding,
 		"Content-Language": &h.ContentLanguage, "Content-Type": &h.ContentType, "Expires": &h.Expires,
@@ -146,7 +147,7 @@ func withoutChunked(encoding string) string {
 }
 
 // setHeader copies the headers that are stored with an object to the answer.
-func setHeader(h http.Header, kept objects.Header) {
+func setHeader(h http.Header, kept meta.ObjectHeader) {
 	for name, field := range fieldsOf(&kept) {
 		if *field != "" {
 			h.Set(name, *field)
@@ -195,7 +196,7 @@ func source(h http.Header) (objects.Source, error) {
 		return objects.Source{}, invalid(name, "must be percent-encoded")
 	}
 	version, ok := strings.CutPrefix(query, "versionId=")
-	if query != "" && (!ok || !objects.IsVersionID(version)) {
+	if query != "" && (!ok || !meta.IsVersionID(version)) {
 		return objects.Source{}, refused(codeInvalidVersion)
 	}
 	from := objects.Source{Name: objects.Name{Version: version}, Match: unquote(h.Get(name + "-if-match")), NoneMatch: unquote(h.Get(name + "-if-none-match"))}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 const ruleIDMax = 255 // bytes
@@ -50,7 +50,7 @@ type lifecycleExpiration struct {
 }
 
 // read validates an Expiration element and stores its values in the lifecycle rule `out`.
-func (e lifecycleExpiration) read(out *objects.Rule) (err error) {
+func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
 	if err := known("Expiration", e.Other); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (e lifecycleExpiration) read(out *objects.Rule) (err error) {
 }
 
 // read validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
-func (e lifecycleOld) read(out *objects.Rule) (err error) {
+func (e lifecycleOld) read(out *meta.ExpiryRule) (err error) {
 	if err := known("NoncurrentVersionExpiration", e.Other); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (e lifecycleOld) read(out *objects.Rule) (err error) {
 		return err
 	}
 	out.OldKept, err = strconv.ParseInt(e.Kept, 10, 64)
-	if err != nil || out.OldKept < 1 || out.OldKept > objects.OldKeptMax {
+	if err != nil || out.OldKept < 1 || out.OldKept > meta.OldKeptMax {
 		return invalid("NoncurrentVersionExpiration/NewerNoncurrentVersions", "must be a number from 1 to 100")
 	}
 	return nil
@@ -100,7 +100,7 @@ func (c *call) putLifecycle() error {
 	if err := known("LifecycleConfiguration", in.Other); err != nil {
 		return err
 	}
-	rules, ids := make([]objects.Rule, len(in.Rules)), map[string]bool{}
+	rules, ids := make([]meta.ExpiryRule, len(in.Rules)), map[string]bool{}
 	for i, r := range in.Rules {
 		var err error
 		if rules[i], err = r.rule(); err != nil {
@@ -126,8 +126,8 @@ func known(in string, others []unknown) error {
 	return unsupported(others[0].XMLName.Local + " in " + in)
 }
 
-func (r lifecycleRule) rule() (objects.Rule, error) {
-	out := objects.Rule{ID: r.ID, Disabled: r.Status == "Disabled", Filter: r.Filter != nil}
+func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
+	out := meta.ExpiryRule{ID: r.ID, Disabled: r.Status == "Disabled", Filter: r.Filter != nil}
 	if err := known("Rule", r.Other); err != nil {
 		return out, err
 	}

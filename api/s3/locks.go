@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // Headers about the lock of a version.
@@ -23,9 +24,9 @@ const (
 const codeRetentionDays = "retention_days"
 
 // lockModes has S3's names of the modes.
-var lockModes = map[string]objects.LockMode{"GOVERNANCE": objects.LockGovernance, "COMPLIANCE": objects.LockCompliance}
+var lockModes = map[string]meta.LockMode{"GOVERNANCE": meta.LockGovernance, "COMPLIANCE": meta.LockCompliance}
 
-func modeName(m objects.LockMode) string {
+func modeName(m meta.LockMode) string {
 	for name, mode := range lockModes {
 		if mode == m {
 			return name
@@ -47,7 +48,7 @@ func holdStatus(on bool) string {
 func bypasses(h http.Header) bool { return strings.EqualFold(h.Get(governanceHeader), "true") }
 
 // retention parses a lock mode and its retain-until date. If both are empty, there is no retention.
-func retention(mode, until string) (l objects.Lock, err error) {
+func retention(mode, until string) (l meta.ObjectLock, err error) {
 	if mode == "" && until == "" {
 		return l, nil
 	}
@@ -64,7 +65,7 @@ func retention(mode, until string) (l objects.Lock, err error) {
 }
 
 // wantedLock returns the lock that the headers of a write ask for.
-func wantedLock(h http.Header) (objects.Lock, error) {
+func wantedLock(h http.Header) (meta.ObjectLock, error) {
 	l, err := retention(h.Get(lockModeHeader), h.Get(lockUntilHeader))
 	if hold := h.Get(lockHoldHeader); err == nil && hold != "" {
 		if l.Hold = isOn(hold); !l.Hold && hold != "OFF" {
@@ -75,8 +76,8 @@ func wantedLock(h http.Header) (objects.Lock, error) {
 }
 
 // setLock sets the headers that describe the lock of an object version.
-func setLock(h http.Header, l objects.Lock) {
-	if l.Mode != objects.LockNone {
+func setLock(h http.Header, l meta.ObjectLock) {
+	if l.Mode != meta.LockNone {
 		h.Set(lockModeHeader, modeName(l.Mode))
 		h.Set(lockUntilHeader, date(l.Until))
 	}
@@ -116,7 +117,7 @@ func (c *call) getBucketLock() error {
 		return notConfigured("ObjectLockConfigurationNotFoundError")
 	}
 	out := bucketLock{Namespace: namespace, Enabled: enabled}
-	if b.Lock.Mode != objects.LockNone {
+	if b.Lock.Mode != meta.LockNone {
 		out.Rule = &lockRule{}
 		out.Rule.Default.Mode = modeName(b.Lock.Mode)
 		if years := b.Lock.Days / yearDays; b.Lock.Days%yearDays == 0 {
@@ -143,7 +144,7 @@ func (c *call) putBucketLock() error {
 	return c.ok(http.StatusOK)
 }
 
-func (in bucketLock) lock() (l objects.BucketLock, err error) {
+func (in bucketLock) lock() (l meta.BucketLock, err error) {
 	if err := known("ObjectLockConfiguration", in.Other); err != nil {
 		return l, err
 	}
@@ -190,10 +191,10 @@ type versionRetention struct {
 
 // lockOf returns the lock of the version that a request names. It returns an error if object lock is off
 // for the bucket.
-func (c *call) lockOf() (objects.Lock, error) {
+func (c *call) lockOf() (meta.ObjectLock, error) {
 	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.name())
 	if err != nil {
-		return objects.Lock{}, err
+		return meta.ObjectLock{}, err
 	}
 	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
 	if err == nil && !b.Lock.On {
@@ -207,7 +208,7 @@ func (c *call) getRetention() error {
 	if err != nil {
 		return err
 	}
-	if l.Mode == objects.LockNone {
+	if l.Mode == meta.LockNone {
 		return notConfigured("NoSuchObjectLockConfiguration")
 	}
 	return c.answer(versionRetention{Namespace: namespace, Mode: modeName(l.Mode), Until: date(l.Until)})

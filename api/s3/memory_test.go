@@ -35,28 +35,28 @@ type memoryBucket struct {
 	owner   string
 	created int64
 	public  bool
-	rules   []objects.Rule
+	rules   []meta.ExpiryRule
 	texts   map[string][]byte // by their kinds
 	objects map[string]memoryObject
-	grants  []objects.Grant
-	block   objects.PublicBlock
+	grants  []meta.Grant
+	block   meta.PublicBlock
 }
 
 // record returns the bucket as the metadata has it, which decides about rights.
-func (b *memoryBucket) record(name string) objects.Bucket {
-	return objects.Bucket{Name: name, Account: b.owner, Public: b.public, Rules: b.rules, Grants: b.grants, Block: b.block}
+func (b *memoryBucket) record(name string) meta.Bucket {
+	return meta.Bucket{Name: name, Account: b.owner, Public: b.public, Rules: b.rules, Grants: b.grants, Block: b.block}
 }
 
 type memoryObject struct {
 	objects.Object
 	bytes  []byte
 	sizes  []int64 // of its parts; nil: it was not uploaded in parts
-	traits objects.Traits
+	traits meta.ObjectTraits
 	parts  []objects.Part
 }
 
 type memoryUpload struct {
-	objects.Upload
+	meta.Upload
 	parts map[int]memoryPart
 }
 
@@ -95,7 +95,7 @@ func (m *memory) bucket(c accounts.Caller, name string) (*memoryBucket, error) {
 }
 
 // shared returns a bucket in which the caller may do one of the acts with a name.
-func (m *memory) shared(c accounts.Caller, name string, acts objects.Acts, key string) (*memoryBucket, error) {
+func (m *memory) shared(c accounts.Caller, name string, acts meta.ObjectActs, key string) (*memoryBucket, error) {
 	b := m.buckets[name]
 	switch {
 	case b == nil && c.Account != "":
@@ -119,23 +119,23 @@ func (m *memory) Owner(_ context.Context, c accounts.Caller, name string) (strin
 	return b.owner, nil
 }
 
-func (m *memory) SetPolicy(_ context.Context, c accounts.Caller, name string, text []byte, grants []objects.Grant) error {
+func (m *memory) SetPolicy(_ context.Context, c accounts.Caller, name string, text []byte, grants []meta.Grant) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.bucket(c, name)
 	switch {
 	case err != nil:
 		return err
-	case b.block == objects.BlockPublic && objects.IsPublic(grants):
+	case b.block == meta.BlockPublic && objects.IsPublic(grants):
 		return memoryError(storage.KindForbidden, "public_blocked")
-	case slices.ContainsFunc(grants, func(g objects.Grant) bool { return !slices.Contains([]string{"", "owner", "other"}, g.Account) }):
+	case slices.ContainsFunc(grants, func(g meta.Grant) bool { return !slices.Contains([]string{"", "owner", "other"}, g.Account) }):
 		return memoryError(storage.KindInvalid, "invalid_grants")
 	}
-	b.texts[objects.TextPolicy], b.grants = slices.Clone(text), grants
+	b.texts[meta.TextPolicy], b.grants = slices.Clone(text), grants
 	return nil
 }
 
-func (m *memory) SetPublicBlock(_ context.Context, c accounts.Caller, name string, block objects.PublicBlock) error {
+func (m *memory) SetPublicBlock(_ context.Context, c accounts.Caller, name string, block meta.PublicBlock) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.bucket(c, name)
@@ -145,13 +145,13 @@ func (m *memory) SetPublicBlock(_ context.Context, c accounts.Caller, name strin
 	return err
 }
 
-func (m *memory) Buckets(_ context.Context, c accounts.Caller) ([]objects.Bucket, error) {
+func (m *memory) Buckets(_ context.Context, c accounts.Caller) ([]meta.Bucket, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var all []objects.Bucket
+	var all []meta.Bucket
 	for _, name := range slices.Sorted(maps.Keys(m.buckets)) {
 		if m.buckets[name].owner == c.Account {
-			all = append(all, objects.Bucket{Name: name, Created: m.buckets[name].created})
+			all = append(all, meta.Bucket{Name: name, Created: m.buckets[name].created})
 		}
 	}
 	return all, nil
@@ -162,12 +162,12 @@ func (m *memory) HasBucket(ctx context.Context, c accounts.Caller, name string) 
 	return err
 }
 
-func (m *memory) Bucket(_ context.Context, c accounts.Caller, name string) (objects.Bucket, error) {
+func (m *memory) Bucket(_ context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.bucket(c, name)
 	if err != nil {
-		return objects.Bucket{}, err
+		return meta.Bucket{}, err
 	}
 	return b.record(name), nil
 }
@@ -176,7 +176,7 @@ func (m *memory) SetPublic(_ context.Context, c accounts.Caller, name string, pu
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.bucket(c, name)
-	if err == nil && public && b.block == objects.BlockPublic {
+	if err == nil && public && b.block == meta.BlockPublic {
 		err = memoryError(storage.KindForbidden, "public_blocked")
 	}
 	if err == nil {
@@ -185,7 +185,7 @@ func (m *memory) SetPublic(_ context.Context, c accounts.Caller, name string, pu
 	return err
 }
 
-func (m *memory) SetRules(_ context.Context, c accounts.Caller, name string, rules []objects.Rule) error {
+func (m *memory) SetRules(_ context.Context, c accounts.Caller, name string, rules []meta.ExpiryRule) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b, err := m.bucket(c, name)
@@ -216,39 +216,39 @@ func (m *memory) SetText(_ context.Context, c accounts.Caller, name, kind string
 }
 
 // SetEvents knows only the target thumbs.
-func (m *memory) SetEvents(ctx context.Context, c accounts.Caller, name string, text []byte, rules []objects.EventRule) error {
-	if slices.ContainsFunc(rules, func(r objects.EventRule) bool { return r.Target != "thumbs" }) {
+func (m *memory) SetEvents(ctx context.Context, c accounts.Caller, name string, text []byte, rules []meta.EventRule) error {
+	if slices.ContainsFunc(rules, func(r meta.EventRule) bool { return r.Target != "thumbs" }) {
 		return memoryError(storage.KindInvalid, codeUnknownTarget)
 	}
-	return m.SetText(ctx, c, name, objects.TextEvents, text)
+	return m.SetText(ctx, c, name, meta.TextEvents, text)
 }
 
 func (m *memory) CORS(name string) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if b := m.buckets[name]; b != nil {
-		return b.texts[objects.TextCORS], nil
+		return b.texts[meta.TextCORS], nil
 	}
 	return nil, nil
 }
 
 func (m *memory) LatestCORS(_ context.Context, name string) ([]byte, error) { return m.CORS(name) }
 
-func (m *memory) CreateBucket(_ context.Context, c accounts.Caller, b objects.NewBucket) (objects.Bucket, error) {
+func (m *memory) CreateBucket(_ context.Context, c accounts.Caller, b objects.NewBucket) (meta.Bucket, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	name := b.Name
 	switch b := m.buckets[name]; {
 	case !isBucketName(name):
-		return objects.Bucket{}, memoryError(storage.KindInvalid, "invalid_bucket_name")
+		return meta.Bucket{}, memoryError(storage.KindInvalid, "invalid_bucket_name")
 	case b == nil:
 	case b.owner == c.Account:
-		return objects.Bucket{}, memoryError(storage.KindConflict, "bucket_owned")
+		return meta.Bucket{}, memoryError(storage.KindConflict, "bucket_owned")
 	default:
-		return objects.Bucket{}, memoryError(storage.KindConflict, "bucket_exists")
+		return meta.Bucket{}, memoryError(storage.KindConflict, "bucket_exists")
 	}
-	m.buckets[name] = &memoryBucket{owner: c.Account, created: m.tick(), objects: map[string]memoryObject{}, texts: map[string][]byte{objects.TextTags: b.Tags}, public: b.Public}
-	return objects.Bucket{Name: name}, nil
+	m.buckets[name] = &memoryBucket{owner: c.Account, created: m.tick(), objects: map[string]memoryObject{}, texts: map[string][]byte{meta.TextTags: b.Tags}, public: b.Public}
+	return meta.Bucket{Name: name}, nil
 }
 
 func (m *memory) DeleteBucket(_ context.Context, c accounts.Caller, name string) error {
@@ -267,7 +267,7 @@ func (m *memory) DeleteBucket(_ context.Context, c accounts.Caller, name string)
 func (m *memory) List(_ context.Context, c accounts.Caller, l objects.List) (objects.Listing, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, l.Bucket, objects.ActList, l.Prefix)
+	b, err := m.shared(c, l.Bucket, meta.ActList, l.Prefix)
 	if err != nil {
 		return objects.Listing{}, err
 	}
@@ -297,7 +297,7 @@ func (m *memory) List(_ context.Context, c accounts.Caller, l objects.List) (obj
 func (m *memory) object(c accounts.Caller, bucket, key string) (memoryObject, error) {
 	b := m.buckets[bucket]
 	if b == nil {
-		_, err := m.shared(c, bucket, objects.ActGet, key)
+		_, err := m.shared(c, bucket, meta.ActGet, key)
 		return memoryObject{}, err
 	}
 	o, ok := b.objects[key]
@@ -390,7 +390,7 @@ const putMax = 64 << 20
 func (m *memory) Check(_ context.Context, c accounts.Caller, w objects.Write, size int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, w.Bucket, objects.ActAdd, w.Key)
+	b, err := m.shared(c, w.Bucket, meta.ActAdd, w.Key)
 	switch {
 	case err != nil:
 		return err
@@ -398,7 +398,7 @@ func (m *memory) Check(_ context.Context, c accounts.Caller, w objects.Write, si
 		return memoryError(storage.KindInvalid, "key_too_long")
 	case size > putMax:
 		return memoryError(storage.KindTooLarge, "payload_too_large")
-	case w.Traits.Access == objects.AccessPublic && b.block == objects.BlockPublic:
+	case w.Traits.Access == meta.AccessPublic && b.block == meta.BlockPublic:
 		return memoryError(storage.KindForbidden, "public_blocked")
 	}
 	return b.check(w.Key, w.Condition)
@@ -406,7 +406,7 @@ func (m *memory) Check(_ context.Context, c accounts.Caller, w objects.Write, si
 
 // set stores an object. The caller holds m.mu.
 func (m *memory) set(c accounts.Caller, w objects.Write, o memoryObject) (objects.Object, error) {
-	b, err := m.shared(c, w.Bucket, objects.ActAdd, w.Key)
+	b, err := m.shared(c, w.Bucket, meta.ActAdd, w.Key)
 	if err != nil {
 		return objects.Object{}, err
 	}
@@ -460,19 +460,19 @@ func (m *memory) Copy(_ context.Context, c accounts.Caller, from objects.Source,
 	return m.set(c, to, o)
 }
 
-func memorySum(algorithm string, b []byte) objects.Checksum {
+func memorySum(algorithm string, b []byte) meta.ObjectChecksum {
 	if algorithm == "" {
-		return objects.Checksum{}
+		return meta.ObjectChecksum{}
 	}
 	sum := objects.Hashes[algorithm]()
 	_, _ = sum.Write(b)
-	return objects.Checksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(sum.Sum(nil))}
+	return meta.ObjectChecksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(sum.Sum(nil))}
 }
 
 func (m *memory) Delete(_ context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, n.Bucket, objects.ActDelete, n.Key)
+	b, err := m.shared(c, n.Bucket, meta.ActDelete, n.Key)
 	if err != nil {
 		return objects.Deleted{}, err
 	}
@@ -482,7 +482,7 @@ func (m *memory) Delete(_ context.Context, c accounts.Caller, n objects.Name, co
 	return objects.Deleted{Key: n.Key}, err
 }
 
-func (m *memory) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []objects.Deletion, _ bool) ([]objects.Deleted, error) {
+func (m *memory) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, _ bool) ([]objects.Deleted, error) {
 	if _, err := m.Owner(ctx, c, bucket); err != nil {
 		return nil, err
 	}
@@ -506,20 +506,20 @@ func (m *memory) Versions(ctx context.Context, c accounts.Caller, l objects.Vers
 	return out, err
 }
 
-func (m *memory) Begin(_ context.Context, c accounts.Caller, w objects.Write) (objects.Upload, error) {
+func (m *memory) Begin(_ context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, w.Bucket, objects.ActAdd, w.Key)
+	b, err := m.shared(c, w.Bucket, meta.ActAdd, w.Key)
 	if err != nil {
-		return objects.Upload{}, err
+		return meta.Upload{}, err
 	}
-	u := objects.Upload{Account: b.owner, ID: fmt.Sprintf("upload%d", len(m.uploads)), Bucket: w.Bucket, Key: w.Key, Begun: m.tick(), Header: w.Header, Traits: w.Traits, Sums: w.Sums}
+	u := meta.Upload{Account: b.owner, ID: fmt.Sprintf("upload%d", len(m.uploads)), Bucket: w.Bucket, Key: w.Key, Begun: m.tick(), Header: w.Header, Traits: w.Traits, Sums: w.Sums}
 	m.uploads[u.ID] = &memoryUpload{Upload: u, parts: map[int]memoryPart{}}
 	return u, nil
 }
 
 func (m *memory) upload(c accounts.Caller, bucket, key, id string) (*memoryUpload, error) {
-	if _, err := m.shared(c, bucket, objects.ActAdd, key); err != nil {
+	if _, err := m.shared(c, bucket, meta.ActAdd, key); err != nil {
 		return nil, err
 	}
 	u := m.uploads[id]
@@ -529,12 +529,12 @@ func (m *memory) upload(c accounts.Caller, bucket, key, id string) (*memoryUploa
 	return u, nil
 }
 
-func (m *memory) Sums(_ context.Context, c accounts.Caller, bucket, key, upload string) (objects.Sums, error) {
+func (m *memory) Sums(_ context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u, err := m.upload(c, bucket, key, upload)
 	if err != nil {
-		return objects.Sums{}, err
+		return meta.UploadSums{}, err
 	}
 	return u.Sums, nil
 }
@@ -579,7 +579,7 @@ func (m *memory) CopyPart(_ context.Context, c accounts.Caller, bucket, key, upl
 	}
 	slice := o.bytes[from.Offset:][:from.Length]
 	sum := md5.Sum(slice)
-	checksum := objects.Checksum{}
+	checksum := meta.ObjectChecksum{}
 	if u := m.uploads[upload]; u != nil {
 		checksum = memorySum(u.Sums.Algorithm, slice)
 	}
@@ -589,12 +589,12 @@ func (m *memory) CopyPart(_ context.Context, c accounts.Caller, bucket, key, upl
 //nolint:revive // the arguments are those of package objects
 func (m *memory) Parts(
 	_ context.Context, c accounts.Caller, bucket, key, upload string, after, limit int,
-) (objects.Upload, []objects.Part, bool, error) {
+) (meta.Upload, []objects.Part, bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u, err := m.upload(c, bucket, key, upload)
 	if err != nil {
-		return objects.Upload{}, nil, false, err
+		return meta.Upload{}, nil, false, err
 	}
 	var page []objects.Part
 	for _, number := range slices.Sorted(maps.Keys(u.parts)) {
@@ -612,10 +612,10 @@ func (m *memory) Parts(
 //nolint:revive // the arguments are those of package objects
 func (m *memory) Uploads(
 	_ context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
-) (page []objects.Upload, more bool, err error) {
+) (page []meta.Upload, more bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, err := m.shared(c, bucket, objects.ActListUploads, prefix); err != nil {
+	if _, err := m.shared(c, bucket, meta.ActListUploads, prefix); err != nil {
 		return nil, false, err
 	}
 	all := slices.SortedFunc(maps.Values(m.uploads), func(a, b *memoryUpload) int {

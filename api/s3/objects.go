@@ -14,6 +14,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // deletionsMax is the largest number of keys in one DeleteObjects.
@@ -23,9 +24,9 @@ const deletionsMax = 1000
 func (c *call) write() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key}
 	if public := publicACL(c.r.Header); public != nil && *public {
-		w.Traits.Access = objects.AccessPublic
+		w.Traits.Access = meta.AccessPublic
 	} else if public != nil {
-		w.Traits.Access = objects.AccessPrivate
+		w.Traits.Access = meta.AccessPrivate
 	}
 	var err error
 	if w.Header, err = keptHeader(c.r.Header); err != nil {
@@ -73,7 +74,7 @@ func (c *call) sizedBody() (*body, error) {
 }
 
 // setSums sets the headers with the checksums of stored content.
-func (c *call) setSums(etag string, sum objects.Checksum) {
+func (c *call) setSums(etag string, sum meta.ObjectChecksum) {
 	h := c.w.Header()
 	h.Set("ETag", quote(etag))
 	c.setEncryption()
@@ -202,7 +203,7 @@ func (c *call) quoteETags() {
 // replaceHeader overrides response headers with the values of query parameters such as
 // response-content-type=text/plain.
 func replaceHeader(h http.Header, q map[string][]string) {
-	for name := range fieldsOf(&objects.Header{}) {
+	for name := range fieldsOf(&meta.ObjectHeader{}) {
 		if values := q["response-"+strings.ToLower(name)]; len(values) > 0 {
 			h.Set(name, values[0])
 		}
@@ -250,7 +251,7 @@ type copied struct {
 	checksumElements
 }
 
-func newCopied(element string, modified int64, etag string, sum objects.Checksum) copied {
+func newCopied(element string, modified int64, etag string, sum meta.ObjectChecksum) copied {
 	return copied{xml.Name{Local: element}, namespace, date(modified), quote(etag), newChecksum(sum)}
 }
 
@@ -378,7 +379,7 @@ func (c *call) deleteObjects() error {
 		return refused(codeInvalidXML)
 	}
 	out := deletionResult{Namespace: namespace}
-	var wanted []objects.Deletion
+	var wanted []meta.ObjectDeletion
 	for _, one := range in.Object {
 		d, err := c.wantedDeletion(one)
 		if err != nil {
@@ -404,11 +405,11 @@ func (c *call) deleteObjects() error {
 	return c.answer(out)
 }
 
-// wantedDeletion validates one entry of a DeleteObjects request and converts it to an objects.Deletion.
-func (c *call) wantedDeletion(one deletion) (d objects.Deletion, err error) {
-	d = objects.Deletion{Key: one.Key, ETag: unquote(one.ETag), Version: one.VersionID}
+// wantedDeletion validates one entry of a DeleteObjects request and converts it to an meta.ObjectDeletion.
+func (c *call) wantedDeletion(one deletion) (d meta.ObjectDeletion, err error) {
+	d = meta.ObjectDeletion{Key: one.Key, ETag: unquote(one.ETag), Version: one.VersionID}
 	switch {
-	case one.VersionID != "" && !objects.IsVersionID(one.VersionID):
+	case one.VersionID != "" && !meta.IsVersionID(one.VersionID):
 		err = refused(codeInvalidVersion)
 	case one.LastModifiedTime != "" || one.Size != "":
 		err = unsupported("conditions on LastModifiedTime and Size")
@@ -424,7 +425,7 @@ func (c *call) wantedDeletion(one deletion) (d objects.Deletion, err error) {
 // client sent, or "".
 func deletedAs(named string, d objects.Deleted) deletedObject {
 	out := deletedObject{Key: d.Key, Marker: d.Marker}
-	if d.Version != "" || named != objects.VersionNull { // an unversioned bucket does not echo the version id "null"
+	if d.Version != "" || named != meta.VersionNull { // an unversioned bucket does not echo the version id "null"
 		out.VersionID = named
 	}
 	if d.Marker {

@@ -9,10 +9,11 @@ import (
 	"ringbin/api/web/rawjson"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // A bucket policy is a JSON document whose statements allow actions to certain accounts or to everybody. The
-// function newGrants converts a policy to a list of permissions (objects.Grant). It rejects a policy with
+// function newGrants converts a policy to a list of permissions (meta.Grant). It rejects a policy with
 // elements that this server can't enforce, because the bucket's owner would wrongly rely on them.
 
 // policyMax is the size of the largest policy in bytes.
@@ -26,22 +27,22 @@ const everyone = "*"
 
 // policyActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions
 // ignore case. Wildcards such as s3:* never grant access to the bucket's settings, which only the owner has.
-var policyActions = map[string]objects.Acts{
-	"s3:getobject":         objects.ActGet,
-	"s3:getobjectversion":  objects.ActGetVersions,
-	"s3:getbucketlocation": objects.ActLocate,
-	"s3:get*":              objects.ActGet | objects.ActGetVersions | objects.ActLocate,
+var policyActions = map[string]meta.ObjectActs{
+	"s3:getobject":         meta.ActGet,
+	"s3:getobjectversion":  meta.ActGetVersions,
+	"s3:getbucketlocation": meta.ActLocate,
+	"s3:get*":              meta.ActGet | meta.ActGetVersions | meta.ActLocate,
 
-	"s3:listbucket":                 objects.ActList,
-	"s3:listbucketversions":         objects.ActListVersions,
-	"s3:listbucketmultipartuploads": objects.ActListUploads,
-	"s3:listmultipartuploadparts":   objects.ActListParts,
-	"s3:list*":                      objects.ActList | objects.ActListVersions | objects.ActListUploads | objects.ActListParts,
+	"s3:listbucket":                 meta.ActList,
+	"s3:listbucketversions":         meta.ActListVersions,
+	"s3:listbucketmultipartuploads": meta.ActListUploads,
+	"s3:listmultipartuploadparts":   meta.ActListParts,
+	"s3:list*":                      meta.ActList | meta.ActListVersions | meta.ActListUploads | meta.ActListParts,
 
-	"s3:putobject":            objects.ActAdd | objects.ActReplace,
-	"s3:deleteobject":         objects.ActDelete,
-	"s3:abortmultipartupload": objects.ActAbort,
-	"s3:*":                    objects.ActsOnObjects | objects.ActList | objects.ActListVersions | objects.ActListUploads | objects.ActLocate,
+	"s3:putobject":            meta.ActAdd | meta.ActReplace,
+	"s3:deleteobject":         meta.ActDelete,
+	"s3:abortmultipartupload": meta.ActAbort,
+	"s3:*":                    meta.ActsOnObjects | meta.ActList | meta.ActListVersions | meta.ActListUploads | meta.ActLocate,
 }
 
 // publicActions are the actions that a policy can allow everybody.
@@ -55,11 +56,11 @@ func malformed(element, want string) error {
 type policyText struct {
 	text   []byte
 	bucket string
-	grants []objects.Grant
+	grants []meta.Grant
 }
 
 // newGrants parses a bucket policy and returns its grants.
-func newGrants(text []byte, bucket string) ([]objects.Grant, error) {
+func newGrants(text []byte, bucket string) ([]meta.Grant, error) {
 	compact, ok := rawjson.Compact(text)
 	if !ok {
 		return nil, malformed("Policy", "must be a JSON object in UTF-8")
@@ -182,23 +183,23 @@ func (p *policyText) statement(at rawjson.Span) error {
 		return err
 	}
 	if lists == nil {
-		lists = []objects.Grant{{}}
-	} else if acts&(objects.ActsOnObjects|objects.ActLocate) != 0 {
+		lists = []meta.Grant{{}}
+	} else if acts&(meta.ActsOnObjects|meta.ActLocate) != 0 {
 		return unsupported("Condition in a Statement with other actions than lists")
 	}
 	for _, account := range who {
 		for _, prefix := range prefixes {
-			p.add(objects.Grant{Account: account, Acts: acts & objects.ActsOnObjects, Prefix: prefix})
+			p.add(meta.Grant{Account: account, Acts: acts & meta.ActsOnObjects, Prefix: prefix})
 		}
 		for _, list := range lists {
-			p.add(objects.Grant{Account: account, Acts: acts &^ objects.ActsOnObjects, Prefix: list.Prefix, Exact: list.Exact})
+			p.add(meta.Grant{Account: account, Acts: acts &^ meta.ActsOnObjects, Prefix: list.Prefix, Exact: list.Exact})
 		}
 	}
 	return nil
 }
 
 // add adds a grant, or merges its actions into an existing grant for the same account and prefix.
-func (p *policyText) add(g objects.Grant) {
+func (p *policyText) add(g meta.Grant) {
 	if g.Acts == 0 {
 		return
 	}
@@ -271,7 +272,7 @@ func isPattern(text string) bool {
 
 // actions returns the rights that a statement's Action element grants. Each action must apply to a kind of
 // resource that the statement names: objects (ofObjects) or the bucket (ofBucket).
-func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) (acts objects.Acts, err error) {
+func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) (acts meta.ObjectActs, err error) {
 	all, err := p.texts("Action", at)
 	for _, name := range all {
 		found, known := policyActions[strings.ToLower(name)]
@@ -282,10 +283,10 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 			return 0, unsupported("Action " + name + " for everybody")
 		}
 		if !ofObjects {
-			found &^= objects.ActsOnObjects
+			found &^= meta.ActsOnObjects
 		}
 		if !ofBucket {
-			found &= objects.ActsOnObjects
+			found &= meta.ActsOnObjects
 		}
 		if found == 0 {
 			return 0, malformed("Action", name+" is about no Resource of its Statement: add arn:aws:s3:::"+p.bucket+" for the bucket, or arn:aws:s3:::"+p.bucket+"/* for its objects")
@@ -297,7 +298,7 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 
 // condition parses a statement's Condition element, which may only restrict the key prefixes that can be listed.
 // It returns one grant for each allowed prefix, or nil if there is no Condition.
-func (p *policyText) condition(at rawjson.Span) (lists []objects.Grant, err error) {
+func (p *policyText) condition(at rawjson.Span) (lists []meta.Grant, err error) {
 	if at.End == 0 {
 		return nil, nil
 	}
@@ -315,10 +316,10 @@ func (p *policyText) condition(at rawjson.Span) (lists []objects.Grant, err erro
 	}
 	values, err := p.texts(name, key.Span)
 	for _, value := range values {
-		g := objects.Grant{Prefix: value, Exact: true}
+		g := meta.Grant{Prefix: value, Exact: true}
 		if kind == "StringLike" {
 			prefix, pattern := strings.CutSuffix(value, "*")
-			g = objects.Grant{Prefix: prefix, Exact: !pattern}
+			g = meta.Grant{Prefix: prefix, Exact: !pattern}
 		}
 		if kind == "StringLike" && isPattern(g.Prefix) || strings.Contains(value, "${") {
 			return nil, unsupported("Condition with the pattern " + value)
@@ -358,7 +359,7 @@ func (c *call) deletePolicy() error {
 }
 
 func (c *call) getPolicy() error {
-	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, objects.TextPolicy)
+	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, meta.TextPolicy)
 	if err != nil {
 		return err
 	}
@@ -406,9 +407,9 @@ func (c *call) putPublicBlock() error {
 	if err := known("PublicAccessBlockConfiguration", in.Other); err != nil {
 		return err
 	}
-	block := objects.BlockNothing
+	block := meta.BlockNothing
 	if in.ACLs {
-		block = objects.BlockPublic
+		block = meta.BlockPublic
 	}
 	if in.NewACLs != in.ACLs || in.NewPolicy != in.ACLs || in.ByPolicies != in.ACLs {
 		return unsupported("PublicAccessBlockConfiguration whose four elements are not all true or all false")
@@ -417,10 +418,10 @@ func (c *call) putPublicBlock() error {
 }
 
 func (c *call) deletePublicBlock() error {
-	return c.setPublicBlock(objects.BlockUnset, http.StatusNoContent)
+	return c.setPublicBlock(meta.BlockUnset, http.StatusNoContent)
 }
 
-func (c *call) setPublicBlock(block objects.PublicBlock, status int) error {
+func (c *call) setPublicBlock(block meta.PublicBlock, status int) error {
 	if err := c.s.Objects.SetPublicBlock(c.r.Context(), c.caller, c.bucket, block); err != nil {
 		return err
 	}
@@ -432,9 +433,9 @@ func (c *call) getPublicBlock() error {
 	if err != nil {
 		return err
 	}
-	if b.Block == objects.BlockUnset {
+	if b.Block == meta.BlockUnset {
 		return notConfigured("NoSuchPublicAccessBlockConfiguration")
 	}
-	all := b.Block == objects.BlockPublic
+	all := b.Block == meta.BlockPublic
 	return c.answer(publicBlock{Namespace: namespace, NewACLs: all, ACLs: all, NewPolicy: all, ByPolicies: all})
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/policy"
 
-	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // statementOf returns a policy of one statement that everybody may read bucket b, with some members replaced. A member
@@ -34,38 +34,38 @@ func TestPolicies(t *testing.T) {
 	const ann, malformed = `{"AWS":"arn:aws:iam::user_ann:root"}`, "MalformedPolicy"
 	const bucketB, both = `"arn:aws:s3:::b"`, `["arn:aws:s3:::b","arn:aws:s3:::b/*"]`
 	prefix := func(operator, value string) string { return `{"` + operator + `":{"s3:prefix":` + value + `}}` }
-	lists := objects.ActList | objects.ActListVersions | objects.ActListUploads
+	lists := meta.ActList | meta.ActListVersions | meta.ActListUploads
 	for name, tt := range map[string]struct {
 		text string
-		want []objects.Grant
+		want []meta.Grant
 		code string // of the answer if the policy is refused
 		says string // part of its message
 	}{
-		"everybody reads": {text: statementOf(nil), want: []objects.Grant{{Acts: objects.ActGet}}},
+		"everybody reads": {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActGet}}},
 		"a folder": {
 			text: statementOf(map[string]string{"Resource": `["arn:aws:s3:::b/pub/*","arn:aws:s3:::b/x*"]`}),
-			want: []objects.Grant{{Acts: objects.ActGet, Prefix: "pub/"}, {Acts: objects.ActGet, Prefix: "x"}},
+			want: []meta.Grant{{Acts: meta.ActGet, Prefix: "pub/"}, {Acts: meta.ActGet, Prefix: "x"}},
 		},
-		"one statement without an array": {text: `{"Statement":{"Sid":"1","Effect":"Allow","Principal":{"AWS":"*"},"Action":["S3:getobject"],"Resource":"arn:aws:s3:::b/*"}}`, want: []objects.Grant{{Acts: objects.ActGet}}},
+		"one statement without an array": {text: `{"Statement":{"Sid":"1","Effect":"Allow","Principal":{"AWS":"*"},"Action":["S3:getobject"],"Resource":"arn:aws:s3:::b/*"}}`, want: []meta.Grant{{Acts: meta.ActGet}}},
 		"everybody reads and lists": {
 			text: statementOf(map[string]string{"Action": `["s3:GetObject","s3:ListBucket","s3:GetBucketLocation"]`, "Resource": both}),
-			want: []objects.Grant{{Acts: objects.ActGet | objects.ActList | objects.ActLocate}},
+			want: []meta.Grant{{Acts: meta.ActGet | meta.ActList | meta.ActLocate}},
 		},
 		"an account writes": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `["s3:PutObject","s3:DeleteObject"]`}),
-			want: []objects.Grant{{Account: "user_ann", Acts: objects.ActAdd | objects.ActReplace | objects.ActDelete}},
+			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActAdd | meta.ActReplace | meta.ActDelete}},
 		},
 		"two accounts do everything": {
 			text: statementOf(map[string]string{"Principal": `{"AWS":["user_ann","user_bob"]}`, "Action": `"s3:*"`}),
-			want: []objects.Grant{{Account: "user_ann", Acts: objects.ActsOnObjects}, {Account: "user_bob", Acts: objects.ActsOnObjects}},
+			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActsOnObjects}, {Account: "user_bob", Acts: meta.ActsOnObjects}},
 		},
 		"an account lists by two conditions": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:List*"`, "Resource": bucketB, "Condition": prefix("StringLike", `["a/*","b"]`)}),
-			want: []objects.Grant{{Account: "user_ann", Acts: lists, Prefix: "a/"}, {Account: "user_ann", Acts: lists, Prefix: "b", Exact: true}},
+			want: []meta.Grant{{Account: "user_ann", Acts: lists, Prefix: "a/"}, {Account: "user_ann", Acts: lists, Prefix: "b", Exact: true}},
 		},
 		"lists of the highest folders": {
 			text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": prefix("StringEquals", `""`)}),
-			want: []objects.Grant{{Acts: objects.ActList, Exact: true}},
+			want: []meta.Grant{{Acts: meta.ActList, Exact: true}},
 		},
 
 		"no JSON":                    {text: "{", code: malformed},

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // The S3 API can have its own domain (--s3-domain), separate from the host of the web pages. Objects are then at
@@ -104,9 +105,9 @@ func (c *call) putACL() error {
 		return err
 	}
 	if c.key != "" {
-		access := objects.AccessPrivate
+		access := meta.AccessPrivate
 		if public {
-			access = objects.AccessPublic
+			access = meta.AccessPublic
 		}
 		return c.update(objects.Change{Access: &access})
 	}

@@ -17,8 +17,8 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
-	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // rig is an S3 server over a memory, with the parts of a node that it needs. Key KEY with secret
@@ -27,7 +27,7 @@ type rig struct {
 	*memory
 	url      string
 	handler  http.Handler
-	settings state.Settings
+	settings meta.Settings
 	domain   string
 
 	mu     sync.Mutex // protects the fields below
@@ -90,7 +90,7 @@ func (*rig) ReserveMemory(context.Context, string, int64, int64) (func(), error)
 }
 
 func (*rig) Become(r *http.Request, _ string) (*http.Request, error) { return r, nil }
-func (r *rig) Settings() state.Settings                              { return r.settings }
+func (r *rig) Settings() meta.Settings                               { return r.settings }
 func (r *rig) Config() node.Config                                   { return node.Config{S3Domain: r.domain} }
 
 var _ Limits = (*rig)(nil)

@@ -15,8 +15,8 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/objects"
-	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Name is the name of this API in logs and metrics.
@@ -44,22 +44,22 @@ type Keys interface {
 
 // Objects keeps buckets and objects. *objects.Service implements it, and defines the errors.
 type Objects interface {
-	Buckets(ctx context.Context, c accounts.Caller) ([]objects.Bucket, error)
+	Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error)
 	HasBucket(ctx context.Context, c accounts.Caller, name string) error
-	Bucket(ctx context.Context, c accounts.Caller, name string) (objects.Bucket, error)
-	CreateBucket(ctx context.Context, c accounts.Caller, b objects.NewBucket) (objects.Bucket, error)
+	Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error)
+	CreateBucket(ctx context.Context, c accounts.Caller, b objects.NewBucket) (meta.Bucket, error)
 	DeleteBucket(ctx context.Context, c accounts.Caller, name string) error
 	SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error
-	SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []objects.Rule) error
+	SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error
 	Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error)
 	SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error
-	SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []objects.EventRule) error
+	SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []meta.EventRule) error
 	CORS(bucket string) ([]byte, error)
 	LatestCORS(ctx context.Context, bucket string) ([]byte, error)
 
 	Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error)
-	SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []objects.Grant) error
-	SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block objects.PublicBlock) error
+	SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error
+	SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block meta.PublicBlock) error
 
 	List(ctx context.Context, c accounts.Caller, l objects.List) (objects.Listing, error)
 	Object(ctx context.Context, c accounts.Caller, n objects.Name) (objects.Object, error)
@@ -69,16 +69,16 @@ type Objects interface {
 	Put(ctx context.Context, c accounts.Caller, w objects.Write, size int64, body io.Reader, finish Finish) (objects.Object, error)
 	Copy(ctx context.Context, c accounts.Caller, from objects.Source, to objects.Write, replaceHeader bool) (objects.Object, error)
 	Delete(ctx context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error)
-	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []objects.Deletion, bypass bool) ([]objects.Deleted, error)
+	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]objects.Deleted, error)
 	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
 	Traits
 
-	Begin(ctx context.Context, c accounts.Caller, w objects.Write) (objects.Upload, error)
-	Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (objects.Sums, error)
+	Begin(ctx context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error)
+	Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error)
 	PutPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish Finish) (objects.Part, error)
 	CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from objects.Source) (objects.Part, error)
-	Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u objects.Upload, parts []objects.Part, more bool, err error)
-	Uploads(ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int) (uploads []objects.Upload, more bool, err error)
+	Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []objects.Part, more bool, err error)
+	Uploads(ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int) (uploads []meta.Upload, more bool, err error)
 	Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []objects.Part, cond objects.Condition) (objects.Object, error)
 	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error
 }
@@ -86,13 +86,13 @@ type Objects interface {
 // Traits changes the locks, tags and ACLs of objects, and the versioning and lock settings of buckets.
 type Traits interface {
 	SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error
-	SetLock(ctx context.Context, c accounts.Caller, bucket string, l objects.BucketLock) error
+	SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error
 	Update(ctx context.Context, c accounts.Caller, n objects.Name, change objects.Change) (version string, err error)
 }
 
 // Finish returns the ETag and the checksum of a body that was read to its end. If it returns an error,
 // the body must not be stored.
-type Finish = func() (etag string, sum objects.Checksum, err error)
+type Finish = func() (etag string, sum meta.ObjectChecksum, err error)
 
 // Limits counts requests against the rate limits of keys and addresses.
 type Limits interface {
@@ -114,7 +114,7 @@ type Customers interface {
 
 // Node has the settings of the cluster and of the node that answers.
 type Node interface {
-	Settings() state.Settings
+	Settings() meta.Settings
 	Config() node.Config
 }
 

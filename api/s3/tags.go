@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Headers about tags.
@@ -23,18 +24,18 @@ type tagging struct {
 	XMLName   xml.Name `xml:"Tagging"`
 	Namespace string   `xml:"xmlns,attr,omitempty"`
 	Set       struct {
-		Tags []objects.Tag `xml:"Tag"`
+		Tags []meta.Tag `xml:"Tag"`
 	} `xml:"TagSet"`
 }
 
-func newTagging(tags []objects.Tag) tagging {
+func newTagging(tags []meta.Tag) tagging {
 	t := tagging{Namespace: namespace}
 	t.Set.Tags = tags
 	return t
 }
 
 // wantedTags returns the tags in the header X-Amz-Tagging, which is encoded like a URL query.
-func wantedTags(h http.Header) (tags []objects.Tag, err error) {
+func wantedTags(h http.Header) (tags []meta.Tag, err error) {
 	for pair := range strings.SplitSeq(h.Get(taggingHeader), "&") {
 		if pair == "" {
 			continue
@@ -47,7 +48,7 @@ func wantedTags(h http.Header) (tags []objects.Tag, err error) {
 		if err != nil {
 			return nil, &storage.Error{Op: "s3.wantedTags", Kind: storage.KindInvalid, Code: "invalid_tag", Text: "x-amz-tagging must be percent-encoded, as a=1&b=2"}
 		}
-		tags = append(tags, objects.Tag{Key: key, Value: value})
+		tags = append(tags, meta.Tag{Key: key, Value: value})
 	}
 	return tags, nil
 }
@@ -101,7 +102,7 @@ func (c *call) putTags() error {
 }
 
 func (c *call) deleteTags() error {
-	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.name(), objects.Change{Tags: &[]objects.Tag{}})
+	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.name(), objects.Change{Tags: &[]meta.Tag{}})
 	if err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (c *call) deleteTags() error {
 }
 
 func (c *call) getBucketTags() error {
-	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, objects.TextTags)
+	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, meta.TextTags)
 	if err != nil {
 		return err
 	}
@@ -122,7 +123,7 @@ func (c *call) getBucketTags() error {
 }
 
 // textOfTags validates a bucket's tags and returns the XML in which they are stored, or nil for an empty list.
-func textOfTags(tags []objects.Tag) ([]byte, error) {
+func textOfTags(tags []meta.Tag) ([]byte, error) {
 	if err := objects.CheckTags("s3.textOfTags", tags, objects.BucketTagsMax); err != nil || len(tags) == 0 {
 		return nil, err
 	}
@@ -142,14 +143,14 @@ func (c *call) putBucketTags() error {
 	if err != nil {
 		return err
 	}
-	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, objects.TextTags, text); err != nil {
+	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextTags, text); err != nil {
 		return err
 	}
 	return c.ok(http.StatusNoContent)
 }
 
 func (c *call) deleteBucketTags() error {
-	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, objects.TextTags, nil); err != nil {
+	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextTags, nil); err != nil {
 		return err
 	}
 	return c.ok(http.StatusNoContent)

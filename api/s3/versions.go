@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Headers about versions.
@@ -28,7 +29,7 @@ func (c *call) checkVersion(op operation) error {
 	id := c.query.Get("versionId")
 	switch {
 	case !c.query.Has("versionId"):
-	case !objects.IsVersionID(id):
+	case !meta.IsVersionID(id):
 		return refused(codeInvalidVersion)
 	case op.level != object, op.subresource == "" && op.method == put, op.method == post:
 		return invalid("versionId", "can't be given here: a write makes a new version")
@@ -89,7 +90,7 @@ func (c *call) getVersioning() error {
 	if err != nil {
 		return err
 	}
-	status := map[objects.Versioning]string{objects.VersionsEnabled: enabled, objects.VersionsSuspended: suspended}[b.Versioning]
+	status := map[meta.Versioning]string{meta.VersionsEnabled: enabled, meta.VersionsSuspended: suspended}[b.Versioning]
 	return c.answer(versioning{Namespace: namespace, Status: status})
 }
 
@@ -140,7 +141,7 @@ func (c *call) listVersions() error {
 		Bucket: c.bucket, Prefix: q.Get("prefix"), Delimiter: q.Get("delimiter"),
 		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit,
 	}
-	if l.AfterVersion != "" && (l.AfterKey == "" || !objects.IsVersionID(l.AfterVersion)) {
+	if l.AfterVersion != "" && (l.AfterKey == "" || !meta.IsVersionID(l.AfterVersion)) {
 		return invalid("version-id-marker", "must come with the key-marker of the same answer")
 	}
 	page, err := c.s.Objects.Versions(c.r.Context(), c.caller, l)

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Names of the login cookies. With the prefix __Host-, browsers accept a cookie only if it is Secure and
@@ -213,14 +214,14 @@ func Tabs(c accounts.Caller) []Tab {
 		}
 	}
 	tabs = append(tabs, Tab{DashboardPath + "/account", "Account"})
-	if c.Can(accounts.TokenAdmin) {
+	if c.Can(meta.TokenAdmin) {
 		tabs = append(tabs, tokenTabs...)
 	}
 	return tabs
 }
 
 // tokenTabs are the navigation links to the admin pages for API tokens. Only users with the scope
-// accounts.TokenAdmin see them. The cluster's operator has links on the pages "Accounts" and "Activity" instead.
+// meta.TokenAdmin see them. The cluster's operator has links on the pages "Accounts" and "Activity" instead.
 var tokenTabs = []Tab{{"/admin/api_tokens", "All tokens"}, {"/admin/api_logs", "Requests with tokens"}}
 
 // OperatorTabs returns the navigation links of the operator's pages, and the counts to show beside them, by

@@ -1,6 +1,10 @@
 // Package meta is the replicated metadata, as a state machine that Raft drives:
-// accounts, keys, references, pastes, notes, short links and their counters, bins, the
-// ledger, the list of members, and the ring, which assigns content to nodes.
+// S3 buckets and objects, accounts, keys, references, pastes, notes, short links and their
+// counters, bins, the ledger, the settings, the list of members, and the ring, which assigns
+// content to nodes.
+//
+// The HTTP APIs use this package's record types and constants, but never [FSM]: they read and
+// change the state through the services of a node. Times in records are in Unix milliseconds.
 //
 // The state is a Pebble database. Each entry of the Raft log is an envelope of commands
 // ([table.Pack], [Encode]). [FSM.ApplyBatch] applies a batch of entries in one database

@@ -39,6 +39,7 @@ type Object struct {
 }
 
 // ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.
+// The names in Meta are those of x-amz-meta-NAME without the prefix, in lower case.
 type ObjectHeader struct {
 	ContentType        string            `cbor:"1,keyasint,omitempty"`
 	CacheControl       string            `cbor:"2,keyasint,omitempty"`
@@ -61,7 +62,9 @@ func (h ObjectHeader) Bytes() int {
 	return n
 }
 
-// ObjectChecksum is a checksum that a client sent with an object or a part.
+// ObjectChecksum is a checksum that a client sent with an object or a part. Algorithm is crc32, crc32c,
+// crc64nvme, sha1, sha256 or sha512, or "" for none. Value is in base64. A composite checksum (a checksum
+// of the parts' checksums) ends with a hyphen and the number of parts.
 type ObjectChecksum struct {
 	Algorithm string `cbor:"1,keyasint,omitempty"`
 	Value     string `cbor:"2,keyasint,omitempty"`

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // collectionsMax is the maximum number of collections on the page that lists JSON bins. The page
@@ -31,7 +32,7 @@ func (d *Dashboard) shelves(v *forms.Visit) ([]shelf, error) {
 		return nil, err
 	}
 	all := []shelf{}
-	for _, c := range append([]bins.Collection{{}}, collections[:min(len(collections), collectionsMax)]...) {
+	for _, c := range append([]meta.Collection{{}}, collections[:min(len(collections), collectionsMax)]...) {
 		found, err := d.s.Bins.BinsOfCollection(ctx, v.Caller, bins.CollectionBins{Collection: c.ID})
 		if err != nil {
 			return nil, err
@@ -61,7 +62,7 @@ func (d *Dashboard) bins(v *forms.Visit) error {
 
 func (d *Dashboard) createBin(v *forms.Visit) error {
 	record := []byte(v.Field("record"))
-	made, err := d.s.SaveBin(v.R, v.Caller, bins.Bin{Name: v.Field("name"), Private: v.Field("private") != ""}, record)
+	made, err := d.s.SaveBin(v.R, v.Caller, meta.Bin{Name: v.Field("name"), Private: v.Field("private") != ""}, record)
 	v.Next = "/dashboard/bins/" + made.ID
 	return placed(record, err)
 }
@@ -117,7 +118,7 @@ func (d *Dashboard) saveBin(v *forms.Visit) error {
 		return err
 	}
 	record := []byte(v.Field("record"))
-	_, err = d.s.SaveBin(v.R, v.Caller, bins.Bin{ID: v.Params.ByName("id"), Revision: uint64(revision)}, record)
+	_, err = d.s.SaveBin(v.R, v.Caller, meta.Bin{ID: v.Params.ByName("id"), Revision: uint64(revision)}, record)
 	return placed(record, err)
 }
 

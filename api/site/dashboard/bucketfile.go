@@ -17,6 +17,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // previewMax is how many bytes of a text the page of a file shows.
@@ -68,7 +69,7 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 			page.Listing = d.code.List(ctx, highlight.Text(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}
 	}
-	if b.Versioning != objects.VersionsNever {
+	if b.Versioning != meta.VersionsNever {
 		page.Versions = v.Path(versionsPath(b.Name) + "?" + url.Values{"file": {o.Key}}.Encode())
 	}
 	if objects.IsOpen(b, o) {

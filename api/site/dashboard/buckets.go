@@ -10,11 +10,12 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // bucketsPage lists the buckets of an account.
 type bucketsPage struct {
-	Buckets []objects.Bucket
+	Buckets []meta.Bucket
 	Site    string // URL that S3 clients are given
 }
 
@@ -38,10 +39,10 @@ func (d *Dashboard) createBucket(v *forms.Visit) error {
 func bucketPath(name string) string { return site.DashboardPath + "/buckets/" + url.PathEscape(name) }
 
 // bucket wraps an S3 bucket to add methods for the page templates.
-type bucket struct{ objects.Bucket }
+type bucket struct{ meta.Bucket }
 
 // Keeps reports whether the bucket keeps the old versions of files.
-func (b bucket) Keeps() bool { return b.Versioning == objects.VersionsEnabled }
+func (b bucket) Keeps() bool { return b.Versioning == meta.VersionsEnabled }
 
 // place describes the bucket folder that a page shows, with links to its parents and subfolders.
 // Folder is the key prefix that the objects in the folder share.
@@ -80,9 +81,9 @@ func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) pla
 
 // findShared fills in the fields of p that show which folders the bucket policy makes public.
 func (p *folderPage) findShared(v *forms.Visit) {
-	p.Listed = p.Allows("", objects.ActList, p.Folder)
+	p.Listed = p.Allows("", meta.ActList, p.Folder)
 	for _, g := range p.Grants {
-		if g.Account != "" || g.Acts&objects.ActGet == 0 {
+		if g.Account != "" || g.Acts&meta.ActGet == 0 {
 			continue
 		}
 		if strings.HasPrefix(p.Folder, g.Prefix) && len(g.Prefix) >= len(p.Shared) {

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // composePath is where the form for new pastes is sent. A GET of this path is served by package paste69.
@@ -137,9 +138,9 @@ func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
 	case "extension":
 		n.Language = pages.LanguageOf(text)
 	case "private":
-		n.Privacy = notes.PrivacyUnlisted
+		n.Privacy = meta.PrivacyUnlisted
 		if text == "true" {
-			n.Privacy = notes.PrivacyPrivate
+			n.Privacy = meta.PrivacyPrivate
 		}
 	case "password":
 		n.Password = text

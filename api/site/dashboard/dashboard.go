@@ -18,9 +18,8 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/bins"
 	"ringbin/node/service/objects"
-	"ringbin/node/service/pastes"
+	"ringbin/storage/meta"
 )
 
 // services are the parts of the program that the dashboard uses.
@@ -34,12 +33,12 @@ type services struct {
 type APIs struct {
 	// CreatePaste makes a paste from the form for new pastes, and answers the request.
 	CreatePaste func(w http.ResponseWriter, r *http.Request, c accounts.Caller) error
-	Shorten     func(r *http.Request, c accounts.Caller, target, title, ending, expiresIn string) (pastes.Link, error)
+	Shorten     func(r *http.Request, c accounts.Caller, target, title, ending, expiresIn string) (meta.Link, error)
 	// Redirect changes the target of a short link.
 	Redirect func(r *http.Request, c accounts.Caller, id, target, title string) error
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
 	// still have the revision b.Revision.
-	SaveBin func(r *http.Request, c accounts.Caller, b bins.Bin, record []byte) (bins.Bin, error)
+	SaveBin func(r *http.Request, c accounts.Caller, b meta.Bin, record []byte) (meta.Bin, error)
 	// ShareFolder lets everybody read the files of a bucket whose names begin with folder. If
 	// shared is false, it withdraws that access.
 	ShareFolder func(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error

@@ -10,6 +10,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 type filePage struct {
@@ -68,7 +69,7 @@ func (d *Dashboard) file(v *forms.Visit) error {
 }
 
 // ownNote finds a note of the caller's account. The note's password is not required.
-func (d *Dashboard) ownNote(v *forms.Visit, hash string) (notes.Note, error) {
+func (d *Dashboard) ownNote(v *forms.Visit, hash string) (meta.Note, error) {
 	n, err := d.s.Notes.CheckNote(v.R.Context(), notes.NoteReader{Caller: v.Caller}, hash)
 	if err == nil && n.Account != v.Caller.Account {
 		err = state.NotFound("dashboard.ownNote")

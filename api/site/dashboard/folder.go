@@ -10,6 +10,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // filesPerPage is the number of files and folders on a page of a folder.
@@ -116,7 +117,7 @@ func (d *Dashboard) bucket(v *forms.Visit) error {
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
 		bucket: bucket{b}, place: placeIn(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: columns(v, o), Search: o.Search,
-		Blocked: b.Block == objects.BlockPublic, Open: d.publicURL(v, b.Name, prefix),
+		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix),
 	}
 	entries, err := d.entries(v, b.Name, prefix, o, &page)
 	if err != nil {
@@ -175,7 +176,7 @@ func nextPage(v *forms.Visit, name, value string) string {
 	return v.Path(v.R.URL.Path) + "?" + query.Encode()
 }
 
-func (d *Dashboard) row(v *forms.Visit, b objects.Bucket, prefix string, e objects.Entry) row {
+func (d *Dashboard) row(v *forms.Visit, b meta.Bucket, prefix string, e objects.Entry) row {
 	r := row{Entry: e, Name: strings.TrimPrefix(e.Key, prefix), Ticked: v.Wrong != "" && slices.Contains(picked(v), e.Key)}
 	own := v.Path(bucketPath(b.Name))
 	if e.IsFolder() {

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // credentialsMax is how many keys and logins the pages list.
@@ -131,12 +132,12 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 	var err error
 	switch api := v.Field("api"); api {
 	case accounts.APIPasteWizard:
-		_, secret, err = d.s.Accounts.CreateToken(ctx, v.Caller, accounts.NewToken{Name: name, Scopes: []string{accounts.TokenRead, accounts.TokenWrite}})
+		_, secret, err = d.s.Accounts.CreateToken(ctx, v.Caller, accounts.NewToken{Name: name, Scopes: []string{meta.TokenRead, meta.TokenWrite}})
 	case accounts.APIJSONBin:
 		secret, err = d.createMasterKey(v)
 	case "access":
 		var made accounts.AccessKey
-		made, err = d.s.Accounts.CreateAccessKey(ctx, v.Caller, name, []string{accounts.RightRead, accounts.RightUpdate})
+		made, err = d.s.Accounts.CreateAccessKey(ctx, v.Caller, name, []string{meta.ScopeRead, meta.ScopeUpdate})
 		secret = made.Key
 	default:
 		k := accounts.NewKey{API: api, Name: name, Buckets: strings.Fields(v.Field("buckets"))}
@@ -151,7 +152,7 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 			k.AccessKey, k.Secret = strings.TrimSpace(v.Field("access_key")), strings.TrimSpace(v.Field("secret"))
 			k.Scopes = strings.FieldsFunc(v.Field("scopes"), func(r rune) bool { return r == ',' })
 		}
-		var made accounts.Key
+		var made meta.Key
 		made, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, k)
 		if api == accounts.APIS3 {
 			secret = made.ID + " " + secret // clients of S3 need both

@@ -6,7 +6,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
-	"ringbin/node/service/pastes"
+	"ringbin/storage/meta"
 )
 
 func (d *Dashboard) links(v *forms.Visit) error {
@@ -39,7 +39,7 @@ type linksPage struct {
 }
 
 type linkRow struct {
-	pastes.Link
+	meta.Link
 
 	URL  string
 	Days chart.Range
@@ -57,7 +57,7 @@ func withoutScheme(url string) string {
 }
 
 // linkDays returns the clicks on a short link in a range of days.
-func (d *Dashboard) linkDays(v *forms.Visit, l pastes.Link, r chart.Range) (days []chart.Day, err error) {
+func (d *Dashboard) linkDays(v *forms.Visit, l meta.Link, r chart.Range) (days []chart.Day, err error) {
 	if l.LastClick < int64(r.From)*dayMillis {
 		return nil, nil
 	}

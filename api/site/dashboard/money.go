@@ -7,6 +7,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 // The billing page adds up one year of ledger entries (movements), but at most movementsMax of them.
@@ -18,7 +19,7 @@ const (
 type moneyPage struct {
 	accounts.Balance
 
-	Entries []accounts.HistoryEntry
+	Entries []meta.HistoryEntry
 	Cursor  string // of the next page; "": there is none
 	Months  []accounts.Month
 	Cut     int64   // if Months omits ledger entries, the number that it includes; else 0
@@ -72,7 +73,7 @@ func (d *Dashboard) prices() (all []price) {
 }
 
 type accountPage struct {
-	accounts.Account
+	meta.Account
 
 	Logins  []accounts.Credential
 	Own     string // id of the visitor's login

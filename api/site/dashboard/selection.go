@@ -11,6 +11,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // deletedMax is how many files one request deletes. If more are selected, the page asks the user to delete again.
@@ -65,7 +66,7 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		all := make([]objects.Deletion, len(found))
+		all := make([]meta.ObjectDeletion, len(found))
 		for i, o := range found {
 			all[i].Key = o.Key
 		}

@@ -9,12 +9,9 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/bins"
-	"ringbin/node/service/content"
 	"ringbin/node/service/lists"
-	"ringbin/node/service/notes"
-	"ringbin/node/service/pastes"
 	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 // thing is an item of a user (paste, note, upload, short link or bin), in the common form that lists show.
@@ -67,7 +64,7 @@ const (
 	kindBin    = "bin"
 )
 
-func ofPaste(v *forms.Visit, p pastes.Paste) thing {
+func ofPaste(v *forms.Visit, p meta.Paste) thing {
 	tail := p.ID
 	if p.Extension != "" {
 		tail += "." + p.Extension
@@ -78,7 +75,7 @@ func ofPaste(v *forms.Visit, p pastes.Paste) thing {
 	}
 }
 
-func ofNote(v *forms.Visit, n notes.Note) thing {
+func ofNote(v *forms.Visit, n meta.Note) thing {
 	what, uses := "paste", site.Plural(n.Views, "view", "views")
 	if n.Password != "" {
 		what = "secret with a password"
@@ -88,11 +85,11 @@ func ofNote(v *forms.Visit, n notes.Note) thing {
 	}
 	return thing{
 		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),
-		Views: n.Views, Uses: uses, Private: n.Privacy == notes.PrivacyPrivate, Created: n.Created, Expires: n.Expires,
+		Views: n.Views, Uses: uses, Private: n.Privacy == meta.PrivacyPrivate, Created: n.Created, Expires: n.Expires,
 	}
 }
 
-func ofUpload(v *forms.Visit, r content.Reference) thing {
+func ofUpload(v *forms.Visit, r meta.Reference) thing {
 	cid := r.CID.String()
 	unnamed := cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…"
 	return thing{
@@ -101,14 +98,14 @@ func ofUpload(v *forms.Visit, r content.Reference) thing {
 	}
 }
 
-func ofLink(v *forms.Visit, l pastes.Link) thing {
+func ofLink(v *forms.Visit, l meta.Link) thing {
 	return thing{
 		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, withoutScheme(l.Target)), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
 		Uses: site.Plural(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
 	}
 }
 
-func ofBin(v *forms.Visit, b bins.Bin) thing {
+func ofBin(v *forms.Visit, b meta.Bin) thing {
 	uses := "no versions"
 	if b.Versions > 0 {
 		uses = site.Plural(b.Versions, "version", "versions")

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // versionsPage lists the versions of the files in a folder, or those of one file.
@@ -36,11 +37,11 @@ type version struct {
 func (v version) Pick() string { return encodedName(v.Key) }
 
 // Final reports whether the version's object lock is in compliance mode, in which nobody can end the lock early.
-func (v version) Final() bool { return v.Traits.Lock.Mode == objects.LockCompliance }
+func (v version) Final() bool { return v.Traits.Lock.Mode == meta.LockCompliance }
 
 // Day returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a lock.
 func (v version) Day() string {
-	if v.Traits.Lock.Mode == objects.LockNone {
+	if v.Traits.Lock.Mode == meta.LockNone {
 		return ""
 	}
 	return time.UnixMilli(v.Traits.Lock.Until).UTC().Format(time.DateOnly)
@@ -73,7 +74,7 @@ func (d *Dashboard) versions(v *forms.Visit) error {
 		l := o.Traits.Lock
 		row := version{Object: o.Object, Name: cmp.Or(strings.TrimPrefix(o.Key, folder), "the folder itself"), Latest: o.Latest, Marker: o.Marker}
 		row.Path = v.Path(bucketPath(b.Name)+"/object") + "?" + url.Values{"key": {o.Key}, "version": {o.Version}}.Encode()
-		row.Locked = l.Hold || l.Mode != objects.LockNone && l.Until > v.Now
+		row.Locked = l.Hold || l.Mode != meta.LockNone && l.Until > v.Now
 		row.Hides = o.Marker && o.Latest && (i+1 < len(found.Versions) && found.Versions[i+1].Key == o.Key || i+1 == len(found.Versions) && found.More)
 		page.Rows = append(page.Rows, row)
 	}
@@ -89,7 +90,7 @@ func (d *Dashboard) versions(v *forms.Visit) error {
 // versionOf returns the bucket, key and version id of the object version that the submitted form refers to.
 func versionOf(v *forms.Visit) (objects.Name, error) {
 	n := objects.Name{Bucket: v.Params.ByName("name"), Key: decodedName(v.Field("key")), Version: v.Field("version")}
-	if !objects.IsVersionID(n.Version) {
+	if !meta.IsVersionID(n.Version) {
 		return n, storage.Invalid("dashboard.versionOf", "invalid_parameter", "version", "the id of a version")
 	}
 	return n, nil
@@ -107,7 +108,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if b.Versioning != objects.VersionsEnabled {
+	if b.Versioning != meta.VersionsEnabled {
 		return &storage.Error{
 			Op: "dashboard.restoreVersion", Kind: storage.KindConflict, Text: "This would replace the newest version for good: let the bucket keep old versions first",
 		}
@@ -117,7 +118,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 		return err
 	}
 	// The copy keeps the old version's ACL. Otherwise a private file in a public bucket would become public.
-	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: objects.Traits{Access: old.Traits.Access}}
+	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: meta.ObjectTraits{Access: old.Traits.Access}}
 	_, err = d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: n}, to, false)
 	return err
 }
@@ -129,12 +130,12 @@ func (d *Dashboard) undelete(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	var markers []objects.Deletion
+	var markers []meta.ObjectDeletion
 	for _, o := range found.Versions {
 		if o.Key != key || !o.Marker {
 			break
 		}
-		markers = append(markers, objects.Deletion{Key: key, Version: o.Version})
+		markers = append(markers, meta.ObjectDeletion{Key: key, Version: o.Version})
 	}
 	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, bucket, markers, false)
 	for _, r := range results {
@@ -165,9 +166,9 @@ func (d *Dashboard) lockVersion(v *forms.Visit) error {
 	if err != nil {
 		return storage.Invalid("dashboard.lockVersion", "invalid_parameter", "until", "a date such as 2027-01-31")
 	}
-	l := objects.Lock{Mode: objects.LockGovernance, Until: day.AddDate(0, 0, 1).Add(-time.Second).UnixMilli()}
+	l := meta.ObjectLock{Mode: meta.LockGovernance, Until: day.AddDate(0, 0, 1).Add(-time.Second).UnixMilli()}
 	if v.Field("final") != "" {
-		l.Mode = objects.LockCompliance
+		l.Mode = meta.LockCompliance
 	}
 	_, err = d.s.Objects.Update(v.R.Context(), v.Caller, n, objects.Change{Retention: &l})
 	return err
@@ -188,5 +189,5 @@ func (d *Dashboard) allowLocks(v *forms.Visit) error {
 	if err != nil || b.Lock.On {
 		return err
 	}
-	return d.s.Objects.SetLock(v.R.Context(), v.Caller, b.Name, objects.BucketLock{})
+	return d.s.Objects.SetLock(v.R.Context(), v.Caller, b.Name, meta.BucketLock{})
 }

@@ -7,6 +7,7 @@ import (
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // codePlainHTTP is the error code for a site on plain HTTP, where browsers reject the login cookie.
@@ -20,12 +21,12 @@ var messages = map[string]string{
 	openid.CodeDenied:   "PROVIDER has declined the login, or you have cancelled it",
 	openid.CodeStale:    "This login was used already, took too long, or began in another browser or tab. Begin it again",
 
-	accounts.CodeNoProvider:      "This login is not set up here. OTHERWISE",
-	accounts.CodeRoleMissing:     "PROVIDER does not give you the role that this login needs. Ask the people who manage PROVIDER",
-	accounts.CodeIdentityUnknown: "No account is connected with your login at PROVIDER. Log in with a key for full access and connect it on the page Account, or ask the operator. A mail address counts only if PROVIDER has verified it",
-	accounts.CodeIdentityRevoked: "Your login at PROVIDER was disconnected from its account. Log in with a key for full access and connect it on the page Account",
-	accounts.CodeIdentityOther:   "The account with your mail address belongs to another login at PROVIDER. If the account is yours, log in with a key for full access and connect this login on the page Account",
-	accounts.CodeIdentityTaken:   "Your login at PROVIDER is connected with another account. Revoke it there first, on the page Keys",
+	accounts.CodeNoProvider:  "This login is not set up here. OTHERWISE",
+	accounts.CodeRoleMissing: "PROVIDER does not give you the role that this login needs. Ask the people who manage PROVIDER",
+	meta.CodeIdentityUnknown: "No account is connected with your login at PROVIDER. Log in with a key for full access and connect it on the page Account, or ask the operator. A mail address counts only if PROVIDER has verified it",
+	meta.CodeIdentityRevoked: "Your login at PROVIDER was disconnected from its account. Log in with a key for full access and connect it on the page Account",
+	meta.CodeIdentityOther:   "The account with your mail address belongs to another login at PROVIDER. If the account is yours, log in with a key for full access and connect this login on the page Account",
+	meta.CodeIdentityTaken:   "Your login at PROVIDER is connected with another account. Revoke it there first, on the page Keys",
 
 	"account_disabled": "This account is disabled. Ask the operator",
 	"session_limit":    "You have as many logins as you may have: log out of one first",

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // accountsMax is how many accounts one search request scans at most.
@@ -20,7 +21,7 @@ const accountsMax = 10_000
 const quotaMiBMax = 1 << 42
 
 type accountsPage struct {
-	Accounts []accounts.Account
+	Accounts []meta.Account
 	Balances int64
 	Cursor   string // of the next page; "": there is none
 	Search   string
@@ -54,7 +55,7 @@ func (p *Pages) createAccount(v *forms.Visit) error {
 }
 
 type accountPage struct {
-	accounts.Account
+	meta.Account
 
 	Fresh string // a key that was just created; no other page ever shows it
 	Keys  []accounts.Credential

@@ -9,7 +9,6 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/health"
-	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
 
@@ -140,7 +139,7 @@ func TestSettingsReadBack(t *testing.T) {
 		}
 	}
 	for typed, want := range map[string]string{"5 GiB": "5368709120", "10KiB": "10240", "7": "7", "x": "", "1e3": "", "9999999999 GiB": ""} {
-		p, err := patchOf([]setting{{SettingInfo: state.SettingInfo{Name: "quota_bytes"}, Typed: typed, kind: '0'}})
+		p, err := patchOf([]setting{{SettingInfo: meta.SettingInfo{Name: "quota_bytes"}, Typed: typed, kind: '0'}})
 		if (err == nil) != (want != "") || err == nil && string(flat(p)["quota_bytes"]) != want {
 			t.Errorf("%q: %s, %v", typed, flat(p)["quota_bytes"], err)
 		}

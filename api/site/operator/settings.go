@@ -16,11 +16,12 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // setting is one row of the settings form. Its value is in human-readable form, such as "5 GiB".
 type setting struct {
-	state.SettingInfo
+	meta.SettingInfo
 
 	Value string
 	Typed string // the text in the input field; equals Value until the visitor edits it
@@ -101,7 +102,7 @@ func (g group) Count() int64 { return int64(len(g.Settings)) }
 
 // allSettings returns every setting, in the order of the reference documentation. The callback
 // `typed` returns the form's input for a setting, or its current value if the form has none.
-func allSettings(s state.Settings, typed func(name, value string) string) ([]setting, error) {
+func allSettings(s meta.Settings, typed func(name, value string) string) ([]setting, error) {
 	text, err := json.Marshal(s)
 	if err != nil {
 		return nil, &storage.Error{Op: "operator.allSettings", Kind: storage.KindInternal, Err: err}
@@ -195,7 +196,7 @@ func (s setting) asJSON(numbers bool) (any, error) {
 }
 
 // patchOf returns the patch for the settings that were changed.
-func patchOf(changed []setting) (p state.SettingsPatch, err error) {
+func patchOf(changed []setting) (p meta.SettingsPatch, err error) {
 	tree := map[string]any{}
 	for _, s := range changed {
 		value, err := s.asJSON(s.Name == "paste69.fetch_ports")
@@ -266,14 +267,14 @@ func (p *Pages) settings(v *forms.Visit) error {
 }
 
 // changes returns the settings that the form changes.
-func (p *Pages) changes(v *forms.Visit) ([]setting, state.SettingsPatch, error) {
+func (p *Pages) changes(v *forms.Visit) ([]setting, meta.SettingsPatch, error) {
 	all, err := allSettings(p.s.Settings(), typed(v))
 	if err != nil {
-		return nil, state.SettingsPatch{}, err
+		return nil, meta.SettingsPatch{}, err
 	}
 	all = slices.DeleteFunc(all, func(s setting) bool { return strings.TrimSpace(s.Typed) == s.Value })
 	if len(all) == 0 {
-		return nil, state.SettingsPatch{}, &storage.Error{Op: "operator.changes", Kind: storage.KindInvalid, Text: "No setting was changed"}
+		return nil, meta.SettingsPatch{}, &storage.Error{Op: "operator.changes", Kind: storage.KindInvalid, Text: "No setting was changed"}
 	}
 	patch, err := patchOf(all)
 	return all, patch, err

@@ -3,19 +3,19 @@ package operator
 import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/abuse"
-	"ringbin/node/service/content"
 	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 type takedownsPage struct {
 	Reports   []report
-	Takedowns []content.Takedown
+	Takedowns []meta.Takedown
 	Cursor    string // of the next page of takedowns; "": there is none
 	More      bool   // there are further reports
 }
 
 type report struct {
-	abuse.Waiting
+	meta.Waiting
 
 	Link string
 }

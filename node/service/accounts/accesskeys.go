@@ -15,19 +15,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The rights that an access key can have to its account's bins. A master key has
-// all of them.
-const (
-	RightCreate = meta.ScopeCreate
-	RightRead   = meta.ScopeRead
-	RightUpdate = meta.ScopeUpdate
-	RightDelete = meta.ScopeDelete
-)
-
 // binRights is a set of rights, as bits in the order of allRights.
 type binRights uint8
 
-var allRights = []string{RightCreate, RightRead, RightUpdate, RightDelete}
+var allRights = []string{meta.ScopeCreate, meta.ScopeRead, meta.ScopeUpdate, meta.ScopeDelete}
 
 func rightsOf(scopes []string) (r binRights) {
 	for i, right := range allRights {

@@ -56,19 +56,19 @@ func TestCredentials(t *testing.T) {
 	r.key(APIPaste69)
 	r.key(APIS3)
 	master, masterSecret := r.key(APIJSONBin)
-	access, err := r.s.CreateAccessKey(t.Context(), r.with(masterSecret), "web", []string{RightRead})
+	access, err := r.s.CreateAccessKey(t.Context(), r.with(masterSecret), "web", []string{meta.ScopeRead})
 	if err != nil {
 		t.Fatal(err)
 	}
 	login, _ := r.login(hashbinSecret)
 	r.login(hashbinSecret)
-	made, _ := r.token(login, "", TokenRead)
+	made, _ := r.token(login, "", meta.TokenRead)
 	gone, _ := r.key(APIHashBin)
 	if _, err := r.s.RevokeKey(t.Context(), operator, r.account, gone.ID); err != nil {
 		t.Fatal(err)
 	}
 	other := r.newAccount("b@example.com")
-	r.token(operator, other, TokenRead)
+	r.token(operator, other, meta.TokenRead)
 
 	owner := r.with(hashbinSecret)
 	whole := r.credentials(operator, r.account, 100)
@@ -145,14 +145,14 @@ func TestRevokeTellsWhatWasCreated(t *testing.T) {
 			leaked, secret := r.key(APIHashBin)
 			by := c.by(r, secret)
 			login, _ := r.login(secret)
-			first, firstSecret := r.token(login, "", TokenWrite)
+			first, firstSecret := r.token(login, "", meta.TokenWrite)
 			again, _ := r.login(firstSecret)
-			second, secondSecret := r.token(again, "", TokenWrite)
+			second, secondSecret := r.token(again, "", meta.TokenWrite)
 			_, unrelated := r.key(APIPasteWizard)
 			if _, err := r.s.RevokeCredential(ctx, by, r.account, first.ID, false); err != nil { // its descendants are found all the same
 				t.Fatal(err)
 			}
-			third, thirdSecret := r.token(login, "", TokenRead)
+			third, thirdSecret := r.token(login, "", meta.TokenRead)
 
 			res, err := r.s.RevokeCredential(ctx, by, r.account, leaked.ID, c.name == "by itself")
 			if err != nil {
@@ -190,7 +190,7 @@ func TestRevokeLoginTellsItsTokens(t *testing.T) {
 	r := newRig(t, meta.LevelBuckets)
 	_, secret := r.key(APIHashBin)
 	early, _ := r.login(secret)
-	token, _ := r.token(early, "", TokenRead)
+	token, _ := r.token(early, "", meta.TokenRead)
 	now := r.st.Now
 	r.st.Now = func() int64 { return now() + 60_000 }
 	r.login(secret)
@@ -219,13 +219,13 @@ func TestRevokeLoginTellsItsTokens(t *testing.T) {
 func TestRevokeAdministratorsToken(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.LevelBuckets)
-	leaked, secret := r.key(APIPasteWizard, TokenAdmin)
+	leaked, secret := r.key(APIPasteWizard, meta.TokenAdmin)
 	_, owner := r.key(APIHashBin)
 	var made []string
 	for i := range 5 {
 		account := r.newAccount(fmt.Sprintf("victim%d@example.com", i))
 		for range 21 {
-			_, s := r.token(r.with(secret), account, TokenRead)
+			_, s := r.token(r.with(secret), account, meta.TokenRead)
 			made = append(made, s)
 		}
 	}

@@ -41,12 +41,8 @@ const (
 
 // Error codes of logins through the provider, besides those of package openid.
 const (
-	CodeNoProvider      = "no_provider"
-	CodeRoleMissing     = "role_missing"
-	CodeIdentityUnknown = meta.CodeIdentityUnknown
-	CodeIdentityRevoked = meta.CodeIdentityRevoked
-	CodeIdentityTaken   = meta.CodeIdentityTaken
-	CodeIdentityOther   = meta.CodeIdentityOther
+	CodeNoProvider  = "no_provider"
+	CodeRoleMissing = "role_missing"
 )
 
 // Ticket is the state of an unfinished OpenID Connect login. The browser keeps it, encrypted.
@@ -186,7 +182,7 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(asName(person.Name), asName(address), asName(person.Subject))
 	}
 	key, err := state.Submit[meta.Key](ctx, s.state, c, admit)
-	if storage.CodeOf(err) == CodeIdentityUnknown {
+	if storage.CodeOf(err) == meta.CodeIdentityUnknown {
 		s.logger.Info("no account for a login through the provider", "subject", person.Subject, "email", address, "email_verified", verified)
 	}
 	return key, err

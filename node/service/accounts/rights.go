@@ -66,9 +66,9 @@ func (c Caller) May(a Act) bool {
 	}
 	switch a {
 	case See:
-		return c.Can(TokenRead)
+		return c.Can(meta.TokenRead)
 	case Change:
-		return c.Can(TokenWrite)
+		return c.Can(meta.TokenWrite)
 	case Spend:
 		return c.money
 	case UseBins:

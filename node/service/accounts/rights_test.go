@@ -99,7 +99,7 @@ func (r *rig) setRole(admin bool) {
 // rightsIn lists the rights of a caller to an account.
 func rightsIn(c Caller, account string) string {
 	var all []string
-	for _, scope := range []string{TokenRead, TokenWrite, TokenAdmin} {
+	for _, scope := range []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin} {
 		if c.Can(scope) {
 			all = append(all, scope)
 		}
@@ -121,7 +121,7 @@ func TestRights(t *testing.T) {
 		return secret
 	}
 	master := secretOf(APIJSONBin)
-	access, err := r.s.CreateAccessKey(t.Context(), r.with(master), "k", []string{RightCreate, RightRead, RightUpdate, RightDelete})
+	access, err := r.s.CreateAccessKey(t.Context(), r.with(master), "k", []string{meta.ScopeCreate, meta.ScopeRead, meta.ScopeUpdate, meta.ScopeDelete})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,10 +136,10 @@ func TestRights(t *testing.T) {
 		{"a key of Paste69", secretOf(APIPaste69), KindPaste69Key, "", "read write", "=", "="},
 		{"a master key", master, KindMasterKey, "", "read write", "=", "="},
 		{"an access key", access.Key, KindAccessKey, "", "", "=", "="},
-		{"a token that reads", secretOf(APIPasteWizard, TokenRead), KindToken, "read", "read", "=", "="},
-		{"a token that writes", secretOf(APIPasteWizard, TokenWrite), KindToken, "write", "write", "=", "="},
-		{"a token that does both", secretOf(APIPasteWizard, TokenRead, TokenWrite), KindToken, "read write", "read write", "=", "="},
-		{"a token that administers", secretOf(APIPasteWizard, TokenAdmin), KindToken, "", "", "read write admin", "read write admin"},
+		{"a token that reads", secretOf(APIPasteWizard, meta.TokenRead), KindToken, "read", "read", "=", "="},
+		{"a token that writes", secretOf(APIPasteWizard, meta.TokenWrite), KindToken, "write", "write", "=", "="},
+		{"a token that does both", secretOf(APIPasteWizard, meta.TokenRead, meta.TokenWrite), KindToken, "read write", "read write", "=", "="},
+		{"a token that administers", secretOf(APIPasteWizard, meta.TokenAdmin), KindToken, "", "", "read write admin", "read write admin"},
 		{"a token with all scopes", secretOf(APIPasteWizard, allScopes...), KindToken, "read write", "read write", "read write admin", "read write admin"},
 	} {
 		tested[c.kind] = true
@@ -171,7 +171,7 @@ func TestRights(t *testing.T) {
 		provider, account bool // have the role of an administrator
 		want              string
 	}{{false, false, "read write keys"}, {false, true, "read write keys"}, {true, false, "read write keys"}, {true, true, "read write admin keys"}} {
-		identity := meta.Key{Account: r.account, API: meta.APIIdentity, Scopes: []string{TokenRead, TokenWrite}}
+		identity := meta.Key{Account: r.account, API: meta.APIIdentity, Scopes: []string{meta.TokenRead, meta.TokenWrite}}
 		if c.provider {
 			identity.Scopes = allScopes
 		}
@@ -195,13 +195,13 @@ func TestRights(t *testing.T) {
 func TestRightsBeforeTheLevel(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.LevelReleased)
-	_, secret := r.key(APIPasteWizard, TokenAdmin)
+	_, secret := r.key(APIPasteWizard, meta.TokenAdmin)
 	_, cookie := r.login(secret)
 	want := func(when string, admin, role bool) {
 		t.Helper()
 		a, err := r.s.ByID(r.account)
-		if err != nil || a.Admin != role || r.with(secret).Can(TokenAdmin) != admin || r.back(cookie).Can(TokenAdmin) != admin {
-			t.Errorf("%s: role admin %t, the token administers %t, its login %t; %v", when, a.Admin, r.with(secret).Can(TokenAdmin), r.back(cookie).Can(TokenAdmin), err)
+		if err != nil || a.Admin != role || r.with(secret).Can(meta.TokenAdmin) != admin || r.back(cookie).Can(meta.TokenAdmin) != admin {
+			t.Errorf("%s: role admin %t, the token administers %t, its login %t; %v", when, a.Admin, r.with(secret).Can(meta.TokenAdmin), r.back(cookie).Can(meta.TokenAdmin), err)
 		}
 	}
 	want("below the level", true, false)
@@ -226,10 +226,10 @@ func TestLoginsKeepToTheirRights(t *testing.T) {
 		keys   bool
 	}{"hashbin": {hashbin, true}, "paste69": {paste69, false}} {
 		login, _ := r.login(c.secret)
-		if _, _, err := r.s.CreateToken(ctx, login, NewToken{Name: "t", Scopes: []string{TokenRead, TokenWrite}}); err != nil {
+		if _, _, err := r.s.CreateToken(ctx, login, NewToken{Name: "t", Scopes: []string{meta.TokenRead, meta.TokenWrite}}); err != nil {
 			t.Errorf("%s: no token for a user: %v", name, err)
 		}
-		if _, _, err := r.s.CreateToken(ctx, login, NewToken{Name: "t", Scopes: []string{TokenAdmin}}); err == nil {
+		if _, _, err := r.s.CreateToken(ctx, login, NewToken{Name: "t", Scopes: []string{meta.TokenAdmin}}); err == nil {
 			t.Errorf("%s: an administrator's token", name)
 		}
 		_, _, create := r.s.CreateKey(ctx, login, r.account, NewKey{API: APIHashBin, Name: "k"})

@@ -13,7 +13,6 @@ import (
 	"ringbin/node/openid"
 	"ringbin/node/service/counters"
 	"ringbin/node/service/state"
-	"ringbin/storage/meta"
 )
 
 // Options are the dependencies and settings of a Service.
@@ -60,14 +59,3 @@ func New(o Options) *Service {
 	}
 }
 
-//revive:disable:exported the aliased types are documented in package meta
-
-// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
-// in Unix milliseconds.
-type (
-	Account      = meta.Account
-	Key          = meta.Key
-	HistoryEntry = meta.HistoryEntry
-)
-
-//revive:enable:exported

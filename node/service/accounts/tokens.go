@@ -12,13 +12,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The scopes (permissions) of a token for the PasteWizard API. TokenAdmin implies the other two.
-const (
-	TokenRead  = meta.TokenRead
-	TokenWrite = meta.TokenWrite
-	TokenAdmin = meta.TokenAdmin
-)
-
 // Limits of tokens.
 const (
 	tokenNameMax     = 64  // characters
@@ -35,7 +28,7 @@ const (
 	scopeAdmin
 )
 
-var allScopes = []string{TokenRead, TokenWrite, TokenAdmin}
+var allScopes = []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}
 
 // TokenScopesOf returns the set of the given scopes. Unknown ones are ignored.
 func TokenScopesOf(scopes []string) (set TokenScopes) {
@@ -49,7 +42,7 @@ func TokenScopesOf(scopes []string) (set TokenScopes) {
 
 // Can reports whether the caller's token or session has the given scope of PasteWizard.
 func (c Caller) Can(scope string) bool {
-	return c.Scopes&TokenScopesOf([]string{scope, TokenAdmin}) != 0
+	return c.Scopes&TokenScopesOf([]string{scope, meta.TokenAdmin}) != 0
 }
 
 // NewToken describes a token of PasteWizard to be made.
@@ -80,7 +73,7 @@ type TokenQuery struct {
 // callers get KindForbidden (scope_missing).
 func managesAll(op string, c Caller, scope string) (bool, error) {
 	switch {
-	case c.Operator || c.Can(TokenAdmin):
+	case c.Operator || c.Can(meta.TokenAdmin):
 		return true, nil
 	case c.session && c.Can(scope):
 		return false, nil
@@ -110,7 +103,7 @@ func nameMissing(op, code string, err error) error {
 // the caller lacks the right, and KindNotFound (user_not_found) if there is no such account.
 func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.Key, string, error) {
 	const op = "node.CreateToken"
-	all, err := managesAll(op, c, TokenWrite)
+	all, err := managesAll(op, c, meta.TokenWrite)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
@@ -153,7 +146,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 		k.Name = tokenNameDefault
 	}
 	if len(k.Scopes) == 0 {
-		k.Scopes = []string{TokenRead, TokenWrite}
+		k.Scopes = []string{meta.TokenRead, meta.TokenWrite}
 	}
 	key, secret, err := s.CreateToken(ctx, c, NewToken{Account: account, Name: k.Name, Scopes: k.Scopes, RatePerMinute: k.RatePerMinute})
 	if storage.CodeOf(err) == "user_not_found" { // the operator's API has one code for all missing accounts
@@ -167,7 +160,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 // KindNotFound (token_not_found) if there is no such token.
 func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p TokenPatch) (meta.Key, error) {
 	const op = "node.EditToken"
-	if !c.Operator && !c.Can(TokenAdmin) {
+	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return meta.Key{}, ScopeMissing(op)
 	}
 	if p.Name != nil {
@@ -193,7 +186,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 // lacks the right, and KindNotFound (token_not_found) if there is no such token.
 func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta.Key, error) {
 	const op = "node.RevokeToken"
-	all, err := managesAll(op, c, TokenWrite)
+	all, err := managesAll(op, c, meta.TokenWrite)
 	if err != nil {
 		return meta.Key{}, err
 	}
@@ -222,7 +215,7 @@ func (s *Service) Creator(token meta.Key) (creator meta.Key, found bool, err err
 // see only those in the given token's account. The result has at most createdMax tokens.
 func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 	within := token.Account
-	if c.Operator || c.Can(TokenAdmin) {
+	if c.Operator || c.Can(meta.TokenAdmin) {
 		within = ""
 	}
 	tokens, _, err := s.createdWith(token.ID, within, 0)
@@ -235,7 +228,7 @@ func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 // right.
 func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Page[meta.Key], error) {
 	const op = "node.Tokens"
-	all, err := managesAll(op, c, TokenRead)
+	all, err := managesAll(op, c, meta.TokenRead)
 	if err != nil {
 		return state.Page[meta.Key]{}, err
 	}
@@ -285,7 +278,7 @@ func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
 // It returns KindNotFound (user_not_found) if there is no such account.
 func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (meta.Account, error) {
 	const op = "node.AccountByNumber"
-	if !c.Operator && !c.Can(TokenAdmin) {
+	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return meta.Account{}, ScopeMissing(op)
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "user_not_found"}

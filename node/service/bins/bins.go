@@ -98,7 +98,7 @@ func (v BinVersion) Size() int64 { return v.cid.Size() }
 // error codes are collection_not_found and schema_changed.
 func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (meta.Bin, error) {
 	const op = "node.CreateBin"
-	if !c.CanBins(accounts.RightCreate) {
+	if !c.CanBins(meta.ScopeCreate) {
 		return meta.Bin{}, accounts.NotAuthorized(op)
 	}
 	cmd := meta.CreateBin{Account: c.Account, Name: b.Name, Private: b.Private, Collection: b.Collection}
@@ -175,7 +175,7 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 	if err != nil {
 		return meta.BinUpdate{}, err
 	}
-	if !c.OwnsBin(b) || !c.CanBins(accounts.RightUpdate) {
+	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeUpdate) {
 		if b.Private || !s.state.Settings().JSONBin.PublicUpdate {
 			return meta.BinUpdate{}, accounts.MissingRight(op, c)
 		}
@@ -216,7 +216,7 @@ func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	if !c.OwnsBin(b) || !c.CanBins(accounts.RightDelete) {
+	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeDelete) {
 		return meta.Bin{}, accounts.NotAuthorized(op)
 	}
 	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.match(b.Revision)})
@@ -291,16 +291,3 @@ type Service struct {
 
 // New returns a Service.
 func New(st *state.State, c *content.Service) *Service { return &Service{state: st, content: c} }
-
-//revive:disable:exported the aliased types are documented in package meta
-
-// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
-// in Unix milliseconds.
-type (
-	Bin        = meta.Bin
-	Updated    = meta.BinUpdate
-	Collection = meta.Collection
-	SchemaDoc  = meta.SchemaDoc
-)
-
-//revive:enable:exported

@@ -14,7 +14,6 @@ import (
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 	"ringbin/storage/replica"
 )
 
@@ -51,15 +50,3 @@ func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *repl
 	}
 }
 
-//revive:disable:exported the aliased types are documented in package meta
-
-// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
-// in Unix milliseconds.
-type (
-	Reference    = meta.Reference
-	UploadResult = meta.UploadResult
-	DeleteResult = meta.DeleteResult
-	Takedown     = meta.Takedown
-)
-
-//revive:enable:exported

@@ -40,7 +40,7 @@ func bareNotes(t *testing.T) (*Service, *statetest.Log) {
 
 // ann is the owner of the notes of bareNotes.
 func ann() accounts.Caller {
-	return accounts.Caller{Account: "a", Scopes: accounts.TokenScopesOf([]string{accounts.TokenRead, accounts.TokenWrite})}
+	return accounts.Caller{Account: "a", Scopes: accounts.TokenScopesOf([]string{meta.TokenRead, meta.TokenWrite})}
 }
 
 // testNote makes a note with content so short that its CID contains it.
@@ -310,7 +310,7 @@ func TestBurnChecksAgain(t *testing.T) {
 		{"burned", storage.KindGone, "note_burned", func(hash string) meta.Command { return meta.BurnNote{Hash: hash, Revision: 1} }},
 		{"deleted", storage.KindNotFound, "not_found", func(hash string) meta.Command { return meta.DeleteNote{Hash: hash, Account: "a", Admin: true} }},
 		{"private", storage.KindNotFound, "not_found", func(hash string) meta.Command {
-			return meta.EditNote{Hash: hash, Account: "a", Admin: true, Privacy: new(PrivacyPrivate)}
+			return meta.EditNote{Hash: hash, Account: "a", Admin: true, Privacy: new(meta.PrivacyPrivate)}
 		}},
 		{"with a password", storage.KindForbidden, "password_required", func(hash string) meta.Command {
 			return meta.EditNote{Hash: hash, Account: "a", Admin: true, Password: new("$argon2id$")}

@@ -52,7 +52,7 @@ func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, 
 
 func (s *Service) editNote(ctx context.Context, op string, c accounts.Caller, n meta.Note, e NoteEdit) (meta.Note, error) {
 	cmd := meta.EditNote{
-		Hash: n.Hash, Account: c.Account, Admin: c.Can(accounts.TokenAdmin),
+		Hash: n.Hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin),
 		Title: e.Title, Language: e.Language, Privacy: e.Privacy,
 	}
 	if e.Language != nil && *e.Language == LanguageAuto {
@@ -139,5 +139,5 @@ func (s *Service) DeleteNote(ctx context.Context, c accounts.Caller, hash string
 	if _, err := s.managedNote(ctx, "node.DeleteNote", c, hash); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.DeleteNote{Hash: hash, Account: c.Account, Admin: c.Can(accounts.TokenAdmin)})
+	return s.state.RunFor(ctx, c, meta.DeleteNote{Hash: hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin)})
 }

@@ -94,8 +94,8 @@ func TestPasswordOfNote(t *testing.T) {
 		check("right", reader.with("sesame", ""), n.Hash, "")
 		check("the owner", NoteReader{Caller: ann()}, n.Hash, "")
 		check("the owner's login with a key for other things", NoteReader{Web: true, Caller: accounts.Caller{Account: "a"}}, n.Hash, "password_required")
-		check("an admin", NoteReader{Caller: accounts.Caller{Account: "b", Scopes: accounts.TokenScopesOf([]string{accounts.TokenAdmin})}}, n.Hash, "")
-		check("another account", NoteReader{Caller: accounts.Caller{Account: "b", Scopes: accounts.TokenScopesOf([]string{accounts.TokenRead})}}, n.Hash, "password_required")
+		check("an admin", NoteReader{Caller: accounts.Caller{Account: "b", Scopes: accounts.TokenScopesOf([]string{meta.TokenAdmin})}}, n.Hash, "")
+		check("another account", NoteReader{Caller: accounts.Caller{Account: "b", Scopes: accounts.TokenScopesOf([]string{meta.TokenRead})}}, n.Hash, "password_required")
 
 		if _, err := s.UnlockNote(t.Context(), reader.with("wrong", ""), n.Hash); storage.CodeOf(err) != "password_invalid" {
 			t.Errorf("unlocked with a wrong one: %v", err)
@@ -230,7 +230,7 @@ func TestPasswordAttempts(t *testing.T) {
 			{"the right one", "password_attempts", reader, n.Hash},
 			{"for another note", "", reader, other.Hash},
 			{"of another address", "", onWeb("2001:db8:0:1::1"), n.Hash},
-			{"of a token", "", NoteReader{Caller: accounts.Caller{Account: "b", Key: "key_1", Scopes: accounts.TokenScopesOf([]string{accounts.TokenRead})}}, n.Hash},
+			{"of a token", "", NoteReader{Caller: accounts.Caller{Account: "b", Key: "key_1", Scopes: accounts.TokenScopesOf([]string{meta.TokenRead})}}, n.Hash},
 		} {
 			if got := try(c.reader, c.hash, "sesame"); got != c.want {
 				t.Errorf("%s: %q, want %q", c.name, got, c.want)

@@ -18,13 +18,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The privacy of a note: who may read it.
-const (
-	PrivacyPublic   = meta.PrivacyPublic
-	PrivacyUnlisted = meta.PrivacyUnlisted
-	PrivacyPrivate  = meta.PrivacyPrivate // only its owner and administrators
-)
-
 // Languages with a special meaning.
 const (
 	LanguageAuto  = "auto"      // guess the language
@@ -82,7 +75,7 @@ type NoteReader struct {
 
 // withReadScope returns r, with an anonymous Caller if its key lacks the read scope.
 func (r NoteReader) withReadScope() NoteReader {
-	if !r.Caller.Can(accounts.TokenRead) {
+	if !r.Caller.Can(meta.TokenRead) {
 		r.Caller = accounts.Caller{}
 	}
 	return r
@@ -153,7 +146,7 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 		}
 	}
 	codeSymbols := noteCodeSymbols
-	if n.Privacy != PrivacyPublic && s.state.Applied.Level() >= meta.LevelDates { // older members find no long codes
+	if n.Privacy != meta.PrivacyPublic && s.state.Applied.Level() >= meta.LevelDates { // older members find no long codes
 		codeSymbols = longCodeSymbols
 	}
 	made, err := ids.Draw(op, noteHashSymbols, n.Reserved, func(hash string) (meta.Note, error) {
@@ -262,7 +255,7 @@ func (s *Service) forgotten(n meta.Note) bool {
 // mayManage reports whether the caller may change a note, as its owner or as an
 // administrator.
 func mayManage(c accounts.Caller, n meta.Note) bool {
-	return c.Account != "" && c.Account == n.Account || c.Can(accounts.TokenAdmin)
+	return c.Account != "" && c.Account == n.Account || c.Can(meta.TokenAdmin)
 }
 
 // mayKnow reports whether the caller may know that a note exists. Strangers must not
@@ -271,7 +264,7 @@ func (s *Service) mayKnow(c accounts.Caller, n meta.Note) bool {
 	switch {
 	case mayManage(c, n):
 		return true
-	case n.Privacy == PrivacyPrivate:
+	case n.Privacy == meta.PrivacyPrivate:
 		return false
 	}
 	hidden, err := s.state.Applied.Hidden(meta.Item{Kind: meta.ItemNote, ID: n.Hash})

@@ -21,10 +21,10 @@ func TestPrivateNoteLooksLikeNone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.testNote(t, "Private1", "x", func(c *meta.CreateNote) { c.Privacy = PrivacyPrivate })
-	s.testNote(t, "Expired1", "x", func(c *meta.CreateNote) { c.Privacy, c.Expires = PrivacyPrivate, c.Created+1000 })
-	s.testNote(t, "Locked12", "x", func(c *meta.CreateNote) { c.Privacy, c.Password = PrivacyPrivate, hash })
-	s.testNote(t, "Burning1", "x", func(c *meta.CreateNote) { c.Privacy, c.Burn = PrivacyPrivate, true })
+	s.testNote(t, "Private1", "x", func(c *meta.CreateNote) { c.Privacy = meta.PrivacyPrivate })
+	s.testNote(t, "Expired1", "x", func(c *meta.CreateNote) { c.Privacy, c.Expires = meta.PrivacyPrivate, c.Created+1000 })
+	s.testNote(t, "Locked12", "x", func(c *meta.CreateNote) { c.Privacy, c.Password = meta.PrivacyPrivate, hash })
+	s.testNote(t, "Burning1", "x", func(c *meta.CreateNote) { c.Privacy, c.Burn = meta.PrivacyPrivate, true })
 	s.testNote(t, "Public12", "x", nil)
 	l.TurnTo(s.state.ClusterTime() + 2000)
 
@@ -38,7 +38,7 @@ func TestPrivateNoteLooksLikeNone(t *testing.T) {
 		steps = append(steps, "be fresh")
 		return within(ctx, age)
 	}
-	stranger := accounts.Caller{Account: "b", Scopes: accounts.TokenScopesOf([]string{accounts.TokenRead, accounts.TokenWrite})}
+	stranger := accounts.Caller{Account: "b", Scopes: accounts.TokenScopesOf([]string{meta.TokenRead, meta.TokenWrite})}
 	for name, do := range map[string]func(c accounts.Caller, hash string) (any, error){
 		"find": func(c accounts.Caller, hash string) (any, error) {
 			s.state.Now = func() int64 { // Find needs the time to look for a paste, and for nothing else

@@ -10,7 +10,6 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
 	"ringbin/node/service/state"
-	"ringbin/storage/meta"
 )
 
 // Service manages notes.
@@ -34,13 +33,3 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *counters.C
 	}
 }
 
-//revive:disable:exported the aliased types are documented in package meta
-
-// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
-// in Unix milliseconds.
-type (
-	Note    = meta.Note
-	Privacy = meta.Privacy
-)
-
-//revive:enable:exported

@@ -21,11 +21,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Sums says which kind of checksum a multipart upload and its object have. If Whole is set, the checksum covers
-// the object's bytes. Otherwise it is composite: a checksum of the parts' checksums, followed by a hyphen and
-// the number of parts.
-type Sums = meta.UploadSums
-
 // Hashes has the algorithms that clients may choose for checksums.
 var Hashes = map[string]func() hash.Hash{
 	"crc32":     func() hash.Hash { return crc32.NewIEEE() },
@@ -50,13 +45,13 @@ func CanJoin(algorithm string) bool { return joined[algorithm] != nil }
 // JoinedChecksum computes the checksum of a multipart object. The result is zero if a part lacks a
 // checksum. The argument `given` is the checksum that the client sent, or zero. The error is KindInvalid
 // if `given` differs from the result (bad_digest), or can't be compared with it (checksum_missing).
-func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
+func JoinedChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Part) (meta.ObjectChecksum, error) {
 	const op = "node.JoinedChecksum"
 	if sums.Algorithm == "" { // the client did not choose one when it began the upload
-		sums = Sums{Algorithm: given.Algorithm, Whole: CanJoin(given.Algorithm) && !isComposite(given)}
+		sums = meta.UploadSums{Algorithm: given.Algorithm, Whole: CanJoin(given.Algorithm) && !isComposite(given)}
 	}
 	if sums.Algorithm == "" {
-		return Checksum{}, nil
+		return meta.ObjectChecksum{}, nil
 	}
 	values := make([][]byte, len(parts))
 	for i, p := range parts {
@@ -66,20 +61,20 @@ func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
 			continue
 		}
 		if given.Algorithm == "" {
-			return Checksum{}, nil
+			return meta.ObjectChecksum{}, nil
 		}
-		return Checksum{}, &storage.Error{
+		return meta.ObjectChecksum{}, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "checksum_missing", Err: err,
 			Text: fmt.Sprintf("The %s checksum of the object can't be compared, because part %d was uploaded without one: choose the algorithm when the upload begins", given.Algorithm, p.Number),
 		}
 	}
-	sum := Checksum{Algorithm: sums.Algorithm, Value: composite(sums.Algorithm, values)}
+	sum := meta.ObjectChecksum{Algorithm: sums.Algorithm, Value: composite(sums.Algorithm, values)}
 	if sums.Whole {
 		sum.Value = whole(sums.Algorithm, values, parts)
 	}
 	// Some clients leave out the suffix "-N" (the number of parts) of a composite checksum.
 	if plain, _, _ := strings.Cut(sum.Value, "-"); given.Value != "" && given.Value != sum.Value && given.Value != plain {
-		return Checksum{}, &storage.Error{
+		return meta.ObjectChecksum{}, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "bad_digest", Text: fmt.Sprintf("The object has another %s checksum than the client says", sum.Algorithm),
 		}
 	}
@@ -87,7 +82,7 @@ func JoinedChecksum(sums Sums, given Checksum, parts []Part) (Checksum, error) {
 }
 
 // isComposite reports whether sum was computed over the checksums of parts, rather than over the object's bytes.
-func isComposite(sum Checksum) bool { return strings.Contains(sum.Value, "-") }
+func isComposite(sum meta.ObjectChecksum) bool { return strings.Contains(sum.Value, "-") }
 
 // composite returns the checksum of the parts' concatenated checksums, followed by a hyphen and the number of parts.
 func composite(algorithm string, values [][]byte) string {
@@ -108,10 +103,10 @@ func whole(algorithm string, values [][]byte, parts []Part) string {
 }
 
 // Sums returns the kind of checksum that an unfinished multipart upload uses.
-func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (Sums, error) {
+func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
 	const op = "node.Sums"
 	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
-		return Sums{}, err
+		return meta.UploadSums{}, err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
 		u, err := s.state.Applied.Upload(upload, 0, 0)
@@ -126,7 +121,7 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 // copiedChecksum computes the checksum for a copy of an object, with the algorithm that the client asked for. It
 // returns nil if the copy keeps the source's checksum. It reads the object's bytes unless the checksums of its parts
 // are enough.
-func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algorithm string) (*Checksum, error) {
+func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algorithm string) (*meta.ObjectChecksum, error) {
 	const op = "node.CopyObject"
 	has := o.Object.Checksum
 	if algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.LevelDates {
@@ -137,7 +132,7 @@ func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algori
 		if err != nil {
 			return nil, err
 		}
-		sum, err := JoinedChecksum(Sums{Algorithm: algorithm, Whole: true}, Checksum{}, partsOf(u.Parts))
+		sum, err := JoinedChecksum(meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, partsOf(u.Parts))
 		if err != nil || u.Found && sum.Value != "" {
 			return &sum, err
 		}

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
-func sumOf(algorithm, b string) Checksum {
+func sumOf(algorithm, b string) meta.ObjectChecksum {
 	h := Hashes[algorithm]()
 	h.Write([]byte(b))
-	return Checksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(h.Sum(nil))}
+	return meta.ObjectChecksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(h.Sum(nil))}
 }
 
 // TestJoinedChecksum compares the checksum of an object in parts with that of its bytes.
@@ -33,27 +34,27 @@ func TestJoinedChecksum(t *testing.T) {
 		whole := sumOf(algorithm, strings.Join(texts, ""))
 		wrong := sumOf(algorithm, "wrong")
 		type try struct {
-			sums  Sums
-			given Checksum
-			want  Checksum
+			sums  meta.UploadSums
+			given meta.ObjectChecksum
+			want  meta.ObjectChecksum
 			code  string
 		}
 		tries := []try{
-			{Sums{}, Checksum{}, Checksum{}, ""},
-			{Sums{Algorithm: algorithm}, Checksum{}, composite, ""},
-			{Sums{Algorithm: algorithm}, composite, composite, ""},
-			{Sums{Algorithm: algorithm}, plain, composite, ""},
-			{Sums{Algorithm: algorithm}, wrong, Checksum{}, "bad_digest"},
-			{Sums{}, composite, composite, ""},
-			{Sums{}, wrong, Checksum{}, "bad_digest"},
-			{Sums{}, Checksum{Algorithm: "md4", Value: "AAAA"}, Checksum{}, "checksum_missing"},
+			{meta.UploadSums{}, meta.ObjectChecksum{}, meta.ObjectChecksum{}, ""},
+			{meta.UploadSums{Algorithm: algorithm}, meta.ObjectChecksum{}, composite, ""},
+			{meta.UploadSums{Algorithm: algorithm}, composite, composite, ""},
+			{meta.UploadSums{Algorithm: algorithm}, plain, composite, ""},
+			{meta.UploadSums{Algorithm: algorithm}, wrong, meta.ObjectChecksum{}, "bad_digest"},
+			{meta.UploadSums{}, composite, composite, ""},
+			{meta.UploadSums{}, wrong, meta.ObjectChecksum{}, "bad_digest"},
+			{meta.UploadSums{}, meta.ObjectChecksum{Algorithm: "md4", Value: "AAAA"}, meta.ObjectChecksum{}, "checksum_missing"},
 		}
 		if CanJoin(algorithm) {
 			tries = append(tries,
-				try{Sums{Algorithm: algorithm, Whole: true}, Checksum{}, whole, ""},
-				try{Sums{Algorithm: algorithm, Whole: true}, whole, whole, ""},
-				try{Sums{Algorithm: algorithm, Whole: true}, wrong, Checksum{}, "bad_digest"},
-				try{Sums{}, whole, whole, ""},
+				try{meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, whole, ""},
+				try{meta.UploadSums{Algorithm: algorithm, Whole: true}, whole, whole, ""},
+				try{meta.UploadSums{Algorithm: algorithm, Whole: true}, wrong, meta.ObjectChecksum{}, "bad_digest"},
+				try{meta.UploadSums{}, whole, whole, ""},
 			)
 		}
 		for _, tt := range tries {
@@ -61,11 +62,11 @@ func TestJoinedChecksum(t *testing.T) {
 				t.Errorf("%s, %+v with %+v: %+v, %v", algorithm, tt.sums, tt.given, got, err)
 			}
 		}
-		parts[2].Checksum = Checksum{}
-		if got, err := JoinedChecksum(Sums{Algorithm: algorithm}, Checksum{}, parts); got != (Checksum{}) || err != nil {
+		parts[2].Checksum = meta.ObjectChecksum{}
+		if got, err := JoinedChecksum(meta.UploadSums{Algorithm: algorithm}, meta.ObjectChecksum{}, parts); got != (meta.ObjectChecksum{}) || err != nil {
 			t.Errorf("%s of parts without one: %+v, %v", algorithm, got, err)
 		}
-		if _, err := JoinedChecksum(Sums{Algorithm: algorithm}, whole, parts); storage.CodeOf(err) != "checksum_missing" {
+		if _, err := JoinedChecksum(meta.UploadSums{Algorithm: algorithm}, whole, parts); storage.CodeOf(err) != "checksum_missing" {
 			t.Errorf("%s of parts without one is compared: %v", algorithm, err)
 		}
 	}
@@ -76,18 +77,18 @@ func TestCopiedChecksums(t *testing.T) {
 	t.Parallel()
 	s, _, c := newService(t)
 	s.partBytesMin = 1
-	if _, err := s.Put(t.Context(), c, Write{Bucket: "one", Key: "single"}, 5, strings.NewReader("hello"), func() (string, Checksum, error) {
-		return etag("hello"), Checksum{}, nil
+	if _, err := s.Put(t.Context(), c, Write{Bucket: "one", Key: "single"}, 5, strings.NewReader("hello"), func() (string, meta.ObjectChecksum, error) {
+		return etag("hello"), meta.ObjectChecksum{}, nil
 	}); err != nil {
 		t.Fatal(err)
 	}
 	for _, algorithm := range []string{"crc64nvme", "sha256"} {
-		o, err := s.Copy(t.Context(), c, Source{Name: Name{Bucket: "one", Key: "single"}}, Write{Bucket: "one", Key: algorithm, Sums: Sums{Algorithm: algorithm}}, false)
+		o, err := s.Copy(t.Context(), c, Source{Name: Name{Bucket: "one", Key: "single"}}, Write{Bucket: "one", Key: algorithm, Sums: meta.UploadSums{Algorithm: algorithm}}, false)
 		if err != nil || o.Checksum != sumOf(algorithm, "hello") {
 			t.Errorf("copy with %s: %+v, %v", algorithm, o, err)
 		}
 	}
-	u, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "parts", Sums: Sums{Algorithm: "crc32", Whole: true}})
+	u, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "parts", Sums: meta.UploadSums{Algorithm: "crc32", Whole: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +104,7 @@ func TestCopiedChecksums(t *testing.T) {
 	if err != nil || o.Checksum != sumOf("crc32", "helloell") {
 		t.Errorf("%+v, %v", o, err)
 	}
-	copied, err := s.Copy(t.Context(), c, Source{Name: Name{Bucket: "one", Key: "parts"}}, Write{Bucket: "one", Key: "again", Sums: Sums{Algorithm: "crc32c"}}, false)
+	copied, err := s.Copy(t.Context(), c, Source{Name: Name{Bucket: "one", Key: "parts"}}, Write{Bucket: "one", Key: "again", Sums: meta.UploadSums{Algorithm: "crc32c"}}, false)
 	if err != nil || copied.Checksum != sumOf("crc32c", "helloell") {
 		t.Errorf("copy of parts: %+v, %v", copied, err)
 	}

@@ -7,16 +7,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-// TextEvents is the kind of bucket configuration that holds event notifications. Only SetEvents writes it.
-const TextEvents = meta.TextEvents
-
-// EventRule selects the object changes in a bucket that are posted to a webhook.
-type EventRule = meta.EventRule
-
 // SetEvents replaces a bucket's event notifications. `text` is the configuration document, and `rules` is its parsed
 // form. If both are empty, the bucket sends no events. SetEvents returns KindInvalid (unknown_target) if a rule names a
 // webhook that the operator has not configured.
-func (s *Service) SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []EventRule) error {
+func (s *Service) SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []meta.EventRule) error {
 	if err := s.may("node.SetEvents", c, meta.ActManage, bucket, ""); err != nil {
 		return err
 	}

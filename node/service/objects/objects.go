@@ -30,7 +30,7 @@ func foundObject(s meta.ObjectState) Object {
 }
 
 // writtenObject returns the object that a command has written.
-func writtenObject(bucket, key string, h Header, w meta.ObjectWritten) Object {
+func writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten) Object {
 	return Object{
 		Bucket: bucket, Key: key, Size: w.Size, ETag: w.ETag, Modified: w.Modified, Parts: int(w.Parts), Header: h, Checksum: w.Checksum, Version: w.Version,
 	}
@@ -233,7 +233,7 @@ func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
 // returns the body's ETag and checksum. If finish returns an error, nothing is stored. size is
 // the announced size of the body in bytes, or negative.
 func (s *Service) Put(
-	ctx context.Context, c accounts.Caller, w Write, size int64, body io.Reader, finish func() (etag string, sum Checksum, err error),
+	ctx context.Context, c accounts.Caller, w Write, size int64, body io.Reader, finish func() (etag string, sum meta.ObjectChecksum, err error),
 ) (Object, error) {
 	const op = "node.PutObject"
 	if err := s.checkWrite(op, c, w); err != nil {
@@ -281,11 +281,11 @@ type incoming struct {
 	*content.Received
 
 	etag string
-	sum  Checksum
+	sum  meta.ObjectChecksum
 }
 
 // receive reads a body into this node's spool.
-func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finish func() (string, Checksum, error)) (incoming, error) {
+func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error)) (incoming, error) {
 	received, err := s.content.Receive(ctx, body, s.state.Settings().MaxUploadBytes, size, 0)
 	if err != nil {
 		return incoming{}, err
@@ -443,7 +443,7 @@ const deletionBytes = 48 << 10
 const deletionsMax = 100
 
 // DeleteMany deletes objects. It returns one result for each, in their order.
-func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []Deletion, bypass bool) ([]Deleted, error) {
+func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]Deleted, error) {
 	const op = "node.DeleteObjects"
 	if err := s.able(op, c, meta.ActDelete|meta.ActLocks); err != nil {
 		return nil, err

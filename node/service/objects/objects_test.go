@@ -19,7 +19,7 @@ func TestLaggingNodeReplacesAtFullQuota(t *testing.T) {
 	const size = 40
 	put := func(key, letter string) error {
 		b := strings.Repeat(letter, size)
-		_, err := s.Put(t.Context(), c, Write{Bucket: "one", Key: key}, size, strings.NewReader(b), func() (string, Checksum, error) { return etag(b), Checksum{}, nil })
+		_, err := s.Put(t.Context(), c, Write{Bucket: "one", Key: key}, size, strings.NewReader(b), func() (string, meta.ObjectChecksum, error) { return etag(b), meta.ObjectChecksum{}, nil })
 		return err
 	}
 	if err := put("other", "a"); err != nil {

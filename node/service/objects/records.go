@@ -2,34 +2,6 @@ package objects
 
 import "ringbin/storage/meta"
 
-// Aliases of metadata records, for the packages that implement the HTTP APIs.
-type (
-	// Bucket is an S3 bucket. It belongs to one account.
-	Bucket = meta.Bucket
-	// Rule is an S3 lifecycle rule for the names that begin with Prefix. It says when such objects
-	// expire, and when unfinished uploads to such names end. Both happen at the midnight (UTC) after the
-	// given number of days. If several rules apply to an object, the earliest expiry wins.
-	Rule = meta.ExpiryRule
-	// Header holds the HTTP headers that a client stored with an object, and gets back when it reads the
-	// object. The names in Meta are those of x-amz-meta-NAME without the prefix, in lower case.
-	Header = meta.ObjectHeader
-	// Checksum is a checksum that the client sent with an object. Algorithm is crc32, crc32c,
-	// crc64nvme, sha1, sha256 or sha512, or "" for none. Value is in base64. A composite checksum
-	// (a checksum of the parts' checksums) ends with a hyphen and the number of parts.
-	Checksum = meta.ObjectChecksum
-	// Upload is a multipart upload that is not completed.
-	Upload = meta.Upload
-	// Deletion names an object to be deleted, or one of its versions.
-	Deletion = meta.ObjectDeletion
-	// Lock is an S3 object lock. It says until when a version can't be deleted.
-	Lock = meta.ObjectLock
-	// BucketLock is a bucket's S3 object lock configuration, with the default retention for new versions.
-	BucketLock = meta.BucketLock
-	// Traits is what a client sets for an object besides its header: a lock, tags, and who may
-	// read it.
-	Traits = meta.ObjectTraits
-)
-
 // Name names an object, or one of its versions.
 type Name struct{ Bucket, Key, Version string } // without a Version: the current one
 
@@ -40,8 +12,8 @@ type Object struct {
 	ETag        string
 	Modified    int64
 	Parts       int // number of parts of its upload; 0: uploaded in one piece
-	Header      Header
-	Checksum    Checksum
+	Header      meta.ObjectHeader
+	Checksum    meta.ObjectChecksum
 	// Expires is when a lifecycle rule of the bucket deletes the object, or 0 for never. Rule is
 	// the id of that rule. Neither is set in the results of a list or a copy.
 	Expires int64
@@ -51,7 +23,7 @@ type Object struct {
 	Public bool
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
-	Traits  Traits
+	Traits  meta.ObjectTraits
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
@@ -65,22 +37,22 @@ type Condition struct {
 	Size       *int64 // bytes that a multipart upload must have in total; nil: any
 	Bypass     bool   // override a lock in governance mode
 	// Checksum is the checksum that a multipart upload must have. The zero value accepts any.
-	Checksum Checksum
+	Checksum meta.ObjectChecksum
 }
 
 // Write describes an object to be written.
 type Write struct {
 	Bucket, Key string
-	Header      Header
+	Header      meta.ObjectHeader
 	Condition   Condition
-	Traits      Traits
+	Traits      meta.ObjectTraits
 	// KeepTags gives a copy the tags of its source, and not those in Traits.
 	KeepTags bool
 	// Renew allows copying an object onto itself, with unchanged content and header.
 	Renew bool
 	// Sums is the kind of checksum that the client wants for a multipart upload or a copy. The
 	// zero value means none, or for a copy the source's checksum. Other writes ignore it.
-	Sums Sums
+	Sums meta.UploadSums
 }
 
 // List selects a page of the object names in a bucket.
@@ -115,7 +87,7 @@ type Part struct {
 	ETag     string
 	Size     int64
 	Modified int64
-	Checksum Checksum
+	Checksum meta.ObjectChecksum
 }
 
 // Parted is implemented by the [Content] of objects that were uploaded in parts.

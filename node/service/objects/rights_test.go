@@ -33,7 +33,7 @@ func put(t *testing.T, s *Service, c accounts.Caller, bucket, key, b string) err
 	if err := s.Check(t.Context(), c, w, int64(len(b))); err != nil {
 		return err
 	}
-	_, err := s.Put(t.Context(), c, w, int64(len(b)), strings.NewReader(b), func() (string, Checksum, error) { return etag(b), Checksum{}, nil })
+	_, err := s.Put(t.Context(), c, w, int64(len(b)), strings.NewReader(b), func() (string, meta.ObjectChecksum, error) { return etag(b), meta.ObjectChecksum{}, nil })
 	return err
 }
 
@@ -45,7 +45,7 @@ type request struct {
 }
 
 // begun returns an upload of the owner with a part.
-func begun(t *testing.T, s *Service, owner accounts.Caller, bucket, key string) (Upload, Part) {
+func begun(t *testing.T, s *Service, owner accounts.Caller, bucket, key string) (meta.Upload, Part) {
 	t.Helper()
 	u, err := s.Begin(t.Context(), owner, Write{Bucket: bucket, Key: key})
 	if err != nil {
@@ -58,9 +58,9 @@ func begun(t *testing.T, s *Service, owner accounts.Caller, bucket, key string) 
 	return u, p
 }
 
-func sendPart(t *testing.T, s *Service, c accounts.Caller, u Upload) (Part, error) {
+func sendPart(t *testing.T, s *Service, c accounts.Caller, u meta.Upload) (Part, error) {
 	t.Helper()
-	return s.PutPart(t.Context(), c, u.Bucket, u.Key, u.ID, 1, 1, strings.NewReader("x"), func() (string, Checksum, error) { return etag("x"), Checksum{}, nil })
+	return s.PutPart(t.Context(), c, u.Bucket, u.Key, u.ID, 1, 1, strings.NewReader("x"), func() (string, meta.ObjectChecksum, error) { return etag("x"), meta.ObjectChecksum{}, nil })
 }
 
 var requests = []request{
@@ -144,7 +144,7 @@ var requests = []request{
 	}},
 	{"delete many", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, key string) error {
 		t.Helper()
-		deleted, err := s.DeleteMany(t.Context(), c, bucket, []Deletion{{Key: key}}, false)
+		deleted, err := s.DeleteMany(t.Context(), c, bucket, []meta.ObjectDeletion{{Key: key}}, false)
 		if err == nil {
 			err = deleted[0].Err
 		}

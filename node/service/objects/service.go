@@ -81,7 +81,7 @@ func checkKey(op, key string) error {
 }
 
 // checkHeader returns KindInvalid (metadata_too_large) if the header has too many bytes.
-func checkHeader(op string, h Header) error {
+func checkHeader(op string, h meta.ObjectHeader) error {
 	size := 0
 	for name, value := range h.Meta {
 		size += len(name) + len(value)
@@ -182,7 +182,7 @@ func owned(op string, c accounts.Caller, b meta.Bucket) error {
 
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
 // at least some names. There are at most 1000, sorted by name.
-func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]Bucket, error) {
+func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
 	if err := s.able("node.Buckets", c, meta.ActList); err != nil {
 		return nil, err
 	}
@@ -190,7 +190,7 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]Bucket, err
 		return nil, err
 	}
 	all, err := s.state.Applied.Buckets(c.Account)
-	return slices.DeleteFunc(all, func(b Bucket) bool { return !c.Objects().Enter(b.Name) }), err
+	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Objects().Enter(b.Name) }), err
 }
 
 // HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
@@ -200,17 +200,17 @@ func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string)
 }
 
 // Bucket returns a bucket of the caller's account with its settings.
-func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (Bucket, error) {
+func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
 	const op = "node.Bucket"
 	if err := s.reader(ctx, op, c, meta.ActGet|meta.ActList, name, ""); err != nil {
-		return Bucket{}, err
+		return meta.Bucket{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(name)
 	if err == nil {
 		err = owned(op, c, b)
 	}
 	if err != nil {
-		return Bucket{}, err
+		return meta.Bucket{}, err
 	}
 	return b, nil
 }
@@ -224,18 +224,18 @@ type NewBucket struct {
 }
 
 // CreateBucket makes a bucket for the caller's account.
-func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (Bucket, error) {
+func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "node.CreateBucket"
 	if err := s.mayEnter(op, c, meta.ActAdd, b.Name); err != nil {
-		return Bucket{}, err
+		return meta.Bucket{}, err
 	}
 	if b.Public || b.Lock || b.Tags != nil {
 		if err := s.may(op, c, meta.ActManage, b.Name, ""); err != nil {
-			return Bucket{}, err
+			return meta.Bucket{}, err
 		}
 	}
 	if err := checkBucketName(op, b.Name); err != nil {
-		return Bucket{}, err
+		return meta.Bucket{}, err
 	}
 	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, Lock: b.Lock, Tags: b.Tags})
 }
@@ -260,7 +260,7 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 // SetRules replaces the rules by which objects of a bucket expire. They hold for existing
 // objects, too. It returns KindInvalid (upload_days) for a rule that keeps unfinished
 // uploads for longer than the cluster does.
-func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []Rule) error {
+func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
 	const op = "node.SetRules"
 	if err := s.may(op, c, meta.ActManage, bucket, ""); err != nil {
 		return err
@@ -271,7 +271,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 			return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, because no unfinished upload is kept for longer", days))
 		}
 	}
-	rules = append([]Rule{}, rules...) // not nil, which would leave the bucket's rules unchanged
+	rules = append([]meta.ExpiryRule{}, rules...) // not nil, which would leave the bucket's rules unchanged
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
 }
 

@@ -8,45 +8,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Aliases of metadata types, for the code that parses S3 bucket policies and ACLs.
-type (
-	// Grant lets an account, or everybody, do something in a bucket.
-	Grant = meta.Grant
-	// Acts is a bit set of the actions that a [Grant] allows.
-	Acts = meta.ObjectActs
-	// PublicBlock says whether public access to a bucket is blocked.
-	PublicBlock = meta.PublicBlock
-)
-
-// The actions that a [Grant] can allow. Package meta describes them.
-const (
-	ActGet            = meta.ActGet
-	ActGetVersions    = meta.ActGetVersions
-	ActAdd            = meta.ActAdd
-	ActReplace        = meta.ActReplace
-	ActDelete         = meta.ActDelete
-	ActDeleteVersions = meta.ActDeleteVersions
-	ActListParts      = meta.ActListParts
-	ActAbort          = meta.ActAbort
-	ActList           = meta.ActList
-	ActListVersions   = meta.ActListVersions
-	ActListUploads    = meta.ActListUploads
-	ActLocate         = meta.ActLocate
-	ActsOnObjects     = meta.ActsOnObjects
-)
-
-// The ACLs of objects, and the states of the public access block. Package meta describes them.
-const (
-	AccessPublic  = meta.AccessPublic
-	AccessPrivate = meta.AccessPrivate
-	BlockUnset    = meta.BlockUnset
-	BlockNothing  = meta.BlockNothing
-	BlockPublic   = meta.BlockPublic
-)
-
 // visitor prepares a read that may be anonymous. It checks the rights of the caller's key, if there
 // is one, and brings this node's metadata up to date.
-func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, acts Acts, bucket, prefix string) error {
+func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
 	if c.Account == "" {
 		return s.state.CatchUp(ctx)
 	}
@@ -55,7 +19,7 @@ func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, act
 
 // permitted returns an error unless the bucket lets the caller's account do at least one of `acts` on the given name.
 // Anonymous callers get access_denied even if the bucket does not exist.
-func permitted(op string, c accounts.Caller, b meta.Bucket, acts Acts, name string) error {
+func permitted(op string, c accounts.Caller, b meta.Bucket, acts meta.ObjectActs, name string) error {
 	switch {
 	case b.Name == "" && c.Account != "":
 		return missing(op, "no_such_bucket")
@@ -68,9 +32,9 @@ func permitted(op string, c accounts.Caller, b meta.Bucket, acts Acts, name stri
 // traits returns the lock, tags and ACL to store with an object that is written to b. Nodes of older releases
 // (below LevelDates) can't store these. While the cluster has such nodes, an ACL that equals the bucket's is
 // left out, since it is redundant.
-func (s *Service) traits(w Write, b meta.Bucket) Traits {
+func (s *Service) traits(w Write, b meta.Bucket) meta.ObjectTraits {
 	t := w.Traits
-	if s.state.Applied.Level() < meta.LevelDates && (t.Access == AccessPublic) == b.Public {
+	if s.state.Applied.Level() < meta.LevelDates && (t.Access == meta.AccessPublic) == b.Public {
 		t.Access = meta.AccessAsBucket
 	}
 	return t
@@ -78,7 +42,7 @@ func (s *Service) traits(w Write, b meta.Bucket) Traits {
 
 // shared returns the named bucket if the caller's account has any right in it. The caller's key
 // must also allow one of the actions in `acts`.
-func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts Acts, name string) (b meta.Bucket, err error) {
+func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, name string) (b meta.Bucket, err error) {
 	if c.Account != "" {
 		err = s.mayEnter(op, c, acts, name)
 	}
@@ -101,7 +65,7 @@ func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
 func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error) {
-	b, err := s.shared(ctx, "node.BucketOwner", c, ^Acts(0), bucket)
+	b, err := s.shared(ctx, "node.BucketOwner", c, ^meta.ObjectActs(0), bucket)
 	if err != nil {
 		return "", err
 	}
@@ -109,14 +73,14 @@ func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (
 }
 
 // IsPublic reports whether any of the grants is for everybody.
-func IsPublic(grants []Grant) bool {
-	return slices.ContainsFunc(grants, func(g Grant) bool { return g.Account == "" })
+func IsPublic(grants []meta.Grant) bool {
+	return slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" })
 }
 
 // SetPolicy replaces the policy of a bucket. `text` is the policy document, and `grants` is its parsed form. If both
 // are empty, the policy is removed. SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for
 // accounts that do not exist.
-func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []Grant) error {
+func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
 	if err := s.may("node.SetPolicy", c, meta.ActManage, bucket, ""); err != nil {
 		return err
 	}
@@ -124,7 +88,7 @@ func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket strin
 }
 
 // SetPublicBlock blocks all public access to a bucket, or lifts that block.
-func (s *Service) SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block PublicBlock) error {
+func (s *Service) SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block meta.PublicBlock) error {
 	if err := s.may("node.SetPublicBlock", c, meta.ActManage, bucket, ""); err != nil {
 		return err
 	}

@@ -9,9 +9,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Tag is a name with a value that a client gave an object or a bucket.
-type Tag = meta.Tag
-
 // Limits of tags.
 const (
 	ObjectTagsMax = 10
@@ -21,7 +18,7 @@ const (
 )
 
 // CheckTags returns KindInvalid (invalid_tag) if a tag is not valid, or if there are more than `most` tags.
-func CheckTags(op string, tags []Tag, most int) error {
+func CheckTags(op string, tags []meta.Tag, most int) error {
 	refuse := func(text string) error {
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "invalid_tag", Text: text}
 	}

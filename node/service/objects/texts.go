@@ -7,13 +7,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Kinds of configurations that a bucket keeps as text.
-const (
-	TextCORS   = meta.TextCORS
-	TextTags   = meta.TextTags
-	TextPolicy = meta.TextPolicy // only SetPolicy writes it
-)
-
 // Text returns one of a bucket's configuration documents, such as its CORS rules. It returns nil if the
 // bucket has no document of this kind.
 func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error) {
@@ -39,7 +32,7 @@ func (s *Service) CORS(bucket string) ([]byte, error) {
 	if err != nil || !found {
 		return nil, err
 	}
-	return s.state.Applied.BucketText(b, TextCORS)
+	return s.state.Applied.BucketText(b, meta.TextCORS)
 }
 
 // LatestCORS is like CORS, but first waits until this node has applied all writes committed before the call.

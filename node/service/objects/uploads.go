@@ -36,13 +36,13 @@ const (
 
 // Begin starts a multipart upload. It ignores w.Condition: pass the condition to [Service.Complete]
 // instead.
-func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (Upload, error) {
+func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.Upload, error) {
 	if err := s.checkWrite("node.BeginUpload", c, w); err != nil {
-		return Upload{}, err
+		return meta.Upload{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(w.Bucket)
 	if err != nil {
-		return Upload{}, err
+		return meta.Upload{}, err
 	}
 	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.traits(w, b)}
 	if s.state.Applied.Level() >= meta.LevelDates {
@@ -93,12 +93,12 @@ func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, 
 //nolint:revive // the arguments name one part; a struct of them would have no other use
 func (s *Service) checkPart(
 	ctx context.Context, op string, c accounts.Caller, bucket, key, upload string, number int, size int64,
-) (content.Claim, Sums, error) {
+) (content.Claim, meta.UploadSums, error) {
 	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
-		return content.Claim{}, Sums{}, err
+		return content.Claim{}, meta.UploadSums{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
-		return content.Claim{}, Sums{}, storage.Invalid(op, "invalid_parameter", "partNumber", "1 to 10000")
+		return content.Claim{}, meta.UploadSums{}, storage.Invalid(op, "invalid_parameter", "partNumber", "1 to 10000")
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
 		u, err := s.state.Applied.Upload(upload, int64(number)-1, 1)
@@ -108,7 +108,7 @@ func (s *Service) checkPart(
 		err = s.checkChange(op, c, u, bucket, key, meta.ActAdd)
 	}
 	if err != nil {
-		return content.Claim{}, Sums{}, err
+		return content.Claim{}, meta.UploadSums{}, err
 	}
 	claim := content.Claim{Account: u.Upload.Account}
 	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].Taken {
@@ -126,7 +126,7 @@ func writtenPart(number int, w meta.ObjectWritten) Part {
 //
 //nolint:revive // the arguments name one part and its body; a struct of them would have no other use
 func (s *Service) PutPart(
-	ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish func() (string, Checksum, error),
+	ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error),
 ) (Part, error) {
 	const op = "node.PutPart"
 	claim, _, err := s.checkPart(ctx, op, c, bucket, key, upload, number, size)
@@ -179,7 +179,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	open := func(ctx context.Context) (io.ReadCloser, error) { return s.openRange(ctx, found, from.Offset, length) }
 	known, err := s.wholeContent(found, from.Offset, length)
 	if known.sum.Algorithm != sums.Algorithm {
-		known.sum = Checksum{}
+		known.sum = meta.ObjectChecksum{}
 	}
 	// Read the bytes if their ETag is unknown, or if the client wants a whole-object checksum and this part's checksum
 	// is unknown. A composite checksum (one made of the parts' checksums) is not worth a read. Without a read,
@@ -213,7 +213,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 type summed struct {
 	cid  storage.CID
 	etag string
-	sum  Checksum
+	sum  meta.ObjectChecksum
 }
 
 // wholeContent returns the CID, ETag and checksum of a byte range that is exactly one stored
@@ -284,7 +284,7 @@ func (s *Service) sum(
 	}
 	known.etag = hex.EncodeToString(sum.Sum(nil))
 	if chosen != nil {
-		known.sum = Checksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(chosen.Sum(nil))}
+		known.sum = meta.ObjectChecksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(chosen.Sum(nil))}
 	}
 	known.cid, err = hash.CID()
 	return known, err
@@ -294,17 +294,17 @@ func (s *Service) sum(
 // result `more` reports whether further parts follow.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
-func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u Upload, parts []Part, more bool, err error) {
+func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
 	const op = "node.Parts"
 	if err := s.reader(ctx, op, c, meta.ActList, bucket, key); err != nil {
-		return Upload{}, nil, false, err
+		return meta.Upload{}, nil, false, err
 	}
 	found, err := s.state.Applied.Upload(upload, int64(after), min(limit, listMax))
 	if err == nil {
 		err = s.checkUnfinished(op, c, found, bucket, key, meta.ActListParts)
 	}
 	if err != nil {
-		return Upload{}, nil, false, err
+		return meta.Upload{}, nil, false, err
 	}
 	return found.Upload, partsOf(found.Parts), found.More, nil
 }
@@ -316,7 +316,7 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Uploads(
 	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
-) ([]Upload, bool, error) {
+) ([]meta.Upload, bool, error) {
 	const op = "node.Uploads"
 	if err := s.reader(ctx, op, c, meta.ActList, bucket, prefix); err != nil {
 		return nil, false, err
@@ -470,7 +470,7 @@ func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept 
 
 // agree reports whether two checksums are equal, or can't be compared because their algorithms
 // differ.
-func agree(a, b Checksum) bool { return a.Algorithm != b.Algorithm || a.Value == b.Value }
+func agree(a, b meta.ObjectChecksum) bool { return a.Algorithm != b.Algorithm || a.Value == b.Value }
 
 // Abort ends an unfinished upload without making an object.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error {

@@ -82,9 +82,9 @@ func appender(t *testing.T, s *Service) accounts.Caller {
 }
 
 // putPart uploads a part with these bytes.
-func putPart(t *testing.T, s *Service, c accounts.Caller, u Upload, number int, b string) (Part, error) {
+func putPart(t *testing.T, s *Service, c accounts.Caller, u meta.Upload, number int, b string) (Part, error) {
 	t.Helper()
-	return s.PutPart(t.Context(), c, "one", u.Key, u.ID, number, int64(len(b)), strings.NewReader(b), func() (string, Checksum, error) { return etag(b), Checksum{}, nil })
+	return s.PutPart(t.Context(), c, "one", u.Key, u.ID, number, int64(len(b)), strings.NewReader(b), func() (string, meta.ObjectChecksum, error) { return etag(b), meta.ObjectChecksum{}, nil })
 }
 
 func etag(b string) string {
@@ -159,7 +159,7 @@ func TestCopyPart(t *testing.T) {
 	s, _, c := newService(t)
 	_, contents := uploadParts(t, s, c, "parts", 3)
 	whole := string(bytes.Join(contents, nil))
-	if _, err := s.Put(t.Context(), c, Write{Bucket: "one", Key: "single"}, 5, strings.NewReader("hello"), func() (string, Checksum, error) { return etag("hello"), Checksum{}, nil }); err != nil {
+	if _, err := s.Put(t.Context(), c, Write{Bucket: "one", Key: "single"}, 5, strings.NewReader("hello"), func() (string, meta.ObjectChecksum, error) { return etag("hello"), meta.ObjectChecksum{}, nil }); err != nil {
 		t.Fatal(err)
 	}
 	u, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "copy"})
@@ -212,9 +212,9 @@ func uploadParts(t *testing.T, s *Service, c accounts.Caller, key string, n int)
 	parts, contents := make([]Part, n), make([][]byte, n)
 	for i := range n {
 		b := fmt.Appendf(nil, "part %d;", i+1)
-		finish := func() (string, Checksum, error) {
+		finish := func() (string, meta.ObjectChecksum, error) {
 			sum := md5.Sum(b)
-			return hex.EncodeToString(sum[:]), Checksum{}, nil
+			return hex.EncodeToString(sum[:]), meta.ObjectChecksum{}, nil
 		}
 		if parts[i], err = s.PutPart(t.Context(), c, "one", key, u.ID, i+1, int64(len(b)), bytes.NewReader(b), finish); err != nil {
 			t.Fatal(err)

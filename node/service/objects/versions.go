@@ -8,28 +8,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-type (
-	// Versioning says whether a bucket keeps old versions.
-	Versioning = meta.Versioning
-	// LockMode is the mode of an S3 object lock (governance or compliance). It decides who may shorten the lock.
-	LockMode = meta.LockMode
-)
-
-// Values of Versioning and LockMode, and related constants. Package meta describes them.
-const (
-	VersionsNever     = meta.VersionsNever
-	VersionsEnabled   = meta.VersionsEnabled
-	VersionsSuspended = meta.VersionsSuspended
-	VersionNull       = meta.VersionNull
-	LockNone          = meta.LockNone
-	LockGovernance    = meta.LockGovernance
-	LockCompliance    = meta.LockCompliance
-	OldKeptMax        = meta.OldKeptMax
-)
-
-// IsVersionID reports whether a text can be the id of a version.
-func IsVersionID(id string) bool { return meta.IsVersionID(id) }
-
 // VersionList selects a page of the versions in a bucket.
 type VersionList struct {
 	Bucket, Prefix string
@@ -97,7 +75,7 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 
 // SetLock enables object lock for a bucket, and sets the default lock for new versions. It
 // returns KindConflict (bucket_state) unless the bucket keeps versions.
-func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l BucketLock) error {
+func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error {
 	l.On = true
 	return s.update(ctx, "node.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
 }
@@ -111,7 +89,7 @@ func (s *Service) update(ctx context.Context, op string, c accounts.Caller, cmd 
 
 // Change is a change of a version's lock, tags or ACL. Fields that are nil stay unchanged.
 type Change struct {
-	Retention *Lock // its mode and date
+	Retention *meta.ObjectLock // its mode and date
 	Hold      *bool
 	Tags      *[]meta.Tag
 	Access    *meta.ObjectAccess

@@ -15,7 +15,6 @@ import (
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // Service manages pastes and short links.
@@ -38,17 +37,6 @@ func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
 	return s.content.Keep(ctx, body)
 }
 
-//revive:disable:exported the aliased types are documented in package meta
-
-// Aliases of metadata records, for the packages that implement the HTTP APIs. Times are
-// in Unix milliseconds.
-type (
-	Paste   = meta.Paste
-	Link    = meta.Link
-	LinkDay = meta.LinkDay
-)
-
-//revive:enable:exported
 
 // ListOrder selects a page of a list and its order.
 type ListOrder = lists.Order

@@ -73,7 +73,7 @@ type Found struct {
 func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page, error) {
 	const op = "node.RequestLogs"
 	page := Page{Logs: []Found{}, Missing: []string{}}
-	if !c.Operator && !c.Can(accounts.TokenAdmin) {
+	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return page, accounts.ScopeMissing(op)
 	}
 	query, found, err := s.logQuery(op, q)

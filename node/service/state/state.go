@@ -147,23 +147,5 @@ const DayMillis = 86_400_000
 // clients see only whole seconds.
 func Second(millis int64) int64 { return millis / 1000 * 1000 }
 
-//revive:disable:exported the aliased types are documented in package meta
-
-// Aliases of the cluster's settings, for the packages that implement the HTTP APIs.
-type (
-	Settings            = meta.Settings
-	SettingsPatch       = meta.SettingsPatch
-	Paste69Patch        = meta.Paste69Patch
-	PasteWizardSettings = meta.PasteWizardSettings
-	PasteWizardPatch    = meta.PasteWizardPatch
-	JSONBinSettings     = meta.JSONBinSettings
-	JSONBinPatch        = meta.JSONBinPatch
-	HashBinPatch        = meta.HashBinPatch
-	S3Patch             = meta.S3Patch
-	SettingInfo         = meta.SettingInfo
-)
-
-//revive:enable:exported
-
 // DescribeSettings describes all settings, in the order in which documents list them.
-func DescribeSettings() []SettingInfo { return meta.DescribeSettings() }
+func DescribeSettings() []meta.SettingInfo { return meta.DescribeSettings() }

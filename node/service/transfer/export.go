@@ -219,11 +219,8 @@ func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id 
 	return s.content.Open(ctx, item.CID, "application/octet-stream"), nil
 }
 
-// Room is a quota of an account, and how much of it is used.
-type Room = meta.Room
-
 // Rooms returns the quotas of the caller's account.
-func (s *Service) Rooms(ctx context.Context, c accounts.Caller) ([]Room, error) {
+func (s *Service) Rooms(ctx context.Context, c accounts.Caller) ([]meta.Room, error) {
 	a, err := s.accounts.Account(ctx, c)
 	if err != nil {
 		return nil, err
