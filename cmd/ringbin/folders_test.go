@@ -24,6 +24,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // fileSet maps the paths below a folder to their content. The path of an empty folder ends with a slash.
@@ -135,10 +136,14 @@ func roundTrip(t *testing.T, nodes, n int) {
 
 func TestFolderComesOutEqual(t *testing.T) { roundTrip(t, 1, 120) } //nolint:paralleltest // a whole node, which looks for leaked goroutines
 
-func TestTenThousandFiles(t *testing.T) { roundTrip(t, 3, 10_000) } //nolint:paralleltest // a whole cluster
+func TestTenThousandFiles(t *testing.T) { //nolint:paralleltest // a whole cluster
+	testenv.Long(t)
+	roundTrip(t, 3, 10_000)
+}
 
 // TestPutDuringAnUpgrade checks that content is stored while the cluster can't keep names.
 func TestPutDuringAnUpgrade(t *testing.T) { //nolint:paralleltest // a whole node
+	testenv.Long(t)
 	key, url := customer(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.LevelBuckets) }}), 1)
 	text := strings.Repeat("kept ", 20)
 	dir := fileSet{"a": text}.write(t)
