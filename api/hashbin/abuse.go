@@ -38,13 +38,6 @@ func renderShown(s meta.Shown) shownJSON {
 	return out
 }
 
-func stampOrNull(ms int64) *string {
-	if ms == 0 {
-		return nil
-	}
-	return new(stamp(ms))
-}
-
 // takeDown blocks the content or short link at the URL in the request's "link". If "block" is false, it unblocks it.
 func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
@@ -119,4 +112,54 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 		return err
 	}
 	return answer(w, http.StatusOK, renderShown(shown))
+}
+
+func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	cid, err := pathCID(p)
+	if err != nil {
+		return err
+	}
+	in, err := web.ReadObject(r)
+	if err != nil {
+		return err
+	}
+	block, reason := in.Bool("block"), in.String("reason")
+	if err := in.Err(); err != nil {
+		return err
+	}
+	res, err := d.s.Content.BlockContent(r.Context(), c, cid, "", or(block, true), or(reason, ""))
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, struct {
+		CID     string `json:"cid"`
+		Blocked bool   `json:"blocked"`
+	}{res.CID.String(), res.Blocked})
+}
+
+func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	type entry struct {
+		CID     *string `json:"cid"`
+		Target  *string `json:"target"` // the URL, if the entry is about short links; null if it is about content
+		Blocked bool    `json:"blocked"`
+		Reason  string  `json:"reason"`
+		At      string  `json:"at"`
+		Index   uint64  `json:"index"`
+	}
+	all, next, err := listed(r, func(limit int, at string) (state.Page[meta.Takedown], error) {
+		return d.s.Content.Takedowns(r.Context(), c, limit, at)
+	}, func(t meta.Takedown) entry {
+		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: stamp(t.Time), Index: t.Index}
+		if t.Target == "" {
+			e.CID = new(t.CID.String())
+		}
+		return e
+	})
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, struct {
+		Takedowns []entry `json:"takedowns"`
+		Next      *string `json:"next_cursor"`
+	}{all, next})
 }

@@ -3,22 +3,14 @@ package hashbin
 import (
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
-	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
-)
-
-// Number of items on a page of a list.
-const (
-	pageDefault = 50
-	pageMax     = 100
 )
 
 // authMethod is the value of "auth_method" that the original HashBin service returns for an API
@@ -43,30 +35,6 @@ func (d *dialect) session(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	}{true, user{a.ID, a.Email, a.Name}, a.ID, authMethod})
 }
 
-// listed returns one page of a list, and the cursor of the next page. It calls the function `read`
-// with the limit and the cursor from the query, and converts each item with the function `show`.
-func listed[T, J any](r *http.Request, read func(limit int, cursor string) (state.Page[T], error), show func(T) J) (items []J, next *string, err error) {
-	limit, at, err := web.Paging(r.URL.Query(), pageDefault, pageMax)
-	if err != nil {
-		return nil, nil, err
-	}
-	page, err := read(limit, at)
-	if err != nil {
-		return nil, nil, err
-	}
-	items = make([]J, 0, len(page.Items))
-	for _, item := range page.Items {
-		items = append(items, show(item))
-	}
-	return items, web.OrNull(page.Next), nil
-}
-
-// answer sends v as JSON that caches must not store.
-func answer(w http.ResponseWriter, status int, v any) error {
-	w.Header().Set("Cache-Control", "no-store")
-	return web.WriteJSON(w, status, v)
-}
-
 type keyJSON struct {
 	ID       string  `json:"id"`
 	Name     string  `json:"name"`
@@ -89,14 +57,6 @@ func (d *dialect) listKeys(w http.ResponseWriter, r *http.Request, _ httprouter.
 	return answer(w, http.StatusOK, out)
 }
 
-type newKeyJSON struct {
-	ID      string  `json:"id"`
-	Key     string  `json:"key"`
-	Name    string  `json:"name"`
-	Created string  `json:"created"`
-	Expires *string `json:"expires"` // null: never, which is possible only for keys of other APIs
-}
-
 func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {
@@ -109,7 +69,7 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not available: a key has all rights of its account; ask again without it")
 		}
 	}
-	made, err := d.makeKey(r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
+	made, err := makeKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
 	if err != nil {
 		return err
 	}
@@ -122,49 +82,6 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 		CreatedAt string  `json:"created_at"`
 		ExpiresAt *string `json:"expires_at"`
 	}{made, made.ID, made.Key, made.Created, made.Expires})
-}
-
-// makeKey creates a key for an account. It reads the new key's name and lifetime from the request's
-// body, `in`. The caller sets the new key's other properties in k.
-func (d *dialect) makeKey(r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (newKeyJSON, error) {
-	name, days, until := in.String("name"), in.Int("expiresInDays"), in.String("expires_at")
-	if err := in.Err(); err != nil {
-		return newKeyJSON{}, err
-	}
-	if days == nil && until != nil {
-		n, err := daysUntil(*until)
-		if err != nil {
-			return newKeyJSON{}, err
-		}
-		days = &n
-	}
-	switch {
-	case name != nil:
-		k.Name = *name
-	case k.API != accounts.APIJSONBin && k.API != accounts.APIPasteWizard: // these two have a default name
-		return newKeyJSON{}, storage.Invalid("hashbin.makeKey", "invalid_parameter", "name", "required: 1 to 100 characters")
-	}
-	if days != nil {
-		n := int(min(*days, 1<<30))
-		k.ExpiresInDays = &n
-	}
-	key, secret, err := d.s.Accounts.CreateKey(r.Context(), c, account, k)
-	if err != nil {
-		return newKeyJSON{}, err
-	}
-	return newKeyJSON{key.ID, secret, key.Name, stamp(key.Created), stampOrNull(key.Expires)}, nil
-}
-
-// daysUntil converts a key's expiry time to a lifetime in days, rounded down. Clients of the
-// original HashBin service send such a time, at most five years ahead.
-func daysUntil(text string) (int64, error) {
-	const leapDays = 2 // the most leap days in five years
-	at, err := fields.Time(text)
-	days := int64(time.Until(at) / (24 * time.Hour))
-	if err != nil || days < 1 || days > accounts.KeyDaysMax+leapDays {
-		return 0, storage.Invalid("hashbin.daysUntil", web.CodeInvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z, from one day to five years ahead")
-	}
-	return min(days, accounts.KeyDaysMax), nil
 }
 
 func (d *dialect) revokeKey(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -223,7 +140,7 @@ func (d *dialect) history(w http.ResponseWriter, r *http.Request, _ httprouter.P
 type priceQuery struct{ size, months, days *int64 }
 
 func (d *dialect) calculateBody(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	d.allowListedOrigin(w, r)
+	allowListedOrigin(d.s, w, r)
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err
@@ -236,7 +153,7 @@ func (d *dialect) calculateBody(w http.ResponseWriter, r *http.Request, _ httpro
 }
 
 func (d *dialect) calculateQuery(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	d.allowListedOrigin(w, r)
+	allowListedOrigin(d.s, w, r)
 	query := r.URL.Query()
 	var faults []web.Fault
 	integer := func(name string) *int64 {

@@ -14,7 +14,6 @@ import (
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
-	"ringbin/storage"
 )
 
 // OpenAPI is the OpenAPI description of this API. Nodes serve it to clients.
@@ -82,37 +81,6 @@ func (d *dialect) contentRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/:file", allowAnyOrigin(d.asPublic(d.readRoot)))
 }
 
-func (d *dialect) operatorRoutes(rt *web.Router) {
-	rt.Handle(http.MethodPost, "/api/admin/accounts", d.asOperator(d.createAccount))
-	rt.Handle(http.MethodGet, "/api/admin/accounts", d.asOperator(d.listAccounts))
-	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", d.asOperator(d.updateAccount))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", d.asOperator(d.deposit))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", d.asOperator(d.createKeyFor))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.asOperator(d.importItem))
-	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", d.asOperator(d.credentialsOf))
-	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", d.asOperator(d.revokeCredentialOf))
-	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", d.asOperator(d.blockContent))
-	rt.Handle(http.MethodGet, "/api/admin/takedowns", d.asOperator(d.takedowns))
-	rt.Handle(http.MethodPost, "/api/admin/takedowns", d.asOperator(d.takeDown))
-	rt.Handle(http.MethodGet, "/api/admin/reports", d.asOperator(d.listReports))
-	rt.Handle(http.MethodPost, "/api/admin/reports/dismiss", d.asOperator(d.dismissReports))
-	rt.Handle(http.MethodGet, "/api/admin/s3/targets", d.asOperator(d.listTargets))
-	rt.Handle(http.MethodPut, "/api/admin/s3/targets/:name", d.asOperator(d.setTarget))
-	rt.Handle(http.MethodDelete, "/api/admin/s3/targets/:name", d.asOperator(d.removeTarget))
-	rt.Handle(http.MethodPost, "/api/admin/s3/resume-events", d.asOperator(d.resumeTargets))
-	rt.Handle(http.MethodGet, "/api/admin/settings", d.asOperator(d.settings))
-	rt.Handle(http.MethodPatch, "/api/admin/settings", d.asOperator(d.setSettings))
-	rt.Handle(http.MethodGet, "/api/admin/cluster", d.asOperator(d.clusterStatus))
-	rt.Handle(http.MethodGet, "/api/admin/cluster/events", d.asOperator(d.clusterEvents))
-	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", d.asOperator(d.removeNode))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", d.asOperator(d.leave))
-	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", d.asOperator(d.abortLeave))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", d.asOperator(d.holdMoves))
-	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", d.asBackup(d.snapshot))
-	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", d.asBackup(d.storedBlob))
-	rt.Handle(http.MethodPost, "/api/admin/backup/finished", d.asBackup(d.finishBackup))
-}
-
 // allowAnyOrigin lets pages of any origin read the answers of h, errors included.
 func allowAnyOrigin(h web.Handler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
@@ -147,7 +115,7 @@ func (d *dialect) options(w http.ResponseWriter, r *http.Request, allow []string
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, OPTIONS")
 		h.Set("Access-Control-Allow-Headers", "Range, If-Range, If-None-Match, If-Match")
 		h.Set("Access-Control-Max-Age", "86400")
-	case d.allowListedOrigin(w, r):
+	case allowListedOrigin(d.s, w, r):
 		h.Set("Access-Control-Allow-Methods", strings.Join(allow, ", "))
 		h.Set("Access-Control-Allow-Headers",
 			"Authorization, Content-Type, Idempotency-Key, X-API-Key, X-Admin-Token, X-Content-Hash, X-Request-Id, X-Retention-Days")
@@ -164,28 +132,4 @@ func isPublicRead(u *url.URL) bool {
 	}
 	_, sub, _ := strings.Cut(rest, "/")
 	return sub == "" || sub == "metadata" || sub == "exists"
-}
-
-// allowListedOrigin lets a page read the answer if the setting cors_origins has the page's origin.
-// It reports whether the origin is allowed.
-func (d *dialect) allowListedOrigin(w http.ResponseWriter, r *http.Request) bool {
-	h := w.Header()
-	if !web.AllowOrigin(h, r, d.s.Settings().CORSOrigins) {
-		return false
-	}
-	h.Set("Access-Control-Expose-Headers", "Content-Length, Idempotency-Replayed, RateLimit-Limit, RateLimit-Remaining, RateLimit-Reset, Retry-After, X-Outcome, X-Request-Id")
-	return true
-}
-
-// pathCID reads the CID in the path.
-func pathCID(p httprouter.Params) (storage.CID, error) {
-	cid, err := storage.ParseCID(p.ByName("cid"))
-	if err != nil {
-		e := storage.Invalid("hashbin.pathCID", "invalid_cid", "cid", "")
-		if reason, ok := err.(storage.CIDError); ok { //nolint:errorlint // ParseCID never wraps it
-			e.Details["cid"] = string(reason)
-		}
-		return cid, e
-	}
-	return cid, nil
 }

@@ -95,3 +95,25 @@ func (d *dialect) holdMoves(w http.ResponseWriter, r *http.Request, _ httprouter
 		Held bool `json:"held"`
 	}{*hold})
 }
+
+func (d *dialect) clusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	s, err := d.s.ClusterStatus(r.Context(), c)
+	if err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, s)
+}
+
+func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
+	if err != nil {
+		return err
+	}
+	if err := d.s.RemoveNode(r.Context(), c, id); err != nil {
+		return err
+	}
+	return answer(w, http.StatusOK, struct {
+		ID      string `json:"id"`
+		Removed bool   `json:"removed"`
+	}{string(id), true})
+}

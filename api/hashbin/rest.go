@@ -1,0 +1,96 @@
+package hashbin
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/web"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+)
+
+// Number of items on a page of a list.
+const (
+	pageDefault = 50
+	pageMax     = 100
+)
+
+// answer sends v as JSON that caches must not store.
+func answer(w http.ResponseWriter, status int, v any) error {
+	w.Header().Set("Cache-Control", "no-store")
+	return web.WriteJSON(w, status, v)
+}
+
+// listed returns one page of a list, and the cursor of the next page. It calls the function `read`
+// with the limit and the cursor from the query, and converts each item with the function `show`.
+func listed[T, J any](r *http.Request, read func(limit int, cursor string) (state.Page[T], error), show func(T) J) (items []J, next *string, err error) {
+	limit, at, err := web.Paging(r.URL.Query(), pageDefault, pageMax)
+	if err != nil {
+		return nil, nil, err
+	}
+	page, err := read(limit, at)
+	if err != nil {
+		return nil, nil, err
+	}
+	items = make([]J, 0, len(page.Items))
+	for _, item := range page.Items {
+		items = append(items, show(item))
+	}
+	return items, web.OrNull(page.Next), nil
+}
+
+// stamp formats Unix milliseconds as RFC 3339, in UTC and whole seconds.
+func stamp(ms int64) string {
+	return time.UnixMilli(ms).UTC().Truncate(time.Second).Format(time.RFC3339)
+}
+
+func stampOrNull(ms int64) *string {
+	if ms == 0 {
+		return nil
+	}
+	return new(stamp(ms))
+}
+
+// or returns the value of an optional JSON member: *v, or the fallback `another` if v is nil.
+func or[T any](v *T, another T) T {
+	if v == nil {
+		return another
+	}
+	return *v
+}
+
+// idempotency reads the Idempotency-Key. It returns nil if the request has none. Two requests with
+// the same key count as the same request if method, path, query and body are equal.
+func idempotency(r *http.Request, body string) (*state.Idempotency, error) {
+	key, sent, ok := web.IdempotencyKey(r.Header)
+	if !ok {
+		return nil, storage.Invalid("hashbin.idempotency", "invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
+	}
+	if !sent {
+		return nil, nil //nolint:nilnil // most requests have none
+	}
+	return &state.Idempotency{Key: key, Request: r.Method + " " + r.URL.EscapedPath() + "?" + r.URL.RawQuery + "\n" + body}, nil
+}
+
+// replayed sets the header Idempotency-Replayed if the argument `was` is true. The header shows the
+// client that this answer belongs to an earlier request with the same Idempotency-Key.
+func replayed(w http.ResponseWriter, was bool) {
+	if was {
+		w.Header().Set("Idempotency-Replayed", "true")
+	}
+}
+
+// pathCID reads the CID in the path.
+func pathCID(p httprouter.Params) (storage.CID, error) {
+	cid, err := storage.ParseCID(p.ByName("cid"))
+	if err != nil {
+		e := storage.Invalid("hashbin.pathCID", "invalid_cid", "cid", "")
+		if reason, ok := err.(storage.CIDError); ok { //nolint:errorlint // ParseCID never wraps it
+			e.Details["cid"] = string(reason)
+		}
+		return cid, e
+	}
+	return cid, nil
+}

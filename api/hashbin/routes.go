@@ -1,0 +1,85 @@
+package hashbin
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/web"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+func (d *dialect) operatorRoutes(rt *web.Router) {
+	rt.Handle(http.MethodPost, "/api/admin/accounts", d.asOperator(d.createAccount))
+	rt.Handle(http.MethodGet, "/api/admin/accounts", d.asOperator(d.listAccounts))
+	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", d.asOperator(d.updateAccount))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", d.asOperator(d.deposit))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", d.asOperator(d.createKeyFor))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.asOperator(d.importItem))
+	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", d.asOperator(d.credentialsOf))
+	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", d.asOperator(d.revokeCredentialOf))
+	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", d.asOperator(d.blockContent))
+	rt.Handle(http.MethodGet, "/api/admin/takedowns", d.asOperator(d.takedowns))
+	rt.Handle(http.MethodPost, "/api/admin/takedowns", d.asOperator(d.takeDown))
+	rt.Handle(http.MethodGet, "/api/admin/reports", d.asOperator(d.listReports))
+	rt.Handle(http.MethodPost, "/api/admin/reports/dismiss", d.asOperator(d.dismissReports))
+	rt.Handle(http.MethodGet, "/api/admin/s3/targets", d.asOperator(d.listTargets))
+	rt.Handle(http.MethodPut, "/api/admin/s3/targets/:name", d.asOperator(d.setTarget))
+	rt.Handle(http.MethodDelete, "/api/admin/s3/targets/:name", d.asOperator(d.removeTarget))
+	rt.Handle(http.MethodPost, "/api/admin/s3/resume-events", d.asOperator(d.resumeTargets))
+	rt.Handle(http.MethodGet, "/api/admin/settings", d.asOperator(d.settings))
+	rt.Handle(http.MethodPatch, "/api/admin/settings", d.asOperator(d.setSettings))
+	rt.Handle(http.MethodGet, "/api/admin/cluster", d.asOperator(d.clusterStatus))
+	rt.Handle(http.MethodGet, "/api/admin/cluster/events", d.asOperator(d.clusterEvents))
+	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", d.asOperator(d.removeNode))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", d.asOperator(d.leave))
+	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", d.asOperator(d.abortLeave))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", d.asOperator(d.holdMoves))
+	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", d.asBackup(d.snapshot))
+	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", d.asBackup(d.storedBlob))
+	rt.Handle(http.MethodPost, "/api/admin/backup/finished", d.asBackup(d.finishBackup))
+}
+
+// asOperator requires the operator's token.
+func (d *dialect) asOperator(h callerHandler) web.Handler {
+	return d.withToken(d.s.Accounts.AuthenticateOperator, h)
+}
+
+// asBackup requires the backup token or the operator's.
+func (d *dialect) asBackup(h callerHandler) web.Handler {
+	return d.withToken(d.s.Accounts.AuthenticateBackup, h)
+}
+
+// withToken requires a token that the function `authenticate` accepts. If the setting admin_api
+// switches the operator's endpoints off, the public port answers as if they did not exist.
+func (d *dialect) withToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h callerHandler) web.Handler {
+	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+		if !d.adminPort && !d.s.Settings().AdminAPI {
+			return &storage.Error{Op: "hashbin.withToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		}
+		allowListedOrigin(d.s, w, r)
+		token := bearer(r)
+		if token == "" {
+			token = r.Header.Get("X-Admin-Token")
+		}
+		c, err := authenticate(r.Context(), token)
+		if err != nil {
+			return countRefused(d.s, w, r, err)
+		}
+		return h(w, r, p, c)
+	}
+}
+
+// required returns *v, the value of the mandatory JSON member `name`. It returns an error if the
+// member is missing (v is nil), or if the body `in` is invalid.
+func required(op string, in *web.Object, v *string, name string) (string, error) {
+	if err := in.Err(); err != nil {
+		return "", err
+	}
+	if v == nil {
+		return "", storage.Invalid(op, "invalid_parameter", name, "required")
+	}
+	return *v, nil
+}
