@@ -12,6 +12,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"ringbin/api/admin"
 	"ringbin/api/hashbin"
 	"ringbin/api/jsonbin"
 	"ringbin/api/paste69"
@@ -32,7 +33,8 @@ func New(s *node.Service) node.Handlers {
 	rt := publicRoutes(s)
 	public := newFront(s, guard(s, rt, rt.writeError), rt.writeError)
 	public.isQuick, public.enter = isQuick(s), rt.customers.enter
-	byAPI := hashbin.NewOperator(s)
+	byAPI := hashbin.NewRouter(s)
+	admin.AddRoutes(byAPI, s)
 	return node.Handlers{Public: public, Admin: adminRoutes(s, public.before(byAPI, hashbin.WriteError))}
 }
 
@@ -61,6 +63,7 @@ type dialect struct {
 
 func publicRoutes(s *node.Service) *root {
 	rt := hashbin.New(s)
+	admin.AddPublicRoutes(rt, s)
 	for path, h := range healthRoutes(s, codesOnly) {
 		rt.Handle(http.MethodGet, path, func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 			return h(w, r)

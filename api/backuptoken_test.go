@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringbin/api/admin"
 	"ringbin/api/hashbin"
 	"ringbin/cluster"
 	"ringbin/node"
@@ -29,7 +30,9 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 		t.Fatal(a.status, a.body)
 	}
 	opened, refused := 0, 0
-	for _, route := range hashbin.NewOperator(d.n.Service()).Routes() {
+	rt := hashbin.NewRouter(d.n.Service())
+	admin.AddRoutes(rt, d.n.Service())
+	for _, route := range rt.Routes() {
 		path := strings.NewReplacer(":cid", cid, ":id", d.account, ":credential", "key_x").Replace(route.Pattern)
 		for _, header := range [][]string{{"X-Admin-Token", token}, {"Authorization", "Bearer " + token}} {
 			a := request(t, route.Method, d.base+path, "{}", header...)

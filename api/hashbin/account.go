@@ -6,6 +6,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -27,7 +28,7 @@ func (d *dialect) session(w http.ResponseWriter, r *http.Request, _ httprouter.P
 		Email string `json:"email"`
 		Name  string `json:"name"`
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Authenticated bool   `json:"authenticated"`
 		User          user   `json:"user"`
 		UserID        string `json:"user_id"`
@@ -52,9 +53,9 @@ func (d *dialect) listKeys(w http.ResponseWriter, r *http.Request, _ httprouter.
 		Keys []keyJSON `json:"keys"`
 	}{Keys: make([]keyJSON, 0, len(keys))}
 	for _, k := range keys {
-		out.Keys = append(out.Keys, keyJSON{k.ID, k.Name, stamp(k.Created), stamp(k.Expires), stampOrNull(k.LastUsed)})
+		out.Keys = append(out.Keys, keyJSON{k.ID, k.Name, rest.Timestamp(k.Created), rest.Timestamp(k.Expires), rest.TimestampOrNull(k.LastUsed)})
 	}
-	return answer(w, http.StatusOK, out)
+	return rest.Respond(w, http.StatusOK, out)
 }
 
 func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -69,13 +70,13 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not available: a key has all rights of its account; ask again without it")
 		}
 	}
-	made, err := makeKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
+	made, err := rest.MakeKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
 	if err != nil {
 		return err
 	}
 	// The answer repeats some values under the names that the original HashBin service uses.
-	return answer(w, http.StatusOK, struct {
-		newKeyJSON
+	return rest.Respond(w, http.StatusOK, struct {
+		rest.NewKeyJSON
 
 		KeyID     string  `json:"key_id"`
 		APIKey    string  `json:"api_key"`
@@ -89,7 +90,7 @@ func (d *dialect) revokeKey(w http.ResponseWriter, r *http.Request, p httprouter
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		ID      string `json:"id"`
 		Revoked bool   `json:"revoked"`
 	}{k.ID, true})
@@ -100,7 +101,7 @@ func (d *dialect) balance(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Cents     int64  `json:"balance_cents"`
 		Formatted string `json:"balance_formatted"`
 		Deposited *int64 `json:"total_deposited_cents"`
@@ -118,10 +119,10 @@ type entryJSON struct {
 }
 
 func (d *dialect) history(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	entries, next, err := listed(r, func(limit int, at string) (state.Page[meta.HistoryEntry], error) {
+	entries, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.HistoryEntry], error) {
 		return d.s.Accounts.History(r.Context(), c, limit, at)
 	}, func(e meta.HistoryEntry) entryJSON {
-		j := entryJSON{ID: e.ID, Type: e.Type, AmountCents: e.AmountCents, BalanceAfter: e.BalanceAfterCents, CreatedAt: stamp(e.Created)}
+		j := entryJSON{ID: e.ID, Type: e.Type, AmountCents: e.AmountCents, BalanceAfter: e.BalanceAfterCents, CreatedAt: rest.Timestamp(e.Created)}
 		if e.CID != nil {
 			j.CID = e.CID.String()
 		}
@@ -130,7 +131,7 @@ func (d *dialect) history(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Entries []entryJSON `json:"entries"`
 		Next    *string     `json:"next_cursor"`
 	}{entries, next})
@@ -140,7 +141,7 @@ func (d *dialect) history(w http.ResponseWriter, r *http.Request, _ httprouter.P
 type priceQuery struct{ size, months, days *int64 }
 
 func (d *dialect) calculateBody(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	allowListedOrigin(d.s, w, r)
+	rest.AllowListedOrigin(d.s, w, r)
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err
@@ -153,7 +154,7 @@ func (d *dialect) calculateBody(w http.ResponseWriter, r *http.Request, _ httpro
 }
 
 func (d *dialect) calculateQuery(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	allowListedOrigin(d.s, w, r)
+	rest.AllowListedOrigin(d.s, w, r)
 	query := r.URL.Query()
 	var faults []web.Fault
 	integer := func(name string) *int64 {
@@ -184,7 +185,7 @@ func (d *dialect) calculate(w http.ResponseWriter, q priceQuery) error {
 		return err
 	}
 	cost := d.s.Content.Quote(*q.size, days)
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Size      int64  `json:"size_bytes"`
 		Months    int    `json:"retention_months"`
 		Days      int    `json:"retention_days"`

@@ -5,6 +5,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
@@ -12,12 +13,12 @@ import (
 
 // asCaller requires a valid API key, and counts the request against the rate limit of
 // the key.
-func (d *dialect) asCaller(h callerHandler) web.Handler {
+func (d *dialect) asCaller(h rest.CallerHandler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
-		allowListedOrigin(d.s, w, r)
+		rest.AllowListedOrigin(d.s, w, r)
 		c, err := d.s.Accounts.Authenticate(r.Context(), accounts.APIHashBin, credentials(r))
 		if err != nil {
-			return countRefused(d.s, w, r, err)
+			return rest.CountRefused(d.s, w, r, err)
 		}
 		rate, err := d.s.Limits.AdmitCaller(c)
 		web.SetRate(w.Header(), rate)
@@ -29,7 +30,7 @@ func (d *dialect) asCaller(h callerHandler) web.Handler {
 }
 
 // asUser requires a valid API key or, in a request without a key, a login cookie. It applies the caller's rate limit.
-func (d *dialect) asUser(h callerHandler) web.Handler {
+func (d *dialect) asUser(h rest.CallerHandler) web.Handler {
 	byKey := d.asCaller(h)
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if credentials(r) != "" {
@@ -63,7 +64,7 @@ func (d *dialect) asPublic(h web.Handler) web.Handler {
 				return h(w, r, p)
 			}
 		}
-		if err := admitAddr(d.s, w, r); err != nil {
+		if err := rest.AdmitAddr(d.s, w, r); err != nil {
 			return err
 		}
 		return h(w, r, p)
@@ -76,10 +77,10 @@ func credentials(r *http.Request) string {
 	if len(r.Header.Values("Authorization")) == 0 {
 		return r.Header.Get("X-API-Key")
 	}
-	if key := bearer(r); key != "" {
+	if key := rest.Bearer(r); key != "" {
 		return key
 	}
-	if key := scheme(r, "apikey"); key != "" {
+	if key := rest.Authorization(r, "apikey"); key != "" {
 		return key
 	}
 	return "malformed" // not "": the error must be auth_invalid, not auth_missing

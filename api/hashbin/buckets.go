@@ -5,6 +5,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
@@ -27,9 +28,9 @@ func (d *dialect) buckets(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	}
 	shown := make([]bucketJSON, len(all))
 	for i, b := range all {
-		shown[i] = bucketJSON{b.Name, stamp(b.Created), versioningName(b.Versioning), b.Objects, b.Bytes, b.OldBytes}
+		shown[i] = bucketJSON{b.Name, rest.Timestamp(b.Created), versioningName(b.Versioning), b.Objects, b.Bytes, b.OldBytes}
 	}
-	return answer(w, http.StatusOK, map[string][]bucketJSON{"buckets": shown})
+	return rest.Respond(w, http.StatusOK, map[string][]bucketJSON{"buckets": shown})
 }
 
 func versioningName(v meta.Versioning) string {

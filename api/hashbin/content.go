@@ -10,6 +10,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -18,7 +19,7 @@ import (
 )
 
 func (d *dialect) read(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
-	cid, err := pathCID(p)
+	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,7 @@ func (d *dialect) serve(w http.ResponseWriter, r *http.Request, cid storage.CID,
 }
 
 func (d *dialect) metadata(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
-	cid, err := pathCID(p)
+	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (d *dialect) metadata(w http.ResponseWriter, r *http.Request, p httprouter.
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, newItem(cid, c.Uploaded, c.Expires, c.ContentType))
+	return rest.Respond(w, http.StatusOK, newItem(cid, c.Uploaded, c.Expires, c.ContentType))
 }
 
 // itemJSON describes stored content, or the caller's upload of it. Status is always "active":
@@ -82,7 +83,7 @@ type itemJSON struct {
 }
 
 func newItem(cid storage.CID, uploaded, expires int64, contentType string) itemJSON {
-	return itemJSON{cid.String(), cid.Size(), stamp(uploaded), stamp(expires), "active", contentType}
+	return itemJSON{cid.String(), cid.Size(), rest.Timestamp(uploaded), rest.Timestamp(expires), "active", contentType}
 }
 
 func (d *dialect) exists(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
@@ -92,7 +93,7 @@ func (d *dialect) exists(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 			return err
 		}
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Exists bool   `json:"exists"`
 		CID    string `json:"cid"`
 	}{there, p.ByName("cid")})
@@ -123,14 +124,14 @@ func (d *dialect) uploads(w http.ResponseWriter, r *http.Request, _ httprouter.P
 		ExpiresAt  string `json:"expires_at"`
 		Inline     bool   `json:"is_inline"` // the CID contains the content
 	}
-	uploads, next, err := listed(r, d.references(r, c), func(ref meta.Reference) upload {
-		uploaded := stamp(ref.Uploaded)
-		return upload{ref.CID.String(), ref.CID.Size(), uploaded, uploaded, stamp(ref.Expires), ref.CID.Inline()}
+	uploads, next, err := rest.ReadPage(r, d.references(r, c), func(ref meta.Reference) upload {
+		uploaded := rest.Timestamp(ref.Uploaded)
+		return upload{ref.CID.String(), ref.CID.Size(), uploaded, uploaded, rest.Timestamp(ref.Expires), ref.CID.Inline()}
 	})
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Uploads []upload `json:"uploads"`
 		More    bool     `json:"has_more"`
 		Next    *string  `json:"cursor"`
@@ -138,7 +139,7 @@ func (d *dialect) uploads(w http.ResponseWriter, r *http.Request, _ httprouter.P
 }
 
 func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := pathCID(p)
+	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
@@ -150,7 +151,7 @@ func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 	if err != nil {
 		return err
 	}
-	idem, err := idempotency(r, in.Canonical())
+	idem, err := rest.Idempotency(r, in.Canonical())
 	if err != nil {
 		return err
 	}
@@ -163,9 +164,9 @@ func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 		}
 		return err
 	}
-	replayed(w, again)
-	expires := stamp(got.Expires)
-	return answer(w, http.StatusOK, struct {
+	rest.MarkReplayed(w, again)
+	expires := rest.Timestamp(got.Expires)
+	return rest.Respond(w, http.StatusOK, struct {
 		CID         string `json:"cid"`
 		Size        int64  `json:"size"`
 		Cost        int64  `json:"cost_cents"`
@@ -199,11 +200,11 @@ func addedDays(in *web.Object) (int, error) {
 }
 
 func (d *dialect) remove(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := pathCID(p)
+	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
-	idem, err := idempotency(r, "")
+	idem, err := rest.Idempotency(r, "")
 	if err != nil {
 		return err
 	}
@@ -221,8 +222,8 @@ func (d *dialect) remove(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 	if err != nil {
 		return err
 	}
-	replayed(w, again)
-	return answer(w, http.StatusOK, struct {
+	rest.MarkReplayed(w, again)
+	return rest.Respond(w, http.StatusOK, struct {
 		Success bool   `json:"success"`
 		CID     string `json:"cid"`
 		Exists  bool   `json:"exists"`

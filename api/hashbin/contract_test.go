@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringbin/api/admin"
 	"ringbin/api/hashbin"
 	"ringbin/node"
 )
@@ -24,10 +25,13 @@ func TestDocument(t *testing.T) {
 
 func TestRoutesAndDocumentAgree(t *testing.T) {
 	t.Parallel()
-	routes := hashbin.New(&node.Service{}).Routes()
+	s := &node.Service{}
+	public, operator := hashbin.New(s), hashbin.NewRouter(s)
+	admin.AddPublicRoutes(public, s)
+	admin.AddRoutes(operator, s)
+	routes := public.Routes()
 	dialect.CheckRoutes(t, routes)
-	operator := hashbin.NewOperator(&node.Service{}).Routes()
-	for _, r := range operator {
+	for _, r := range operator.Routes() {
 		if !slices.Contains(routes, r) || !strings.HasPrefix(r.Pattern, "/api/admin/") {
 			t.Errorf("%s %s is on the admin port", r.Method, r.Pattern)
 		}

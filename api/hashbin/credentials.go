@@ -5,17 +5,18 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
 func (d *dialect) ownCredentials(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	return listCredentials(d.s, w, r, c, c.Account)
+	return rest.ListCredentials(d.s, w, r, c, c.Account)
 }
 
 func (d *dialect) revokeOwnCredential(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	return revokeCredential(d.s, w, r, c, c.Account, p.ByName("id"))
+	return rest.RevokeCredential(d.s, w, r, c, c.Account, p.ByName("id"))
 }
 
 // createOwnS3Key makes an S3 key for the caller's account, as the dashboard does. It refuses a
@@ -25,15 +26,15 @@ func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	k := accounts.NewKey{API: accounts.APIS3, Scopes: or(in.Strings("scopes"), nil), Buckets: or(in.Strings("buckets"), nil)}
+	k := accounts.NewKey{API: accounts.APIS3, Scopes: rest.Or(in.Strings("scopes"), nil), Buckets: rest.Or(in.Strings("buckets"), nil)}
 	for _, chosen := range []string{"access_key", "secret"} {
 		if in.Has(chosen) {
 			return storage.Invalid("hashbin.createOwnS3Key", web.CodeInvalidParameter, chosen, "only the operator chooses it: ask again without it")
 		}
 	}
-	made, err := makeKey(d.s, r, c, c.Account, in, k)
+	made, err := rest.MakeKey(d.s, r, c, c.Account, in, k)
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, made)
+	return rest.Respond(w, http.StatusOK, made)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -57,13 +58,13 @@ type ownItemJSON struct {
 
 // answerItems responds with one page of the list of the caller's uploads.
 func answerItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[meta.Reference], error)) error {
-	items, next, err := listed(r, read, func(ref meta.Reference) ownItemJSON {
+	items, next, err := rest.ReadPage(r, read, func(ref meta.Reference) ownItemJSON {
 		return ownItemJSON{newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
 	})
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Items []ownItemJSON `json:"items"`
 		Next  *string       `json:"next_cursor"`
 	}{items, next})

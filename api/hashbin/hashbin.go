@@ -1,6 +1,6 @@
-// Package hashbin is the HashBin API: content by CID, API keys and a prepaid balance. It also has
-// the endpoints of the operator. A handler reads credentials and fields, calls package node, and
-// renders the result. Package node decides about prices, limits and expiry.
+// Package hashbin is the HashBin API: content by CID, API keys and a prepaid balance. A handler
+// reads credentials and fields, calls a service of the node, and renders the result. The services
+// decide about prices, limits and expiry.
 package hashbin
 
 import (
@@ -11,6 +11,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
@@ -24,30 +25,21 @@ var OpenAPI []byte
 // dialect answers HashBin's requests on one node.
 type dialect struct {
 	s *node.Service
-	// adminPort reports whether these routes are on the admin port. There the operator's
-	// endpoints always work, even if the setting admin_api is off.
-	adminPort bool
 }
 
 // New returns the router of the HashBin API. It serves content at /<CID>, and the paths under /api/
 // that belong to no other API. It also answers requests for unknown paths.
 func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
-	rt := web.NewRouter(accounts.APIHashBin, WriteError, d.options)
+	rt := NewRouter(s)
 	d.accountRoutes(rt)
 	d.contentRoutes(rt)
-	d.operatorRoutes(rt)
 	return rt
 }
 
-// NewOperator returns only the operator's endpoints, for the admin port. There they
-// always work, so an operator who switched them off on the public port can switch
-// them on again.
-func NewOperator(s *node.Service) *web.Router {
-	d := &dialect{s: s, adminPort: true}
-	rt := web.NewRouter(accounts.APIHashBin, WriteError, d.options)
-	d.operatorRoutes(rt)
-	return rt
+// NewRouter returns a router without routes that renders errors and CORS preflight responses as HashBin does.
+func NewRouter(s *node.Service) *web.Router {
+	return web.NewRouter(accounts.APIHashBin, WriteError, (&dialect{s: s}).options)
 }
 
 func (d *dialect) accountRoutes(rt *web.Router) {
@@ -115,7 +107,7 @@ func (d *dialect) options(w http.ResponseWriter, r *http.Request, allow []string
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, OPTIONS")
 		h.Set("Access-Control-Allow-Headers", "Range, If-Range, If-None-Match, If-Match")
 		h.Set("Access-Control-Max-Age", "86400")
-	case allowListedOrigin(d.s, w, r):
+	case rest.AllowListedOrigin(d.s, w, r):
 		h.Set("Access-Control-Allow-Methods", strings.Join(allow, ", "))
 		h.Set("Access-Control-Allow-Headers",
 			"Authorization, Content-Type, Idempotency-Key, X-API-Key, X-Admin-Token, X-Content-Hash, X-Request-Id, X-Retention-Days")
@@ -126,10 +118,10 @@ func (d *dialect) options(w http.ResponseWriter, r *http.Request, allow []string
 
 // isPublicRead reports whether a URL is public. Anybody may read content and its metadata, and check whether it exists.
 func isPublicRead(u *url.URL) bool {
-	rest, ok := strings.CutPrefix(u.Path, "/api/content/")
+	tail, ok := strings.CutPrefix(u.Path, "/api/content/")
 	if !ok {
 		return !strings.HasPrefix(u.Path, "/api/")
 	}
-	_, sub, _ := strings.Cut(rest, "/")
+	_, sub, _ := strings.Cut(tail, "/")
 	return sub == "" || sub == "metadata" || sub == "exists"
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
@@ -46,8 +47,8 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if err != nil {
 		return err
 	}
-	replayed(w, again)
-	return answer(w, http.StatusOK, struct {
+	rest.MarkReplayed(w, again)
+	return rest.Respond(w, http.StatusOK, struct {
 		CID        string `json:"cid"`
 		Size       int64  `json:"size"`
 		Cost       int64  `json:"cost_cents"`
@@ -56,7 +57,7 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		Existing   bool   `json:"existing"`
 
 		namedJSON
-	}{got.CID.String(), got.CID.Size(), got.CostCents, stamp(got.Expires), got.BalanceCents, got.Existing, newNamed(got)})
+	}{got.CID.String(), got.CID.Size(), got.CostCents, rest.Timestamp(got.Expires), got.BalanceCents, got.Existing, newNamed(got)})
 }
 
 // isPlain reports whether a request has a body but neither X-Content-Hash nor X-Retention-Days. It
@@ -196,7 +197,7 @@ func identityOnly(h http.Header, f *headerFaults) {
 // with a known key is a retry only if its method, path, query, CID, retention and request format
 // all match the first upload. The argument `form` identifies the request format.
 func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Idempotency {
-	idem, err := idempotency(r, form)
+	idem, err := rest.Idempotency(r, form)
 	if err != nil {
 		f.add("invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
 	}
@@ -239,13 +240,13 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	if err != nil {
 		return err
 	}
-	replayed(w, again)
+	rest.MarkReplayed(w, again)
 	status := http.StatusCreated
 	if got.Existing {
 		status = http.StatusOK
 	}
-	expires := stamp(got.Expires)
-	return answer(w, status, struct {
+	expires := rest.Timestamp(got.Expires)
+	return rest.Respond(w, status, struct {
 		CID        string `json:"cid"`
 		Size       int64  `json:"size"`
 		SizeBytes  int64  `json:"size_bytes"`

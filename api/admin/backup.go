@@ -1,4 +1,4 @@
-package hashbin
+package admin
 
 import (
 	"net/http"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 )
@@ -39,14 +40,14 @@ func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprou
 	if err := d.s.FinishBackup(r.Context(), c); err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Recorded bool `json:"recorded"`
 	}{true})
 }
 
 // storedBlob sends a blob by its CID, for backups. It serves any stored content, not only uploads.
 func (d *dialect) storedBlob(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := pathCID(p)
+	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package hashbin
+package admin
 
 import (
 	"net/http"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node"
@@ -27,16 +28,16 @@ func (d *dialect) clusterEvents(w http.ResponseWriter, r *http.Request, _ httpro
 		Text    string `json:"text"`
 		Amount  int64  `json:"amount"`
 	}
-	all, next, err := listed(r, func(limit int, at string) (state.Page[node.Event], error) {
+	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[node.Event], error) {
 		return d.s.Events(r.Context(), c, limit, at)
 	}, func(e node.Event) event {
 		words := site.TellEvent(e)
-		return event{stamp(e.Date), e.Kind, plainSpaces.Replace(words.What), plainSpaces.Replace(words.More), e.Subject, e.Text, e.Amount}
+		return event{rest.Timestamp(e.Date), e.Kind, plainSpaces.Replace(words.What), plainSpaces.Replace(words.More), e.Subject, e.Text, e.Amount}
 	})
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Events []event `json:"events"`
 		Next   *string `json:"next_cursor"`
 	}{all, next})
@@ -55,14 +56,14 @@ func (d *dialect) leave(w http.ResponseWriter, r *http.Request, p httprouter.Par
 	if err != nil {
 		return err
 	}
-	l, err := d.s.Leave(r.Context(), c, id, or(force, false))
+	l, err := d.s.Leave(r.Context(), c, id, rest.Or(force, false))
 	if err != nil {
 		return err
 	}
 	if l.Warnings == nil {
 		l.Warnings = []string{}
 	}
-	return answer(w, http.StatusOK, l)
+	return rest.Respond(w, http.StatusOK, l)
 }
 
 func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -73,7 +74,7 @@ func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httproute
 	if err := d.s.AbortLeave(r.Context(), c, id); err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
+	return rest.Respond(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
 }
 
 func (d *dialect) holdMoves(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -86,12 +87,12 @@ func (d *dialect) holdMoves(w http.ResponseWriter, r *http.Request, _ httprouter
 		return err
 	}
 	if hold == nil {
-		return storage.Invalid("hashbin.holdMoves", "invalid_parameter", "hold", "required: true or false")
+		return storage.Invalid("admin.holdMoves", "invalid_parameter", "hold", "required: true or false")
 	}
 	if err := d.s.HoldMoves(r.Context(), c, *hold); err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Held bool `json:"held"`
 	}{*hold})
 }
@@ -101,7 +102,7 @@ func (d *dialect) clusterStatus(w http.ResponseWriter, r *http.Request, _ httpro
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, s)
+	return rest.Respond(w, http.StatusOK, s)
 }
 
 func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -112,7 +113,7 @@ func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httproute
 	if err := d.s.RemoveNode(r.Context(), c, id); err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		ID      string `json:"id"`
 		Removed bool   `json:"removed"`
 	}{string(id), true})

@@ -1,10 +1,11 @@
-package hashbin
+package admin
 
 import (
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 )
@@ -28,7 +29,7 @@ func (d *dialect) listTargets(w http.ResponseWriter, r *http.Request, _ httprout
 	for i, t := range all {
 		targets[i] = targetJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused}
 	}
-	return answer(w, http.StatusOK, map[string]any{"targets": targets})
+	return rest.Respond(w, http.StatusOK, map[string]any{"targets": targets})
 }
 
 func (d *dialect) setTarget(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -37,21 +38,21 @@ func (d *dialect) setTarget(w http.ResponseWriter, r *http.Request, p httprouter
 		return err
 	}
 	to, token := in.String("url"), in.String("token")
-	address, err := required("hashbin.setTarget", in, to, "url")
+	address, err := required("admin.setTarget", in, to, "url")
 	if err != nil {
 		return err
 	}
-	if err := d.s.SetEventTarget(r.Context(), c, p.ByName("name"), address, or(token, "")); err != nil {
+	if err := d.s.SetEventTarget(r.Context(), c, p.ByName("name"), address, rest.Or(token, "")); err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
+	return rest.Respond(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
 }
 
 func (d *dialect) removeTarget(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	if err := d.s.RemoveEventTarget(r.Context(), c, p.ByName("name")); err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
+	return rest.Respond(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
 }
 
 func (d *dialect) resumeTargets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -59,5 +60,5 @@ func (d *dialect) resumeTargets(w http.ResponseWriter, r *http.Request, _ httpro
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, map[string][]string{"resumed": append([]string{}, names...)})
+	return rest.Respond(w, http.StatusOK, map[string][]string{"resumed": append([]string{}, names...)})
 }

@@ -1,4 +1,4 @@
-package hashbin
+package rest
 
 import (
 	"net/http"
@@ -12,7 +12,7 @@ import (
 	"ringbin/storage"
 )
 
-type newKeyJSON struct {
+type NewKeyJSON struct {
 	ID      string  `json:"id"`
 	Key     string  `json:"key"`
 	Name    string  `json:"name"`
@@ -20,17 +20,17 @@ type newKeyJSON struct {
 	Expires *string `json:"expires"` // null: never, which is possible only for keys of other APIs
 }
 
-// makeKey creates a key for an account. It reads the new key's name and lifetime from the request's
+// MakeKey creates a key for an account. It reads the new key's name and lifetime from the request's
 // body, `in`. The caller sets the new key's other properties in k.
-func makeKey(s *node.Service, r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (newKeyJSON, error) {
+func MakeKey(s *node.Service, r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (NewKeyJSON, error) {
 	name, days, until := in.String("name"), in.Int("expiresInDays"), in.String("expires_at")
 	if err := in.Err(); err != nil {
-		return newKeyJSON{}, err
+		return NewKeyJSON{}, err
 	}
 	if days == nil && until != nil {
 		n, err := daysUntil(*until)
 		if err != nil {
-			return newKeyJSON{}, err
+			return NewKeyJSON{}, err
 		}
 		days = &n
 	}
@@ -38,7 +38,7 @@ func makeKey(s *node.Service, r *http.Request, c accounts.Caller, account string
 	case name != nil:
 		k.Name = *name
 	case k.API != accounts.APIJSONBin && k.API != accounts.APIPasteWizard: // these two have a default name
-		return newKeyJSON{}, storage.Invalid("hashbin.makeKey", "invalid_parameter", "name", "required: 1 to 100 characters")
+		return NewKeyJSON{}, storage.Invalid("rest.MakeKey", "invalid_parameter", "name", "required: 1 to 100 characters")
 	}
 	if days != nil {
 		n := int(min(*days, 1<<30))
@@ -46,9 +46,9 @@ func makeKey(s *node.Service, r *http.Request, c accounts.Caller, account string
 	}
 	key, secret, err := s.Accounts.CreateKey(r.Context(), c, account, k)
 	if err != nil {
-		return newKeyJSON{}, err
+		return NewKeyJSON{}, err
 	}
-	return newKeyJSON{key.ID, secret, key.Name, stamp(key.Created), stampOrNull(key.Expires)}, nil
+	return NewKeyJSON{key.ID, secret, key.Name, Timestamp(key.Created), TimestampOrNull(key.Expires)}, nil
 }
 
 // daysUntil converts a key's expiry time to a lifetime in days, rounded down. Clients of the
@@ -58,7 +58,7 @@ func daysUntil(text string) (int64, error) {
 	at, err := fields.Time(text)
 	days := int64(time.Until(at) / (24 * time.Hour))
 	if err != nil || days < 1 || days > accounts.KeyDaysMax+leapDays {
-		return 0, storage.Invalid("hashbin.daysUntil", web.CodeInvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z, from one day to five years ahead")
+		return 0, storage.Invalid("rest.daysUntil", web.CodeInvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z, from one day to five years ahead")
 	}
 	return min(days, accounts.KeyDaysMax), nil
 }
@@ -80,8 +80,8 @@ type credentialJSON struct {
 
 func renderCredential(c accounts.Credential) credentialJSON {
 	shown := credentialJSON{
-		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: stamp(c.Created),
-		Expires: stampOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith),
+		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: Timestamp(c.Created),
+		Expires: TimestampOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith),
 	}
 	if shown.Scopes == nil {
 		shown.Scopes = []string{}
@@ -92,14 +92,14 @@ func renderCredential(c accounts.Credential) credentialJSON {
 	return shown
 }
 
-func listCredentials(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account string) error {
-	all, next, err := listed(r, func(limit int, at string) (state.Page[accounts.Credential], error) {
+func ListCredentials(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account string) error {
+	all, next, err := ReadPage(r, func(limit int, at string) (state.Page[accounts.Credential], error) {
 		return s.Accounts.Credentials(r.Context(), c, account, limit, at)
 	}, renderCredential)
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return Respond(w, http.StatusOK, struct {
 		Credentials []credentialJSON `json:"credentials"`
 		Next        *string          `json:"next_cursor"`
 	}{all, next})
@@ -115,14 +115,14 @@ type createdKeyJSON struct {
 	Revoked   bool             `json:"revoked"`
 }
 
-func revokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account, id string) error {
+func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account, id string) error {
 	withCreated := false
 	switch value := r.URL.Query().Get("with_created"); value {
 	case "", "false":
 	case "true":
 		withCreated = true
 	default:
-		return storage.Invalid("hashbin.revokeCredential", "invalid_parameter", "with_created", "true or false")
+		return storage.Invalid("rest.RevokeCredential", "invalid_parameter", "with_created", "true or false")
 	}
 	res, err := s.Accounts.RevokeCredential(r.Context(), c, account, id, withCreated)
 	if err != nil {
@@ -137,5 +137,5 @@ func revokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c
 	for _, k := range res.Created {
 		out.Created = append(out.Created, createdKeyJSON{k.ID, k.Account, k.Kind, k.Name, res.CreatedRevoked})
 	}
-	return answer(w, http.StatusOK, out)
+	return Respond(w, http.StatusOK, out)
 }

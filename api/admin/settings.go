@@ -1,10 +1,11 @@
-package hashbin
+package admin
 
 import (
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -19,7 +20,7 @@ func (d *dialect) writeSettings(w http.ResponseWriter, s meta.Settings) error {
 	if s.CORSOrigins == nil {
 		s.CORSOrigins = []string{}
 	}
-	return answer(w, http.StatusOK, s)
+	return rest.Respond(w, http.StatusOK, s)
 }
 
 func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -46,7 +47,7 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 		return err
 	}
 	if unknown := in.Unasked(); unknown != "" {
-		return storage.Invalid("hashbin.setSettings", "invalid_parameter", unknown, "is not a setting")
+		return storage.Invalid("admin.setSettings", "invalid_parameter", unknown, "is not a setting")
 	}
 	s, err := d.s.SetSettings(r.Context(), c, patch)
 	if err != nil {

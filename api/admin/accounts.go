@@ -1,10 +1,11 @@
-package hashbin
+package admin
 
 import (
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -31,7 +32,7 @@ const (
 
 func renderAccount(a meta.Account) accountJSON {
 	shown := accountJSON{
-		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: stamp(a.Created),
+		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: rest.Timestamp(a.Created),
 		Number: web.OrNull(a.Number),
 	}
 	if a.Admin {
@@ -41,7 +42,7 @@ func renderAccount(a meta.Account) accountJSON {
 }
 
 func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	const op = "hashbin.createAccount"
+	const op = "admin.createAccount"
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err
@@ -54,8 +55,8 @@ func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httpro
 	if a.Name, err = required(op, in, name, "name"); err != nil {
 		return err
 	}
-	a.BalanceCents = or(balance, 0)
-	idem, err := idempotency(r, in.Canonical())
+	a.BalanceCents = rest.Or(balance, 0)
+	idem, err := rest.Idempotency(r, in.Canonical())
 	if err != nil {
 		return err
 	}
@@ -63,18 +64,18 @@ func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httpro
 	if err != nil {
 		return err
 	}
-	replayed(w, again)
-	return answer(w, http.StatusCreated, renderAccount(made))
+	rest.MarkReplayed(w, again)
+	return rest.Respond(w, http.StatusCreated, renderAccount(made))
 }
 
 func (d *dialect) listAccounts(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	all, next, err := listed(r, func(limit int, at string) (state.Page[meta.Account], error) {
+	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.Account], error) {
 		return d.s.Accounts.Accounts(r.Context(), c, r.URL.Query().Get("email"), limit, at)
 	}, renderAccount)
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Accounts []accountJSON `json:"accounts"`
 		Next     *string       `json:"next_cursor"`
 	}{all, next})
@@ -85,7 +86,7 @@ func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	const op = "hashbin.updateAccount"
+	const op = "admin.updateAccount"
 	patch := accounts.AccountPatch{Disabled: in.Bool("disabled"), Name: in.String("name"), Email: in.String("email"), QuotaBytes: in.Int("quota_bytes")}
 	role := in.String("role")
 	if err := in.Err(); err != nil {
@@ -104,11 +105,11 @@ func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, renderAccount(a))
+	return rest.Respond(w, http.StatusOK, renderAccount(a))
 }
 
 func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	const op = "hashbin.deposit"
+	const op = "admin.deposit"
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err
@@ -121,7 +122,7 @@ func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.P
 	if amount == nil {
 		return storage.Invalid(op, "invalid_parameter", "amount_cents", "required: a positive integer")
 	}
-	idem, err := idempotency(r, in.Canonical())
+	idem, err := rest.Idempotency(r, in.Canonical())
 	if err != nil {
 		return err
 	}
@@ -129,15 +130,15 @@ func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.P
 	if err != nil {
 		return err
 	}
-	replayed(w, again)
-	return answer(w, http.StatusOK, struct {
+	rest.MarkReplayed(w, again)
+	return rest.Respond(w, http.StatusOK, struct {
 		ID           string `json:"id"`
 		AccountID    string `json:"account_id"`
 		AmountCents  int64  `json:"amount_cents"`
 		BalanceAfter int64  `json:"balance_after_cents"`
 		Reference    string `json:"reference"`
 		CreatedAt    string `json:"created_at"`
-	}{got.EntryID, got.Account, got.AmountCents, got.BalanceAfterCents, got.Reference, stamp(got.Created)})
+	}{got.EntryID, got.Account, got.AmountCents, got.BalanceAfterCents, got.Reference, rest.Timestamp(got.Created)})
 }
 
 func (d *dialect) createKeyFor(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -145,20 +146,20 @@ func (d *dialect) createKeyFor(w http.ResponseWriter, r *http.Request, p httprou
 	if err != nil {
 		return err
 	}
-	made, err := makeKey(d.s, r, c, p.ByName("id"), in, accounts.NewKey{
-		API: or(in.String("api"), accounts.APIHashBin), Scopes: or(in.Strings("scopes"), nil), RatePerMinute: in.Int("rate_limit_per_minute"),
-		AccessKey: or(in.String("access_key"), ""), Secret: or(in.String("secret"), ""), Buckets: or(in.Strings("buckets"), nil),
+	made, err := rest.MakeKey(d.s, r, c, p.ByName("id"), in, accounts.NewKey{
+		API: rest.Or(in.String("api"), accounts.APIHashBin), Scopes: rest.Or(in.Strings("scopes"), nil), RatePerMinute: in.Int("rate_limit_per_minute"),
+		AccessKey: rest.Or(in.String("access_key"), ""), Secret: rest.Or(in.String("secret"), ""), Buckets: rest.Or(in.Strings("buckets"), nil),
 	})
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, made)
+	return rest.Respond(w, http.StatusOK, made)
 }
 
 func (d *dialect) credentialsOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	return listCredentials(d.s, w, r, c, p.ByName("id"))
+	return rest.ListCredentials(d.s, w, r, c, p.ByName("id"))
 }
 
 func (d *dialect) revokeCredentialOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	return revokeCredential(d.s, w, r, c, p.ByName("id"), p.ByName("credential"))
+	return rest.RevokeCredential(d.s, w, r, c, p.ByName("id"), p.ByName("credential"))
 }

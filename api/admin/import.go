@@ -1,4 +1,4 @@
-package hashbin
+package admin
 
 import (
 	"bufio"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/jsonbin/schema"
 	"ringbin/api/web"
 	"ringbin/api/web/naming"
@@ -28,7 +29,7 @@ const (
 	itemNameMax = 255      // characters of the name of a note, bin, collection or schema doc
 )
 
-const opImport = "hashbin.importItem"
+const opImport = "admin.importItem"
 
 // languageName matches the syntax highlighting language of an imported note. It follows the rule of
 // the PasteWizard API, which creates notes, but also accepts the empty string.
@@ -62,7 +63,7 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, map[string]bool{"created": created})
+	return rest.Respond(w, http.StatusOK, map[string]bool{"created": created})
 }
 
 // checkTexts validates an imported item's language, name and target URL, and cleans a link's title.

@@ -1,4 +1,7 @@
-package hashbin
+// Package admin is the admin API under /api/admin: accounts, takedowns, webhooks, settings, cluster
+// members and backups. It uses the router and the error format of package hashbin, whose OpenAPI
+// description and dialogues cover these routes too.
+package admin
 
 import (
 	"context"
@@ -6,12 +9,28 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
-func (d *dialect) operatorRoutes(rt *web.Router) {
+// dialect serves the admin API on one node.
+type dialect struct {
+	s         *node.Service
+	adminPort bool // the routes work even if the setting admin_api is off
+}
+
+// AddPublicRoutes adds the admin API to the router of the public port. The routes exist only
+// while the setting admin_api is on.
+func AddPublicRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s}).addRoutes(rt) }
+
+// AddRoutes adds the admin API to the router of the admin port. There the routes always work,
+// so an operator who switched them off on the public port can switch them on again.
+func AddRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s, adminPort: true}).addRoutes(rt) }
+
+func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/admin/accounts", d.asOperator(d.createAccount))
 	rt.Handle(http.MethodGet, "/api/admin/accounts", d.asOperator(d.listAccounts))
 	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", d.asOperator(d.updateAccount))
@@ -43,30 +62,30 @@ func (d *dialect) operatorRoutes(rt *web.Router) {
 }
 
 // asOperator requires the operator's token.
-func (d *dialect) asOperator(h callerHandler) web.Handler {
+func (d *dialect) asOperator(h rest.CallerHandler) web.Handler {
 	return d.withToken(d.s.Accounts.AuthenticateOperator, h)
 }
 
 // asBackup requires the backup token or the operator's.
-func (d *dialect) asBackup(h callerHandler) web.Handler {
+func (d *dialect) asBackup(h rest.CallerHandler) web.Handler {
 	return d.withToken(d.s.Accounts.AuthenticateBackup, h)
 }
 
 // withToken requires a token that the function `authenticate` accepts. If the setting admin_api
 // switches the operator's endpoints off, the public port answers as if they did not exist.
-func (d *dialect) withToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h callerHandler) web.Handler {
+func (d *dialect) withToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h rest.CallerHandler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if !d.adminPort && !d.s.Settings().AdminAPI {
-			return &storage.Error{Op: "hashbin.withToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+			return &storage.Error{Op: "admin.withToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 		}
-		allowListedOrigin(d.s, w, r)
-		token := bearer(r)
+		rest.AllowListedOrigin(d.s, w, r)
+		token := rest.Bearer(r)
 		if token == "" {
 			token = r.Header.Get("X-Admin-Token")
 		}
 		c, err := authenticate(r.Context(), token)
 		if err != nil {
-			return countRefused(d.s, w, r, err)
+			return rest.CountRefused(d.s, w, r, err)
 		}
 		return h(w, r, p, c)
 	}

@@ -1,10 +1,11 @@
-package hashbin
+package admin
 
 import (
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
@@ -30,7 +31,7 @@ type shownJSON struct {
 func renderShown(s meta.Shown) shownJSON {
 	out := shownJSON{
 		Link: abuse.LinkTo(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
-		Account: web.OrNull(s.Account), Created: stampOrNull(s.Created), Expires: stampOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
+		Account: web.OrNull(s.Account), Created: rest.TimestampOrNull(s.Created), Expires: rest.TimestampOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
 	}
 	if s.Target == "" {
 		out.CID = new(s.CID.String())
@@ -45,21 +46,21 @@ func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.
 		return err
 	}
 	link, reason, block := in.String("link"), in.String("reason"), in.Bool("block")
-	of, err := required("hashbin.takeDown", in, link, "link")
+	of, err := required("admin.takeDown", in, link, "link")
 	if err != nil {
 		return err
 	}
-	shown, err := d.s.Abuse.Block(r.Context(), c, of, or(block, true), or(reason, ""))
+	shown, err := d.s.Abuse.Block(r.Context(), c, of, rest.Or(block, true), rest.Or(reason, ""))
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, renderShown(shown))
+	return rest.Respond(w, http.StatusOK, renderShown(shown))
 }
 
 // listReports lists the links that were reported for abuse and wait for the operator's decision.
 // With the query parameter "link" it lists only that link.
 func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	limit, at, err := web.Paging(r.URL.Query(), pageDefault, pageMax)
+	limit, at, err := web.Paging(r.URL.Query(), rest.PageDefault, rest.PageMax)
 	if err != nil {
 		return err
 	}
@@ -91,11 +92,11 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 	for _, item := range page.Items {
 		one := reported{shownJSON: renderShown(item.Shown), Hidden: item.Hidden}
 		for _, by := range item.Reports {
-			one.Reports = append(one.Reports, report{stamp(by.Time), by.Reason, web.OrNull(by.Contact)})
+			one.Reports = append(one.Reports, report{rest.Timestamp(by.Time), by.Reason, web.OrNull(by.Contact)})
 		}
 		out.Reported = append(out.Reported, one)
 	}
-	return answer(w, http.StatusOK, out)
+	return rest.Respond(w, http.StatusOK, out)
 }
 
 func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -103,7 +104,7 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	link, err := required("hashbin.dismissReports", in, in.String("link"), "link")
+	link, err := required("admin.dismissReports", in, in.String("link"), "link")
 	if err != nil {
 		return err
 	}
@@ -111,11 +112,11 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, renderShown(shown))
+	return rest.Respond(w, http.StatusOK, renderShown(shown))
 }
 
 func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := pathCID(p)
+	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
@@ -127,11 +128,11 @@ func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprou
 	if err := in.Err(); err != nil {
 		return err
 	}
-	res, err := d.s.Content.BlockContent(r.Context(), c, cid, "", or(block, true), or(reason, ""))
+	res, err := d.s.Content.BlockContent(r.Context(), c, cid, "", rest.Or(block, true), rest.Or(reason, ""))
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		CID     string `json:"cid"`
 		Blocked bool   `json:"blocked"`
 	}{res.CID.String(), res.Blocked})
@@ -146,10 +147,10 @@ func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter
 		At      string  `json:"at"`
 		Index   uint64  `json:"index"`
 	}
-	all, next, err := listed(r, func(limit int, at string) (state.Page[meta.Takedown], error) {
+	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.Takedown], error) {
 		return d.s.Content.Takedowns(r.Context(), c, limit, at)
 	}, func(t meta.Takedown) entry {
-		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: stamp(t.Time), Index: t.Index}
+		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: rest.Timestamp(t.Time), Index: t.Index}
 		if t.Target == "" {
 			e.CID = new(t.CID.String())
 		}
@@ -158,7 +159,7 @@ func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	return answer(w, http.StatusOK, struct {
+	return rest.Respond(w, http.StatusOK, struct {
 		Takedowns []entry `json:"takedowns"`
 		Next      *string `json:"next_cursor"`
 	}{all, next})

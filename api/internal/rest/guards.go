@@ -1,0 +1,57 @@
+package rest
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/web"
+	"ringbin/node"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+// CallerHandler is a handler that is called with an authenticated caller.
+type CallerHandler func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error
+
+func Bearer(r *http.Request) string { return Authorization(r, "bearer") }
+
+// Authorization returns the credentials in Authorization if their scheme is the argument `want`.
+func Authorization(r *http.Request, want string) string {
+	name, value, ok := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !ok || !strings.EqualFold(name, want) {
+		return ""
+	}
+	return strings.TrimSpace(value)
+}
+
+// CountRefused counts a request without valid credentials against the rate limit of
+// its address. It returns err, or rate_limited if that limit is reached.
+func CountRefused(s *node.Service, w http.ResponseWriter, r *http.Request, err error) error {
+	if storage.KindOf(err) != storage.KindUnauthenticated {
+		return err
+	}
+	if limited := AdmitAddr(s, w, r); limited != nil {
+		return limited
+	}
+	return err
+}
+
+// AdmitAddr counts a request against the rate limit of its client's address.
+func AdmitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) error {
+	rate, err := s.Limits.AdmitAddr(web.ClientAddr(r, s.Config().TrustedProxies))
+	web.SetRate(w.Header(), rate)
+	return err
+}
+
+// AllowListedOrigin lets a page read the answer if the setting cors_origins has the page's origin.
+// It reports whether the origin is allowed.
+func AllowListedOrigin(s *node.Service, w http.ResponseWriter, r *http.Request) bool {
+	h := w.Header()
+	if !web.AllowOrigin(h, r, s.Settings().CORSOrigins) {
+		return false
+	}
+	h.Set("Access-Control-Expose-Headers", "Content-Length, Idempotency-Replayed, RateLimit-Limit, RateLimit-Remaining, RateLimit-Reset, Retry-After, X-Outcome, X-Request-Id")
+	return true
+}

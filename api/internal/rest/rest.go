@@ -1,0 +1,98 @@
+// Package rest holds the conventions that the HashBin API and the admin API share: JSON responses,
+// pagination, idempotency keys, credentials, CORS, and the handlers for an account's keys.
+package rest
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/web"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+)
+
+// Number of items on a page of a list.
+const (
+	PageDefault = 50
+	PageMax     = 100
+)
+
+// Respond sends v as JSON that caches must not store.
+func Respond(w http.ResponseWriter, status int, v any) error {
+	w.Header().Set("Cache-Control", "no-store")
+	return web.WriteJSON(w, status, v)
+}
+
+// ReadPage returns one page of a list, and the cursor of the next page. It calls the function `read`
+// with the limit and the cursor from the query, and converts each item with the function `show`.
+func ReadPage[T, J any](r *http.Request, read func(limit int, cursor string) (state.Page[T], error), show func(T) J) (items []J, next *string, err error) {
+	limit, at, err := web.Paging(r.URL.Query(), PageDefault, PageMax)
+	if err != nil {
+		return nil, nil, err
+	}
+	page, err := read(limit, at)
+	if err != nil {
+		return nil, nil, err
+	}
+	items = make([]J, 0, len(page.Items))
+	for _, item := range page.Items {
+		items = append(items, show(item))
+	}
+	return items, web.OrNull(page.Next), nil
+}
+
+// Timestamp formats Unix milliseconds as RFC 3339, in UTC and whole seconds.
+func Timestamp(ms int64) string {
+	return time.UnixMilli(ms).UTC().Truncate(time.Second).Format(time.RFC3339)
+}
+
+func TimestampOrNull(ms int64) *string {
+	if ms == 0 {
+		return nil
+	}
+	return new(Timestamp(ms))
+}
+
+// Or returns the value of an optional JSON member: *v, or the fallback `another` if v is nil.
+func Or[T any](v *T, another T) T {
+	if v == nil {
+		return another
+	}
+	return *v
+}
+
+// Idempotency reads the Idempotency-Key. It returns nil if the request has none. Two requests with
+// the same key count as the same request if method, path, query and body are equal.
+func Idempotency(r *http.Request, body string) (*state.Idempotency, error) {
+	key, sent, ok := web.IdempotencyKey(r.Header)
+	if !ok {
+		return nil, storage.Invalid("rest.Idempotency", "invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
+	}
+	if !sent {
+		return nil, nil //nolint:nilnil // most requests have none
+	}
+	return &state.Idempotency{Key: key, Request: r.Method + " " + r.URL.EscapedPath() + "?" + r.URL.RawQuery + "\n" + body}, nil
+}
+
+// MarkReplayed sets the header Idempotency-Replayed if the argument `was` is true. The header shows the
+// client that this answer belongs to an earlier request with the same Idempotency-Key.
+func MarkReplayed(w http.ResponseWriter, was bool) {
+	if was {
+		w.Header().Set("Idempotency-Replayed", "true")
+	}
+}
+
+// PathCID reads the CID in the path.
+func PathCID(p httprouter.Params) (storage.CID, error) {
+	cid, err := storage.ParseCID(p.ByName("cid"))
+	if err != nil {
+		e := storage.Invalid("rest.PathCID", "invalid_cid", "cid", "")
+		if reason, ok := err.(storage.CIDError); ok { //nolint:errorlint // ParseCID never wraps it
+			e.Details["cid"] = string(reason)
+		}
+		return cid, e
+	}
+	return cid, nil
+}
