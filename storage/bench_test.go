@@ -11,15 +11,6 @@ import (
 	"testing"
 )
 
-func BenchmarkCIDString(b *testing.B) {
-	cid := SumCID(content(1, 1<<10))
-	for b.Loop() {
-		if len(cid.String()) != cidCharsMax {
-			b.Fatal("another length")
-		}
-	}
-}
-
 // BenchmarkChunkCRC measures the checksum of a chunk when it is written and read.
 func BenchmarkChunkCRC(b *testing.B) {
 	size := int(defaultLayout.chunk)
@@ -30,22 +21,6 @@ func BenchmarkChunkCRC(b *testing.B) {
 	for b.Loop() {
 		if _, err := unframe(key, framed); err != nil {
 			b.Fatal(err)
-		}
-	}
-}
-
-func BenchmarkRingOwners(b *testing.B) {
-	ring := Ring{Version: 1, R: 3, W: 2}
-	for i := range 9 {
-		ring.Nodes = append(ring.Nodes, RingNode{ID: NodeID(fmt.Sprint("n", i)), Incarnation: 1, Capacity: 1})
-	}
-	for p := range uint16(Partitions) {
-		ring.Owners = append(ring.Owners, []uint16{p % 9, (p + 1) % 9, (p + 2) % 9})
-	}
-	cid := SumCID(content(1, 1<<10))
-	for b.Loop() {
-		if len(ring.OwnersOf(cid)) != ring.R {
-			b.Fatal("another number of owners")
 		}
 	}
 }

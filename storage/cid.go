@@ -20,12 +20,13 @@ const (
 	InlineMax = 64
 	// ContentMax is the largest content size in bytes. It is the most that a CID's six-byte length field can hold.
 	ContentMax = 1<<48 - 1
-
-	lengthBytes  = 6
-	lengthChars  = 8
-	digestChars  = 86
-	cidCharsMax  = lengthChars + digestChars
+	// cidBinaryMax is the largest size in bytes of a CID in binary form.
 	cidBinaryMax = lengthBytes + sha512.Size
+
+	lengthBytes = 6
+	lengthChars = 8
+	digestChars = 86
+	cidCharsMax = lengthChars + digestChars
 )
 
 // CID identifies content by its bytes. Equal contents have equal CIDs, and different contents have

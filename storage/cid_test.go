@@ -377,3 +377,12 @@ func BenchmarkParseCID(b *testing.B) {
 		})
 	}
 }
+
+func BenchmarkCIDString(b *testing.B) {
+	cid := SumCID(content(1, 1<<10))
+	for b.Loop() {
+		if len(cid.String()) != cidCharsMax {
+			b.Fatal("another length")
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 
 	_ "ringbin/storage/internal/largepages" // for the memtables
-	"ringbin/storage/manifest"
 )
 
 // File names in a store's directory. The first database is "db". If it gets corrupt, "db-2" replaces it, and
@@ -48,28 +46,6 @@ func dbNumbers(names []string) []int {
 	}
 	slices.Sort(numbers)
 	return numbers
-}
-
-// CorruptDatabaseError reports that a database can't be opened because its files are corrupt or
-// missing. A retry would fail in the same way.
-type CorruptDatabaseError struct {
-	Path string // of the database
-	Err  error
-}
-
-// Error implements error.
-func (e *CorruptDatabaseError) Error() string {
-	return fmt.Sprintf("database %s is corrupt: %v", e.Path, e.Err)
-}
-
-// Unwrap returns the error that opening failed with.
-func (e *CorruptDatabaseError) Unwrap() error { return e.Err }
-
-// IsCorruptDatabase reports whether err means that a database's files are corrupt or missing, so
-// that a retry can't help. It is false for temporary causes, such as a lack of memory or file
-// handles, and for missing permissions.
-func IsCorruptDatabase(err error) bool {
-	return pebble.IsCorruptionError(err) || errors.Is(err, pebble.ErrDBDoesNotExist) || isNotExist(err) || errors.Is(err, manifest.ErrCorrupt)
 }
 
 // makeDatabase creates an empty database. After a crash the database is complete or missing.

@@ -89,3 +89,20 @@ func (c *Check) Err() error {
 	}
 	return err
 }
+
+// LengthMismatch returns the error for a body that is longer or shorter than its CID says. The
+// argument `actual` is the number of bytes read so far.
+func LengthMismatch(expected, actual int64) error {
+	return &Error{
+		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",
+		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
+	}
+}
+
+// DigestMismatch returns the error for a body that has the right length but a wrong digest.
+func DigestMismatch(expected, actual CID) error {
+	return &Error{
+		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",
+		Details: map[string]any{"reason": "digest", "expected": expected.String(), "actual": actual.String()},
+	}
+}

@@ -291,9 +291,9 @@ func (u *Unframer) check(b []byte) (uint32, error) {
 	return sum, nil
 }
 
-// lastSum returns the CRC of the n bytes that the last read returned, which saves the caller from
+// LastCRC returns the CRC of the n bytes that the last read returned, which saves the caller from
 // computing it again. The bool is false if these bytes were not a whole piece.
-func (u *Unframer) lastSum(n int) (uint32, bool) { return u.sum, n > 0 && n == u.summed }
+func (u *Unframer) LastCRC(n int) (uint32, bool) { return u.sum, n > 0 && n == u.summed }
 
 // end reads the end of the stream. It returns io.EOF if nothing follows.
 func (u *Unframer) end() error {

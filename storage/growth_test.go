@@ -58,11 +58,11 @@ func (g *growth) content(i uint64) []byte {
 }
 
 // bundle returns the next blobs.
-func (g *growth) bundle(n int) []VerifiedBlob {
-	blobs := make([]VerifiedBlob, n)
+func (g *growth) bundle(n int) []bundledBlob {
+	blobs := make([]bundledBlob, n)
 	for i := range blobs {
 		body := append([]byte(nil), g.content(g.held)...)
-		blobs[i] = VerifiedBlob{cid: SumCID(body), content: body}
+		blobs[i] = bundledBlob{cid: SumCID(body), content: body}
 		g.held++
 	}
 	return blobs
@@ -71,7 +71,7 @@ func (g *growth) bundle(n int) []VerifiedBlob {
 // put adds blobs until there are so many.
 func (g *growth) put(blobs uint64, bundle int) {
 	for g.held < blobs {
-		for _, r := range g.s.PutAll(g.b.Context(), g.bundle(int(min(uint64(bundle), blobs-g.held))), Mark{Generation: 1, Time: 1}) {
+		for _, r := range g.s.putAll(g.b.Context(), g.bundle(int(min(uint64(bundle), blobs-g.held))), Mark{Generation: 1, Time: 1}) {
 			if r.Err != nil {
 				g.b.Fatal(r.Err)
 			}

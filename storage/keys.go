@@ -88,10 +88,14 @@ func markKey(cid CID) []byte {
 // blobRow and markRow return the hashes under which Store.rows, a filter of the rows that may exist, records
 // a blob's two metadata rows: its header, and its mark (later updates to the header). A writer must add the
 // hash to the filter before it writes the row.
-func blobRow(cid CID) [rowfilter.HashBytes]byte { return [rowfilter.HashBytes]byte(cid.payload[:]) }
+func blobRow(cid CID) [rowfilter.HashBytes]byte {
+	digest := cid.Digest()
+	return [rowfilter.HashBytes]byte(digest[:])
+}
 
 func markRow(cid CID) [rowfilter.HashBytes]byte {
-	return [rowfilter.HashBytes]byte(cid.payload[rowfilter.HashBytes:])
+	digest := cid.Digest()
+	return [rowfilter.HashBytes]byte(digest[rowfilter.HashBytes:])
 }
 
 // cidOfKey returns the CID that a key belongs to.

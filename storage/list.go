@@ -208,13 +208,6 @@ func (m *marks) of(cid CID) (Mark, byte, error) {
 	return parseMark(key, value)
 }
 
-// StoreStats counts a store's blobs.
-type StoreStats struct {
-	Blobs   int64
-	Bytes   int64 // of content
-	Counted bool  // false until the blobs that existed at startup are counted
-}
-
 // counts has the counters that StoreStats reports. countHeld adds the blobs that existed at
 // startup. Put and Erase keep the counters up to date afterwards.
 type counts struct {
@@ -276,4 +269,26 @@ func (s *Store) countHeld(ctx context.Context, snapshot *pebble.Snapshot) {
 // Stats returns the number and size of the stored blobs. It only reads counters.
 func (s *Store) Stats() StoreStats {
 	return StoreStats{Blobs: s.counts.blobs.Load(), Bytes: s.counts.bytes.Load(), Counted: s.counts.counted.Load()}
+}
+
+// CopyStatus returns the state of a copy without reading its bytes. While a corrupt database is being
+// replaced, a good copy in the old database counts as CopyGood, because other nodes can fetch it.
+func (s *Store) CopyStatus(cid CID) (CopyStatus, error) {
+	info, ok, err := s.Stat(cid)
+	if err != nil {
+		return CopyMissing, err
+	}
+	if ok && !info.Corrupt {
+		return CopyGood, nil
+	}
+	if old, done := s.useOld(); old != nil {
+		defer done()
+		if status, err := old.CopyStatus(cid); err == nil && status == CopyGood {
+			return CopyGood, nil
+		}
+	}
+	if ok {
+		return CopyCorrupt, nil
+	}
+	return CopyMissing, nil
 }

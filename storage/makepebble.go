@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,7 +23,7 @@ func MakePebble(fs vfs.FS, path string, o *pebble.Options) error {
 		return nil
 	}
 	tmp := path + newSuffix
-	if err := fs.RemoveAll(tmp); err != nil && !isNotExist(err) {
+	if err := fs.RemoveAll(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("clear %s: %w", tmp, err)
 	}
 	db, err := pebble.Open(tmp, o)
@@ -54,4 +55,26 @@ func OpenPebble(fs vfs.FS, path string, o *pebble.Options) (*pebble.DB, error) {
 		return nil, &CorruptDatabaseError{Path: path, Err: err}
 	}
 	return nil, fmt.Errorf("open %s: %w", path, err)
+}
+
+// CorruptDatabaseError reports that a database can't be opened because its files are corrupt or
+// missing. A retry would fail in the same way.
+type CorruptDatabaseError struct {
+	Path string // of the database
+	Err  error
+}
+
+// Error implements error.
+func (e *CorruptDatabaseError) Error() string {
+	return fmt.Sprintf("database %s is corrupt: %v", e.Path, e.Err)
+}
+
+// Unwrap returns the error that opening failed with.
+func (e *CorruptDatabaseError) Unwrap() error { return e.Err }
+
+// IsCorruptDatabase reports whether err means that a database's files are corrupt or missing, so
+// that a retry can't help. It is false for temporary causes, such as a lack of memory or file
+// handles, and for missing permissions.
+func IsCorruptDatabase(err error) bool {
+	return pebble.IsCorruptionError(err) || errors.Is(err, pebble.ErrDBDoesNotExist) || errors.Is(err, os.ErrNotExist) || errors.Is(err, manifest.ErrCorrupt)
 }

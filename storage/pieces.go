@@ -25,8 +25,8 @@ type Pieces struct {
 // the stream; io.EOF is the regular end. A piece must stay valid until the callback is called again.
 func NewPieces(next func() ([]byte, error)) *Pieces { return &Pieces{next: next} }
 
-// load fetches the next piece if p.rest is empty. A piece that is returned together with an error is dropped.
-func (p *Pieces) load() error {
+// Load fetches the next piece if the current one has been consumed. A piece that is returned together with an error is dropped.
+func (p *Pieces) Load() error {
 	if len(p.rest) > 0 {
 		return nil
 	}
@@ -38,9 +38,12 @@ func (p *Pieces) load() error {
 	return nil
 }
 
+// SetPiece replaces the unread part of the current piece.
+func (p *Pieces) SetPiece(b []byte) { p.rest = b }
+
 // Next implements PieceReader. It returns the rest of the current piece, or the next one.
 func (p *Pieces) Next() ([]byte, error) {
-	if err := p.load(); err != nil {
+	if err := p.Load(); err != nil {
 		return nil, err
 	}
 	piece := p.rest
@@ -50,7 +53,7 @@ func (p *Pieces) Next() ([]byte, error) {
 
 // Read implements io.Reader.
 func (p *Pieces) Read(b []byte) (int, error) {
-	if err := p.load(); err != nil {
+	if err := p.Load(); err != nil {
 		return 0, err
 	}
 	n := copy(b, p.rest)
@@ -62,7 +65,7 @@ func (p *Pieces) Read(b []byte) (int, error) {
 func (p *Pieces) WriteTo(w io.Writer) (int64, error) {
 	var written int64
 	for {
-		if err := p.load(); errors.Is(err, io.EOF) {
+		if err := p.Load(); errors.Is(err, io.EOF) {
 			return written, nil
 		} else if err != nil {
 			return written, err

@@ -88,7 +88,7 @@ func (s *Store) putSmall(ctx context.Context, cid CID, body io.Reader, m Mark) (
 	if err := v.verdict(); err != nil {
 		return BlobInfo{}, err
 	}
-	r := s.PutAll(ctx, []VerifiedBlob{{cid: cid, content: content}}, m)[0]
+	r := s.putAll(ctx, []bundledBlob{{cid: cid, content: content}}, m)[0]
 	return r.Info, r.Err
 }
 

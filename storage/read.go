@@ -124,7 +124,7 @@ func (s *Store) openCopy(ctx context.Context, cid CID, offset, length int64) (*R
 		// Skip the header and read the first chunk at once. That is safe, because each chunk's checksum covers
 		// the CID. It also saves work: a small blob's header is in the same block as the next blob's content.
 		r.takeBuffer()
-		err = r.load()
+		err = r.Load()
 	} else {
 		err = r.find()
 	}
@@ -144,7 +144,7 @@ func (s *Store) reader(ctx context.Context, cid CID, offset, length int64) (*Rea
 		length = cid.Size() - offset
 	}
 	r := &Reader{s: s, ctx: ctx, cid: cid, offset: offset, end: offset + length}
-	r.next = r.piece
+	r.Pieces = *NewPieces(r.piece)
 	return r, nil
 }
 
@@ -180,7 +180,8 @@ func (r *Reader) find() error {
 
 // setContent makes the reader serve its range from b, which is the blob's whole content.
 func (r *Reader) setContent(b []byte) {
-	r.rest, r.offset = b[r.offset:r.end], r.end
+	r.SetPiece(b[r.offset:r.end])
+	r.offset = r.end
 }
 
 // takeBuffer takes a buffer for the rest of the range from one of the pools.
@@ -229,7 +230,8 @@ func (r *Reader) Close() error {
 		r.done()
 		r.done = nil
 	}
-	r.rest, r.end = nil, 0
+	r.SetPiece(nil)
+	r.end = 0
 	return nil
 }
 
@@ -237,7 +239,8 @@ func (r *Reader) dropBuffer() {
 	if r.pool == &readBuffers {
 		r.s.large.Add(-1)
 	}
-	r.buf, r.rest = nil, nil
+	r.SetPiece(nil)
+	r.buf = nil
 }
 
 // piece reads the chunk at the current offset, and as many following chunks as fit into the buffer. If the

@@ -103,3 +103,19 @@ func TestRingOwners(t *testing.T) {
 		}
 	}
 }
+
+func BenchmarkRingOwners(b *testing.B) {
+	ring := Ring{Version: 1, R: 3, W: 2}
+	for i := range 9 {
+		ring.Nodes = append(ring.Nodes, RingNode{ID: NodeID(fmt.Sprint("n", i)), Incarnation: 1, Capacity: 1})
+	}
+	for p := range uint16(Partitions) {
+		ring.Owners = append(ring.Owners, []uint16{p % 9, (p + 1) % 9, (p + 2) % 9})
+	}
+	cid := SumCID(content(1, 1<<10))
+	for b.Loop() {
+		if len(ring.OwnersOf(cid)) != ring.R {
+			b.Fatal("another number of owners")
+		}
+	}
+}

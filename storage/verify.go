@@ -20,7 +20,7 @@ func (b verifiedBody) lastSum(n int) (uint32, bool) {
 	if !ok {
 		return 0, false
 	}
-	return u.lastSum(n)
+	return u.LastCRC(n)
 }
 
 // verifier reads a body and compares it with a CID.
@@ -111,23 +111,6 @@ func (v *verifier) verdict() error {
 		return nil
 	}
 	return v.hash.Err()
-}
-
-// LengthMismatch returns the error for a body that is longer or shorter than its CID says. The
-// argument `actual` is the number of bytes read so far.
-func LengthMismatch(expected, actual int64) error {
-	return &Error{
-		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",
-		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
-	}
-}
-
-// DigestMismatch returns the error for a body that has the right length but a wrong digest.
-func DigestMismatch(expected, actual CID) error {
-	return &Error{
-		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",
-		Details: map[string]any{"reason": "digest", "expected": expected.String(), "actual": actual.String()},
-	}
 }
 
 // Verify reads a whole copy and checks its digest against the CID, not only its checksums. The bool

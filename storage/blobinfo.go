@@ -1,0 +1,19 @@
+package storage
+
+// BlobInfo is the information about a blob that a Store has without reading its bytes.
+type BlobInfo struct {
+	CID        CID    `cbor:"1,keyasint"`
+	Generation uint64 `cbor:"2,keyasint"`
+	Time       int64  `cbor:"3,keyasint"`
+	Corrupt    bool   `cbor:"4,keyasint,omitempty"` // not served; the next Put replaces it
+	// Old is true if the copy is in a corrupt database that is being replaced, and so must not be counted as a
+	// good copy. Only older nodes, built from the commits 0239ac2 and db00ed9, set it.
+	Old bool `cbor:"5,keyasint,omitempty"`
+}
+
+// StoreStats counts a store's blobs.
+type StoreStats struct {
+	Blobs   int64
+	Bytes   int64 // of content
+	Counted bool  // false until the blobs that existed at startup are counted
+}
