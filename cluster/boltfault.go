@@ -10,6 +10,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // boltFault wraps the bbolt Raft log and reports failed writes as fatal. Raft itself would keep
@@ -26,7 +27,7 @@ func (b boltFault) check(err error) error {
 		return nil
 	}
 	err = withErrno(err)
-	full := storage.DiskError("cluster.boltFault", err).Kind == storage.KindFull
+	full := blob.DiskError("cluster.boltFault", err).Kind == storage.KindFull
 	if b.report != nil && !full && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		b.report(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/storage/durable"
 )
 
 // replayBatch is how many entries Replay passes to the FSM in one batch.
@@ -155,7 +156,7 @@ func onlyVoter(id storage.NodeID) raft.Configuration {
 // directory must be blank. The log is of the default kind, LogBolt.
 func BootstrapFromState(dir string, id storage.NodeID, index, term uint64, state raft.FSMSnapshot, logger *slog.Logger) error {
 	const op = "cluster.BootstrapFromState"
-	if err := storage.MkdirAllDurably(vfs.Default, dir); err != nil {
+	if err := durable.MkdirAll(vfs.Default, dir); err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	log, err := openStores(LogOptions{FS: vfs.Default, Dir: dir, Kind: LogBolt, Logger: logger})

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Settings of the Pebble log. A database can't be converted back to an older format. So raise
@@ -61,9 +62,9 @@ var (
 func openPebbleLog(fs vfs.FS, dir string, logger *slog.Logger, fatal func(error), readOnly bool) (*pebbleLog, error) {
 	cache := pebble.NewCache(pebbleLogCache)
 	defer cache.Unref()
-	log := storage.PebbleLog{Logger: logger, Fatal: fatal}
+	log := pebbledb.Log{Logger: logger, Fatal: fatal}
 	o := &pebble.Options{
-		FS: storage.OrderedFS(fs), Cache: cache, FormatMajorVersion: pebbleLogFormat, MemTableSize: pebbleLogMemTable, Logger: log,
+		FS: pebbledb.OrderedFS(fs), Cache: cache, FormatMajorVersion: pebbleLogFormat, MemTableSize: pebbleLogMemTable, Logger: log,
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
 			DiskSlow:        log.DiskSlow,
@@ -74,12 +75,12 @@ func openPebbleLog(fs vfs.FS, dir string, logger *slog.Logger, fatal func(error)
 	}
 	path := fs.PathJoin(dir, pebbleLogDir)
 	if !readOnly {
-		if err := storage.MakePebble(fs, path, o); err != nil {
+		if err := pebbledb.Create(fs, path, o); err != nil {
 			return nil, err
 		}
 	}
 	o.ReadOnly = readOnly
-	db, err := storage.OpenPebble(fs, path, o)
+	db, err := pebbledb.Open(fs, path, o)
 	if err != nil {
 		return nil, fmt.Errorf("open raft log: %w", err)
 	}

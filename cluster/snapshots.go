@@ -18,7 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"ringbin/storage"
+	"ringbin/storage/durable"
 )
 
 // A snapshot file holds the snapshot, its metadata in JSON, and a trailer. The trailer has the
@@ -45,7 +45,7 @@ var _ raft.SnapshotStore = (*snapshotFiles)(nil)
 
 func openSnapshotFiles(fs vfs.FS, dir string) (*snapshotFiles, error) {
 	s := &snapshotFiles{fs: fs, dir: fs.PathJoin(dir, snapshotsDir)}
-	if err := storage.MkdirAllDurably(fs, s.dir); err != nil {
+	if err := durable.MkdirAll(fs, s.dir); err != nil {
 		return nil, err
 	}
 	names, err := fs.List(s.dir)
@@ -251,7 +251,7 @@ func (w *snapshotFile) Close() error {
 	if err := w.s.fs.Rename(w.path, w.s.path(w.meta.ID)); err != nil {
 		return fmt.Errorf("publish snapshot: %w", err)
 	}
-	if err := storage.SyncDir(w.s.fs, w.s.dir); err != nil {
+	if err := durable.SyncDir(w.s.fs, w.s.dir); err != nil {
 		return err
 	}
 	return w.s.reap()

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"ringbin/storage"
+	"ringbin/storage/durable"
 )
 
 // LogKind names the kind of database for the Raft log and Raft's stable state. An existing
@@ -104,7 +105,7 @@ func OpenLog(o LogOptions) (*Log, error) {
 	if o.Kind == LogBolt {
 		o.FS = vfs.Default // bbolt works on the operating system's files only
 	}
-	if err := storage.MkdirAllDurably(o.FS, o.Dir); err != nil {
+	if err := durable.MkdirAll(o.FS, o.Dir); err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
 	l, err := openStores(o)
@@ -206,7 +207,7 @@ func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	}
 	// bbolt syncs its file, but not the file's directory entry. Without this sync, power loss could
 	// remove the file, and with it a vote or an acknowledged entry.
-	if err := storage.SyncDir(o.FS, o.Dir); err != nil {
+	if err := durable.SyncDir(o.FS, o.Dir); err != nil {
 		return nil, nil, errors.Join(err, bolt.Close())
 	}
 	return boltFault{bolt, o.OnFatal}, snaps, nil

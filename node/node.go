@@ -37,7 +37,9 @@ import (
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
+	"ringbin/storage/pebbledb"
 	"ringbin/storage/replica"
 	"ringbin/storage/table"
 )
@@ -71,7 +73,7 @@ type Node struct {
 	diskFS    vfs.FS // like fs, but takes space from the ballast when the volume is full
 	slow      disk.Slow
 	logWrites disk.Writes // to the Raft log
-	store     *storage.Store
+	store     *blob.Store
 	fsm       *meta.FSM
 	owner     *replica.Owner
 	replicas  *replica.Replicator
@@ -453,7 +455,7 @@ func (n *Node) fail(what string, err error) {
 // recovered handles a panic that a server of this node has recovered. After a panic
 // inside a database the node must stop: the database's locks may never be released.
 func (n *Node) recovered(value any, stack []byte) {
-	if storage.PanickedInDatabase(stack) && n.closing.Err() == nil {
+	if pebbledb.PanickedInDatabase(stack) && n.closing.Err() == nil {
 		n.fail("a database panicked", fmt.Errorf("%v", value))
 	}
 }

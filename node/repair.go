@@ -9,6 +9,8 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/pebbledb"
 )
 
 // Limits of repair.
@@ -26,11 +28,11 @@ var ErrReopen = errors.New("it must start again, with a new database: it then co
 //
 // Before the rename, openStore increments the node's incarnation number. That invalidates all of the
 // node's earlier confirmations that it stores a blob, so no upload can rely on a lost copy.
-func (n *Node) openStore(fs vfs.FS) (*storage.Store, error) {
+func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 	dir := n.dir.Path(datadir.Blobs)
 	for range setAsideMax {
 		store, err := n.tryStore(fs, dir)
-		corrupt, ok := errors.AsType[*storage.CorruptDatabaseError](err)
+		corrupt, ok := errors.AsType[*pebbledb.CorruptError](err)
 		if !ok {
 			return store, err
 		}
@@ -46,15 +48,15 @@ func (n *Node) openStore(fs vfs.FS) (*storage.Store, error) {
 		if err := n.dir.Update(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
 			return nil, err
 		}
-		if err := storage.SetAside(fs, corrupt); err != nil {
+		if err := blob.SetAside(fs, corrupt); err != nil {
 			return nil, err
 		}
 	}
 	return n.tryStore(fs, dir)
 }
 
-func (n *Node) tryStore(fs vfs.FS, dir string) (*storage.Store, error) {
-	return storage.OpenStore(dir, storage.StoreOptions{
+func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
+	return blob.Open(dir, blob.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, CacheBytes: n.cfg.CacheBytes, FreeFloorBytes: n.cfg.FreeFloorBytes,
 		OnCorrupt: func(cid storage.CID, err error) {
 			n.logger.Error("a stored copy is corrupt", "blob", cid, "err", err)

@@ -22,6 +22,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -72,7 +73,7 @@ func heavyNode(b *testing.B, references int) (dir string) {
 	}
 	text, err := json.Marshal(datadir.Identity{Format: datadir.FormatReleased, Node: self.ID, Incarnation: 1, Cluster: cluster.IDOf([]storage.NodeID{self.ID})})
 	if err == nil {
-		err = storage.WriteFileDurably(vfs.Default, filepath.Join(dir, datadir.IdentityFile), text)
+		err = durable.WriteFile(vfs.Default, filepath.Join(dir, datadir.IdentityFile), text)
 	}
 	if err != nil {
 		b.Fatal(err)

@@ -20,8 +20,8 @@ const (
 	InlineMax = 64
 	// ContentMax is the largest content size in bytes. It is the most that a CID's six-byte length field can hold.
 	ContentMax = 1<<48 - 1
-	// cidBinaryMax is the largest size in bytes of a CID in binary form.
-	cidBinaryMax = lengthBytes + sha512.Size
+	// CIDBinaryMax is the largest size in bytes of a CID in binary form.
+	CIDBinaryMax = lengthBytes + sha512.Size
 
 	lengthBytes = 6
 	lengthChars = 8
@@ -187,7 +187,7 @@ const logNameBytes = 8
 // LogValue returns a name for logs: the first bytes of a hash of the CID. The CID itself must not
 // appear in a log. It may contain the content, and everyone who knows it can read public content.
 func (c CID) LogValue() slog.Value {
-	var b [cidBinaryMax]byte
+	var b [CIDBinaryMax]byte
 	bin, _ := c.AppendBinary(b[:0])
 	sum := sha256.Sum256(bin)
 	return slog.StringValue(hex.EncodeToString(sum[:logNameBytes]))

@@ -1,8 +1,13 @@
 package storage
 
-import "hash/crc32"
+import (
+	"errors"
+	"hash/crc32"
+)
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
+
+var errBadCRC = errors.New("checksum does not match")
 
 // CRC combines the checksums of adjacent pieces of data, for one polynomial of hash/crc32 or hash/crc64.
 //
@@ -57,9 +62,9 @@ func (c *CRC) multiply(a, b uint64) uint64 {
 
 var castagnoli = NewCRC(crc32.Castagnoli, 32)
 
-// joinCRC returns the CRC-32C of two adjacent byte ranges, given the CRC of each and the length n of the second.
+// JoinCRC returns the CRC-32C of two adjacent byte ranges, given the CRC of each and the length n of the second.
 // Each chunk of a large blob is covered by three checksums: of the network frame, of the stored value, and of the
-// SSTable block. With joinCRC, one pass over the chunk is enough for all three.
-func joinCRC(first, second uint32, n int) uint32 {
+// SSTable block. With JoinCRC, one pass over the chunk is enough for all three.
+func JoinCRC(first, second uint32, n int) uint32 {
 	return uint32(castagnoli.Join(uint64(first), uint64(second), int64(n)))
 }

@@ -16,7 +16,7 @@ func TestJoinCRC(t *testing.T) {
 		n := rapid.IntRange(0, len(whole)).Draw(t, "bytes")
 		at := rapid.IntRange(0, n).Draw(t, "cut")
 		first, second := crc32.Checksum(whole[:at], crcTable), crc32.Checksum(whole[at:n], crcTable)
-		if got, want := joinCRC(first, second, n-at), crc32.Checksum(whole[:n], crcTable); got != want {
+		if got, want := JoinCRC(first, second, n-at), crc32.Checksum(whole[:n], crcTable); got != want {
 			t.Fatalf("%d bytes cut at %d: %08x, not %08x", n, at, got, want)
 		}
 	})
@@ -43,6 +43,6 @@ func TestJoinKinds(t *testing.T) {
 
 func BenchmarkJoinCRC(b *testing.B) {
 	for b.Loop() {
-		joinCRC(1, 2, PieceBytes)
+		JoinCRC(1, 2, PieceBytes)
 	}
 }

@@ -1,10 +1,9 @@
-// Package storage has the data types that all of ringbin shares, and the local store of blobs.
+// Package storage has the data types that all of ringbin shares.
 //
-// The shared types: [CID] identifies content. [Kind] and [Error] describe failures. [Ring],
-// [Receipt] and [NodeID] are used by placement, replication and the replicated metadata. Every
-// package may import storage. It imports no other package of ringbin except its own subpackages.
+// [CID] identifies content. [Kind] and [Error] describe failures. [Ring], [Receipt] and [NodeID]
+// are used by placement, replication and the replicated metadata. [Framer] and [Unframer] protect
+// content with checksums while it travels between nodes.
 //
-// The local store: [Store] keeps blobs by their CIDs on this one node, in a Pebble database. It
-// verifies content when it is written, and checks it when it is read. Its callers do not see how a
-// blob is divided into database rows.
+// Every package may import storage, because it imports no other package of ringbin and no database.
+// The stores are in its subpackages: blob for content and meta for the replicated metadata.
 package storage

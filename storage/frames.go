@@ -35,7 +35,7 @@ func FramedSize(length int64) int64 {
 
 // crcOfCID returns the CRC of a CID. The CRC of each piece continues from it.
 func crcOfCID(cid CID) uint32 {
-	var b [cidBinaryMax]byte
+	var b [CIDBinaryMax]byte
 	bin, _ := cid.AppendBinary(b[:0]) // never fails
 	return crc32.Checksum(bin, crcTable)
 }
@@ -285,7 +285,7 @@ func (u *Unframer) check(b []byte) (uint32, error) {
 		return 0, err
 	}
 	sum := crc32.Checksum(b, crcTable)
-	if joinCRC(addOffset(u.cidCRC, u.offset), sum, len(b)) != binary.BigEndian.Uint32(foot[:]) {
+	if JoinCRC(addOffset(u.cidCRC, u.offset), sum, len(b)) != binary.BigEndian.Uint32(foot[:]) {
 		return 0, E("storage.Unframer", KindCorrupt, errBadCRC)
 	}
 	return sum, nil

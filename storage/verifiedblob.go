@@ -5,7 +5,7 @@ const (
 	BundledMax     = 64 << 10 // largest size in bytes of a blob that is bundled
 	BundleBlobsMax = 256
 	BundleBytesMax = 1 << 20                       // total size of the content
-	BundleNamesMax = BundleBlobsMax * cidBinaryMax // total size of the binary CIDs
+	BundleNamesMax = BundleBlobsMax * CIDBinaryMax // total size of the binary CIDs
 )
 
 // VerifiedBlob is a blob in memory whose bytes were verified against its CID. Only the functions

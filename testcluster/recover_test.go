@@ -13,6 +13,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/offline"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -118,7 +119,7 @@ func TestRecoverFromOneOfThree(t *testing.T) {
 // eraseOffline deletes copies of a node that is down.
 func eraseOffline(t *testing.T, dir string, cids []storage.CID) {
 	t.Helper()
-	s, err := storage.OpenStore(filepath.Join(dir, "blobs"), storage.StoreOptions{FreeFloorBytes: -1})
+	s, err := blob.Open(filepath.Join(dir, "blobs"), blob.Options{FreeFloorBytes: -1})
 	if err != nil {
 		t.Fatal(err)
 	}

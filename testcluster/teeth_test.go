@@ -46,7 +46,7 @@ var teeth = []tooth{
 	{storage.BugStaleLeaderRead, "", "TestNewLeaderKnowsAll", `I4: node`, formCluster},
 	{storage.BugNoBarrier, "", "TestNewLeaderKnowsAll", `I4: node`, formCluster},
 	{storage.BugReceiptUnsynced, "", "TestPowerLossOfAll", `I1: acknowledged`, formCluster},
-	{storage.BugReceiptUnsynced, "storage", "TestPowerLossAtEveryWrite", `Stat of .* bytes: .* false, <nil>`, formStore},
+	{storage.BugReceiptUnsynced, "storage/blob", "TestPowerLossAtEveryWrite", `Stat of .* bytes: .* false, <nil>`, formStore},
 	{storage.BugOneCopy, "", "TestOneCopyIsNotEnough", `I1: `, formCluster},
 	{storage.BugSkipUnknown, "storage/meta", "TestHalts", `OnHalt's calls: got 0, want 1`, formFSM},
 	{storage.BugRingFromGossip, "", "TestGossipPlacesNothing", `I11: gossip`, formCluster},

@@ -26,12 +26,12 @@ func TestCommentsGiveDefaults(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ file, field, constantFile, constant string }{
 		{"node/config.go", "Capacity", "storage/ring.go", "DefaultCapacity"},
-		{"node/config.go", "CacheBytes", "storage/store.go", "defaultCacheBytes"},
+		{"node/config.go", "CacheBytes", "storage/blob/store.go", "defaultCacheBytes"},
 		{"node/config.go", "ScrubEvery", "storage/replica/scrub.go", "scrubEvery"},
 		{"node/config.go", "MaxStale", "node/config.go", "defaultMaxStale"},
 		{"node/config.go", "CollectEvery", "storage/replica/gc.go", "collectEvery"},
 		{"node/config.go", "RebuildKeep", "storage/replica/rebuild.go", "rebuildKeep"},
-		{"storage/store.go", "CacheBytes", "storage/store.go", "defaultCacheBytes"},
+		{"storage/blob/store.go", "CacheBytes", "storage/blob/store.go", "defaultCacheBytes"},
 		{"storage/meta/state_fsm.go", "CacheBytes", "storage/table/db.go", "defaultCacheBytes"},
 		{"storage/meta/state_fsm.go", "MemTableBytes", "storage/table/db.go", "defaultMemTableBytes"},
 		{"storage/replica/replicator.go", "CollectEvery", "storage/replica/gc.go", "collectEvery"},

@@ -21,6 +21,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 )
 
@@ -100,7 +102,7 @@ func Open(fs vfs.FS, path string) (*Dir, error) {
 	if path == "" {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
 	}
-	if err := storage.MkdirAllDurably(fs, path); err != nil {
+	if err := durable.MkdirAll(fs, path); err != nil {
 		return nil, ExplainAccess(path, storage.E(op, storage.KindInternal, err))
 	}
 	lock, err := lockDataDir(fs, path)
@@ -167,7 +169,7 @@ func (d *Dir) checkLosses() error {
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1, Peers: d.id.Peers}
 		return d.write()
 	}
-	blobs, err := storage.HasStore(d.fs, d.Path(Blobs))
+	blobs, err := blob.HasStore(d.fs, d.Path(Blobs))
 	if err == nil && !blobs {
 		d.id.Incarnation++
 		return d.write()
@@ -256,7 +258,7 @@ func (d *Dir) write() error {
 
 // WriteFile replaces a file of the directory in one durable step.
 func (d *Dir) WriteFile(name string, b []byte) error {
-	return storage.Wrap("node.writeFile", storage.KindInternal, storage.WriteFileDurably(d.fs, d.Path(name), b))
+	return storage.Wrap("node.writeFile", storage.KindInternal, durable.WriteFile(d.fs, d.Path(name), b))
 }
 
 // ReadFile returns the content of a file of the directory. If there is no such file,

@@ -13,13 +13,14 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // ExplainDamage adds advice for the operator to an error that reports damaged metadata
 // on disk. It returns other errors unchanged. hasPeers is whether other nodes have the
 // metadata, too.
 func (d *Dir) ExplainDamage(err error, hasPeers bool) error {
-	if !storage.IsCorruptDatabase(err) && !pebble.IsCorruptionError(err) && storage.KindOf(err) != storage.KindCorrupt {
+	if !pebbledb.IsCorrupt(err) && !pebble.IsCorruptionError(err) && storage.KindOf(err) != storage.KindCorrupt {
 		return err
 	}
 	dir := d.Path(Meta)

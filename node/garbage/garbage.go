@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -37,7 +38,7 @@ func (h *Holding) add(cid storage.CID) {
 
 // Count groups all blobs in a node's store by their garbage collection state. Once a cluster has been idle for long
 // enough, all blobs are in Holdings.Live or Holdings.Grace.
-func Count(ctx context.Context, self storage.NodeID, store *storage.Store, fsm *meta.FSM) (Holdings, error) {
+func Count(ctx context.Context, self storage.NodeID, store *blob.Store, fsm *meta.FSM) (Holdings, error) {
 	var all Holdings
 	for after := (*storage.CID)(nil); ; {
 		page, err := store.List(after, holdingPage)

@@ -12,7 +12,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/httpserver"
-	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Advice explains a health reason in plain words, and how to solve it.
@@ -263,7 +263,7 @@ func Examine(dir string) []Finding {
 		add(findOpenFiles, fmt.Sprintf("%d open files are allowed", most), "The databases and clients of a node need more.", fmt.Sprintf("Raise the limit to %d or more (LimitNOFILE=, ulimit -n).", openFilesMin))
 	}
 	if use, err := vfs.Default.GetDiskUsage(dir); err == nil {
-		free, floor := int64(use.AvailBytes), storage.DefaultFloor(int64(use.TotalBytes))
+		free, floor := int64(use.AvailBytes), blob.DefaultFloor(int64(use.TotalBytes))
 		if free < floor {
 			add(findFull, fmt.Sprintf("%d bytes are free, the floor is %d by default", free, floor), advice[CodeDisk].Meaning, advice[CodeDisk].Do)
 		}

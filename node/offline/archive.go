@@ -16,6 +16,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -119,7 +120,7 @@ func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx 
 	}
 	return a.files.hold(ctx, u, func(ctx context.Context) (err error) {
 		if a.work, err = os.MkdirTemp(parent, "ringbin-backup-"); err != nil {
-			return storage.DiskError("node.hold", err)
+			return blob.DiskError("node.hold", err)
 		}
 		return errors.Join(work(ctx), os.RemoveAll(a.work))
 	})

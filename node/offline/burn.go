@@ -10,6 +10,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
@@ -47,11 +48,11 @@ func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[stora
 		return err
 	}
 	for cid := range deleted {
-		blob, _, err := fsm.Blob(cid, fsm.Times().Settled)
+		record, _, err := fsm.Blob(cid, fsm.Times().Settled)
 		if err != nil {
 			return err
 		}
-		if !blob.Alive { // a note that was taken down can't be burned
+		if !record.Alive { // a note that was taken down can't be burned
 			delete(deleted, cid)
 		}
 	}
@@ -68,13 +69,13 @@ func (b *backup) rewriteSnapshot(ctx context.Context, fsm *meta.FSM) error {
 	defer stream.Close()
 	f, err := os.OpenFile(b.snapshotCopy(), os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return storage.DiskError(op, err)
+		return blob.DiskError(op, err)
 	}
 	sum := sha256.New()
 	err = stream.Write(io.MultiWriter(f, sum))
 	size, seekErr := f.Seek(0, io.SeekCurrent)
 	if err = errors.Join(err, seekErr, f.Close()); err != nil {
-		return storage.DiskError(op, err)
+		return blob.DiskError(op, err)
 	}
 	return b.describeSnapshot(ctx, fsm, size, sum.Sum(nil))
 }

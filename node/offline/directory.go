@@ -16,6 +16,8 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/durable"
 )
 
 // directory keeps the files of a backup on this machine.
@@ -61,7 +63,7 @@ func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64)
 	}
 	if err != nil {
 		_ = os.Remove(tmp) // hold removes the whole folder later
-		return storage.DiskError("node.put", err)
+		return blob.DiskError("node.put", err)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -74,8 +76,8 @@ func (d *directory) sync() error {
 	defer d.mu.Unlock()
 	d.touched[d.join(archiveBlobs)] = true // it may have new folders
 	for folder := range d.touched {
-		if err := storage.SyncDir(vfs.Default, folder); err != nil {
-			return storage.DiskError("node.sync", err)
+		if err := durable.SyncDir(vfs.Default, folder); err != nil {
+			return blob.DiskError("node.sync", err)
 		}
 	}
 	clear(d.touched)
@@ -128,7 +130,7 @@ func (d *directory) hold(ctx context.Context, u use, work func(ctx context.Conte
 	}
 	if u == adding {
 		for _, folder := range []string{"", snapshotsDir, archiveBlobs} {
-			if err := storage.MkdirAllDurably(vfs.Default, d.join(folder)); err != nil {
+			if err := durable.MkdirAll(vfs.Default, d.join(folder)); err != nil {
 				return storage.E(op, storage.KindInternal, err)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -162,7 +163,7 @@ func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
 	}
-	store, err := storage.OpenStore(f.d.Path(datadir.Blobs), storage.StoreOptions{ // a store outlives the call that opens it
+	store, err := blob.Open(f.d.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1,
 		OnFatal: func(err error) { f.problem("blob store: %v", err) },
 	})
@@ -177,7 +178,7 @@ func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
 	return errors.Join(err, store.Close())
 }
 
-func (f *fsck) listed(ctx context.Context, store *storage.Store, fsm *meta.FSM) error {
+func (f *fsck) listed(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
 	var after *storage.CID
 	for {
 		infos, err := store.List(after, listedAtOnce)
@@ -210,7 +211,7 @@ func (f *fsck) listed(ctx context.Context, store *storage.Store, fsm *meta.FSM) 
 
 // hash reads a stored blob and checks it against its CID. Damage goes into the report; hash returns an
 // error only if ctx was cancelled.
-func (f *fsck) hash(ctx context.Context, store *storage.Store, info storage.BlobInfo) error {
+func (f *fsck) hash(ctx context.Context, store *blob.Store, info storage.BlobInfo) error {
 	if info.Corrupt {
 		f.report.Quarantined++
 		f.problem("blob %s: it is in quarantine, or its mark can't be read", info.CID)
@@ -239,7 +240,7 @@ func (f *fsck) hash(ctx context.Context, store *storage.Store, info storage.Blob
 }
 
 // owned checks that the store has each blob that the hash ring assigns to this node, and counts the missing ones.
-func (f *fsck) owned(ctx context.Context, store *storage.Store, fsm *meta.FSM) error {
+func (f *fsck) owned(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
 	cur, _ := fsm.Ring()
 	if cur == nil {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // TestFsckReportsOtherBytes checks the problem that fsck reports for a copy that can be
@@ -18,7 +19,7 @@ func TestFsckReportsOtherBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	cid := storage.SumCID(bytes.Repeat([]byte("a"), 1000))
-	info, err := store.PutVerified(t.Context(), cid, bytes.NewReader(bytes.Repeat([]byte("b"), 1000)), storage.Mark{Generation: 1})
+	info, err := store.PutVerified(t.Context(), cid, bytes.NewReader(bytes.Repeat([]byte("b"), 1000)), blob.Mark{Generation: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/pebbledb"
 )
 
 // inventory has the names and sizes of files in a backup. Listing a bucket once takes far fewer
@@ -36,11 +38,11 @@ func (a *archive) newInventory() (inventory, error) {
 	const op = "node.newInventory"
 	dir := filepath.Join(a.work, "inventory")
 	if err := os.RemoveAll(dir); err != nil {
-		return inventory{}, storage.DiskError(op, err)
+		return inventory{}, blob.DiskError(op, err)
 	}
-	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: storage.PebbleLog{Logger: a.logger}})
+	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: pebbledb.Log{Logger: a.logger}})
 	if err != nil {
-		return inventory{}, storage.DiskError(op, err)
+		return inventory{}, blob.DiskError(op, err)
 	}
 	return inventory{db}, nil
 }

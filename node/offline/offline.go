@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -22,6 +22,6 @@ func openMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
 }
 
 // openStore opens the blob store in a directory.
-func openStore(dir string, logger *slog.Logger) (*storage.Store, error) {
-	return storage.OpenStore(dir, storage.StoreOptions{FS: vfs.Default, Logger: logger, FreeFloorBytes: -1})
+func openStore(dir string, logger *slog.Logger) (*blob.Store, error) {
+	return blob.Open(dir, blob.Options{FS: vfs.Default, Logger: logger, FreeFloorBytes: -1})
 }

@@ -22,7 +22,9 @@ import (
 	"ringbin/cluster/layout"
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/clock"
+	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -286,12 +288,12 @@ func (r *recovery) countLost(ctx context.Context) error {
 	if rep.LostFile = r.o.LostFile; rep.LostFile == "" {
 		rep.LostFile = r.d.Path(lostFile)
 	}
-	has, err := storage.HasStore(vfs.Default, r.d.Path(datadir.Blobs))
+	has, err := blob.HasStore(vfs.Default, r.d.Path(datadir.Blobs))
 	if err != nil {
 		return err
 	}
 	rep.BlobsBlank = !has // don't create an empty store: it would hide the loss from the node
-	var store *storage.Store
+	var store *blob.Store
 	if has {
 		if store, err = openStore(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { // a store outlives the call that opens it
 			return err
@@ -307,7 +309,7 @@ func (r *recovery) countLost(ctx context.Context) error {
 	return storage.Wrap(op, storage.KindInternal, errors.Join(err, w.Flush(), f.Sync(), f.Close()))
 }
 
-func (r *recovery) look(store *storage.Store, cid storage.CID, lost io.Writer) error {
+func (r *recovery) look(store *blob.Store, cid storage.CID, lost io.Writer) error {
 	r.report.Blobs++
 	r.report.BlobBytes += cid.Size()
 	if store != nil {
@@ -417,7 +419,7 @@ func Forget(path string) (was, is storage.NodeID, err error) {
 	// start the node replays the log if it is still there, and otherwise takes a new id by itself.
 	for _, name := range []string{datadir.Meta, datadir.Raft} {
 		if err == nil && d.Exists(name) {
-			err = errors.Join(os.RemoveAll(d.Path(name+forgotten)), storage.RenameDurably(vfs.Default, d.Path(name), d.Path(name+forgotten)))
+			err = errors.Join(os.RemoveAll(d.Path(name+forgotten)), durable.Rename(vfs.Default, d.Path(name), d.Path(name+forgotten)))
 		}
 	}
 	if err == nil {

@@ -16,6 +16,8 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 )
 
@@ -99,7 +101,7 @@ func (r *restore) run(ctx context.Context) error {
 		text := "the backup is damaged: " + v.Problems[0] + `. Select an older one from "ringbin backup list" with --backup-name`
 		return errors.Join(&storage.Error{Op: op, Kind: storage.KindCorrupt, Text: text}, err)
 	}
-	if err := errors.Join(os.RemoveAll(r.dir), storage.MkdirAllDurably(vfs.Default, r.dir)); err != nil {
+	if err := errors.Join(os.RemoveAll(r.dir), durable.MkdirAll(vfs.Default, r.dir)); err != nil {
 		return errors.Join(storage.E(op, storage.KindInternal, err), fsm.Close())
 	}
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
@@ -156,13 +158,13 @@ func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if err != nil {
 		return err
 	}
-	mark := storage.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
+	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
 	err = eachAliveAtOnce(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.fillBlob(ctx, store, cid, mark) })
 	slices.SortFunc(r.report.Lost, storage.CID.Compare)
 	return errors.Join(err, store.Close())
 }
 
-func (r *restore) fillBlob(ctx context.Context, store *storage.Store, cid storage.CID, mark storage.Mark) error {
+func (r *restore) fillBlob(ctx context.Context, store *blob.Store, cid storage.CID, mark blob.Mark) error {
 	err := r.read(ctx, r.blobName(cid), func(content io.Reader) error {
 		_, err := store.Put(ctx, cid, content, mark) // Put checks the bytes against the CID
 		if kind := storage.KindOf(err); err == nil || kind == storage.KindFull || kind == storage.KindInternal {
@@ -195,7 +197,7 @@ func (r *restore) publish() error {
 	path := filepath.Clean(r.o.DataDir)
 	err := os.Remove(path) // the data directory may already exist, empty
 	if err == nil || errors.Is(err, os.ErrNotExist) {
-		err = storage.RenameDurably(vfs.Default, r.dir, path)
+		err = durable.Rename(vfs.Default, r.dir, path)
 	}
 	return storage.Wrap(op, storage.KindInternal, err)
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -104,7 +105,7 @@ func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
 	return a.read(ctx, m.snapshotName(), func(r io.Reader) error {
 		f, err := os.OpenFile(a.snapshotCopy(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
-			return storage.DiskError("node.copySnapshot", err)
+			return blob.DiskError("node.copySnapshot", err)
 		}
 		return errors.Join(m.checkSnapshot(io.TeeReader(r, f)), f.Close())
 	})
@@ -116,7 +117,7 @@ func (m Manifest) checkSnapshot(r io.Reader) error {
 	sum := sha256.New()
 	size, err := io.Copy(sum, io.LimitReader(r, m.SnapshotBytes+1))
 	if err != nil {
-		return storage.DiskError(op, err)
+		return blob.DiskError(op, err)
 	}
 	if size != m.SnapshotBytes || hex.EncodeToString(sum.Sum(nil)) != m.SnapshotSHA256 {
 		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "the file of the snapshot does not match the checksum in its manifest"}

@@ -15,6 +15,9 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/durable"
+	"ringbin/storage/pebbledb"
 )
 
 // Settings of the database. An upgrade of the format can't be undone, so switch to a new one only
@@ -73,9 +76,9 @@ func Open(dir string, o Options) (*Log, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	l := &Log{fs: o.FS, dir: dir, logger: o.Logger}
 	err := l.open(o)
-	if rot, rotten := errors.AsType[*storage.CorruptDatabaseError](err); rotten {
+	if rot, rotten := errors.AsType[*pebbledb.CorruptError](err); rotten {
 		l.logger.Error("the log of requests can't be opened: it is moved aside, and an empty one takes its place", "path", rot.Path, "err", rot.Err)
-		if err = storage.MoveAside(l.fs, l.dir, l.dir+asideMark); err == nil {
+		if err = blob.MoveAside(l.fs, l.dir, l.dir+asideMark); err == nil {
 			err = l.open(o)
 		}
 	}
@@ -86,14 +89,14 @@ func Open(dir string, o Options) (*Log, error) {
 }
 
 func (l *Log) open(o Options) error {
-	if err := storage.MkdirAllDurably(l.fs, l.fs.PathDir(l.dir)); err != nil {
+	if err := durable.MkdirAll(l.fs, l.fs.PathDir(l.dir)); err != nil {
 		return err
 	}
 	cache := pebble.NewCache(cacheBytes)
 	defer cache.Unref()
-	log := storage.PebbleLog{Logger: l.logger, Slow: o.OnDiskSlow}
+	log := pebbledb.Log{Logger: l.logger, Slow: o.OnDiskSlow}
 	po := &pebble.Options{
-		FS: storage.OrderedFS(l.fs), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, MemTableStopWritesThreshold: memTablesMax,
+		FS: pebbledb.OrderedFS(l.fs), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, MemTableStopWritesThreshold: memTablesMax,
 		Logger: logger{log, l},
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
@@ -102,11 +105,11 @@ func (l *Log) open(o Options) error {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { log.BackgroundError(i.Details) },
 		},
 	}
-	err := storage.MakePebble(l.fs, l.dir, po)
+	err := pebbledb.Create(l.fs, l.dir, po)
 	if err != nil {
 		return err
 	}
-	if l.db, err = storage.OpenPebble(l.fs, l.dir, po); err != nil {
+	if l.db, err = pebbledb.Open(l.fs, l.dir, po); err != nil {
 		return err
 	}
 	if err := l.checkVersion(); err != nil {
@@ -121,8 +124,8 @@ func (l *Log) checkVersion() error {
 		err = l.db.Set([]byte{tagVersion}, []byte{version}, pebble.Sync)
 		return errors.Join(err, l.fault())
 	}
-	if storage.IsCorruptDatabase(err) {
-		return &storage.CorruptDatabaseError{Path: l.dir, Err: err}
+	if pebbledb.IsCorrupt(err) {
+		return &pebbledb.CorruptError{Path: l.dir, Err: err}
 	}
 	if err != nil {
 		return fmt.Errorf("read the log's version: %w", err)
@@ -140,7 +143,7 @@ func (l *Log) checkVersion() error {
 // logger is the logger that is passed to Pebble. Unlike Pebble's default, it does not end the process on a fatal error.
 // The request log only stops accepting entries.
 type logger struct {
-	storage.PebbleLog
+	pebbledb.Log
 	l *Log
 }
 
@@ -203,7 +206,7 @@ func (l *Log) Append(entries []Entry) error {
 		}
 	}
 	if err := errors.Join(b.Commit(pebble.Sync), l.fault()); err != nil {
-		return storage.DiskError(op, err)
+		return blob.DiskError(op, err)
 	}
 	return nil
 }
@@ -258,6 +261,6 @@ func (l *Log) Close() error {
 
 // Aside reports whether there is a corrupt log that Open has moved aside from dir.
 func Aside(fs vfs.FS, dir string) (bool, error) {
-	paths, err := storage.ListAside(fs, dir+asideMark)
+	paths, err := blob.ListAside(fs, dir+asideMark)
 	return len(paths) > 0, storage.Wrap("apilog.Aside", storage.KindInternal, err)
 }

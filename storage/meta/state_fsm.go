@@ -38,7 +38,7 @@ type Options struct {
 	// which means that any CID may have become erasable. It must not block.
 	OnCondemned func([]storage.CID)
 	// OnDiskSlow is called when a disk operation is slow, with its duration. It works like OnDiskSlow in
-	// storage.StoreOptions.
+	// blob.Options.
 	OnDiskSlow func(took time.Duration)
 	// ReadOnly opens existing metadata for inspection. The FSM then applies nothing.
 	ReadOnly bool

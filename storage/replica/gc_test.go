@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // ledger is the metadata about copies in these tests.
@@ -59,7 +60,7 @@ func newCollecting(t *testing.T) (*testCluster, *ledger) {
 }
 
 // holdAt stores content on this node with a mark.
-func (c *testCluster) holdAt(b []byte, m storage.Mark) storage.CID {
+func (c *testCluster) holdAt(b []byte, m blob.Mark) storage.CID {
 	c.t.Helper()
 	cid := storage.SumCID(b)
 	if _, err := c.self.store.Put(c.t.Context(), cid, bytes.NewReader(b), m); err != nil {
@@ -90,29 +91,29 @@ func TestCollect(t *testing.T) {
 	}
 	for i, c := range []struct {
 		name  string
-		mark  storage.Mark
+		mark  blob.Mark
 		st    storage.Standing
 		fate  storage.Fate
 		shown []storage.NodeID // owners that show a copy
 	}{
-		{"live and owned", storage.Mark{Time: 0}, with(func(s *storage.Standing) { s.Referenced, s.Owned, s.Condemned = true, true, 99 }), storage.FateKeep, nil},
-		{"dead, in its grace", storage.Mark{Time: 0}, with(func(s *storage.Standing) { s.Waiting = true }), storage.FateKeep, nil},
-		{"dead again, condemned before", storage.Mark{Generation: 5, Time: 0}, with(func(s *storage.Standing) { s.Waiting, s.Condemned = true, 9 }), storage.FateKeep, nil},
-		{"taken down", storage.Mark{Time: 0}, with(func(s *storage.Standing) { s.Referenced, s.Waiting = true, true }), storage.FateKeep, owners()[:2]},
-		{"condemned", storage.Mark{Generation: 8, Time: testNow}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateCondemned, nil},
-		{"at its Condemn", storage.Mark{Generation: 9, Time: claimable}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateKeep, nil},
-		{"behind its Condemn", storage.Mark{Generation: 10, Time: claimable}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateKeep, nil},
-		{"behind it, left alone", storage.Mark{Generation: 10, Time: unclaimed}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateOrphan, nil},
-		{"unknown", storage.Mark{Time: claimable}, base, storage.FateKeep, nil},
-		{"unknown, left alone", storage.Mark{Time: unclaimed}, base, storage.FateOrphan, nil},
-		{"unknown, from before the epoch", storage.Mark{Time: fresh}, with(func(s *storage.Standing) { s.Epoch = fresh }), storage.FateKeep, nil},
-		{"unknown, from before it, after the grace", storage.Mark{Time: old}, with(func(s *storage.Standing) { s.Epoch = fresh }), storage.FateOrphan, nil},
-		{"unknown, from after the epoch", storage.Mark{Time: unclaimed}, with(func(s *storage.Standing) { s.Epoch = fresh }), storage.FateOrphan, nil},
-		{"moved", storage.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced = true }), storage.FateMoved, owners()},
-		{"moved, one owner lacks it", storage.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced = true }), storage.FateKeep, owners()[1:]},
-		{"moved just now", storage.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced, s.Settled = true, false }), storage.FateKeep, owners()},
-		{"moved, touched", storage.Mark{Time: fresh}, with(func(s *storage.Standing) { s.Referenced = true }), storage.FateKeep, owners()},
-		{"moved, and nobody owns it", storage.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced, s.Owners = true, nil }), storage.FateKeep, owners()},
+		{"live and owned", blob.Mark{Time: 0}, with(func(s *storage.Standing) { s.Referenced, s.Owned, s.Condemned = true, true, 99 }), storage.FateKeep, nil},
+		{"dead, in its grace", blob.Mark{Time: 0}, with(func(s *storage.Standing) { s.Waiting = true }), storage.FateKeep, nil},
+		{"dead again, condemned before", blob.Mark{Generation: 5, Time: 0}, with(func(s *storage.Standing) { s.Waiting, s.Condemned = true, 9 }), storage.FateKeep, nil},
+		{"taken down", blob.Mark{Time: 0}, with(func(s *storage.Standing) { s.Referenced, s.Waiting = true, true }), storage.FateKeep, owners()[:2]},
+		{"condemned", blob.Mark{Generation: 8, Time: testNow}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateCondemned, nil},
+		{"at its Condemn", blob.Mark{Generation: 9, Time: claimable}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateKeep, nil},
+		{"behind its Condemn", blob.Mark{Generation: 10, Time: claimable}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateKeep, nil},
+		{"behind it, left alone", blob.Mark{Generation: 10, Time: unclaimed}, with(func(s *storage.Standing) { s.Condemned = 9 }), storage.FateOrphan, nil},
+		{"unknown", blob.Mark{Time: claimable}, base, storage.FateKeep, nil},
+		{"unknown, left alone", blob.Mark{Time: unclaimed}, base, storage.FateOrphan, nil},
+		{"unknown, from before the epoch", blob.Mark{Time: fresh}, with(func(s *storage.Standing) { s.Epoch = fresh }), storage.FateKeep, nil},
+		{"unknown, from before it, after the grace", blob.Mark{Time: old}, with(func(s *storage.Standing) { s.Epoch = fresh }), storage.FateOrphan, nil},
+		{"unknown, from after the epoch", blob.Mark{Time: unclaimed}, with(func(s *storage.Standing) { s.Epoch = fresh }), storage.FateOrphan, nil},
+		{"moved", blob.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced = true }), storage.FateMoved, owners()},
+		{"moved, one owner lacks it", blob.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced = true }), storage.FateKeep, owners()[1:]},
+		{"moved just now", blob.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced, s.Settled = true, false }), storage.FateKeep, owners()},
+		{"moved, touched", blob.Mark{Time: fresh}, with(func(s *storage.Standing) { s.Referenced = true }), storage.FateKeep, owners()},
+		{"moved, and nobody owns it", blob.Mark{Time: old}, with(func(s *storage.Standing) { s.Referenced, s.Owners = true, nil }), storage.FateKeep, owners()},
 	} {
 		for _, size := range []int{1000, 700_000} {
 			t.Run(c.name, func(t *testing.T) {
@@ -169,7 +170,7 @@ func TestMovedNeedsGoodCopies(t *testing.T) {
 		}
 		c.mustCollect()
 		c.mustHold(cid, "n1", "n2", "n3")
-		if _, err := c.nodes["n4"].store.Put(t.Context(), cid, bytes.NewReader(b), storage.Mark{}); err != nil {
+		if _, err := c.nodes["n4"].store.Put(t.Context(), cid, bytes.NewReader(b), blob.Mark{}); err != nil {
 			t.Fatal(err)
 		}
 		c.mustCollect()
@@ -199,7 +200,7 @@ func TestCollectLooksAgainUnderTheLock(t *testing.T) {
 			l.set(cid, now)
 		}},
 		"confirmed": {orphan, func(cl *testCluster, _ *ledger, cid storage.CID) {
-			if _, ok, err := cl.self.store.Confirm(cid, storage.Mark{Time: testNow}); !ok || err != nil {
+			if _, ok, err := cl.self.store.Confirm(cid, blob.Mark{Time: testNow}); !ok || err != nil {
 				cl.t.Error(ok, err)
 			}
 		}},
@@ -232,11 +233,11 @@ func TestCondemnedGoesAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, l := newCollecting(t)
-		live := c.holdAt(content(1, 1000), storage.Mark{Generation: 1})
+		live := c.holdAt(content(1, 1000), blob.Mark{Generation: 1})
 		l.set(live, storage.Standing{Now: testNow, Grace: testGrace, Unclaimed: testUnclaimed, Referenced: true, Owned: true})
 		var dead []storage.CID
 		for i := range uint64(queueBatch + 10) {
-			cid := c.holdAt(content(2+i, 100), storage.Mark{Generation: 1})
+			cid := c.holdAt(content(2+i, 100), blob.Mark{Generation: 1})
 			dead = append(dead, cid)
 			l.set(cid, storage.Standing{Now: testNow, Grace: testGrace, Unclaimed: testUnclaimed, Waiting: true})
 		}
@@ -262,12 +263,12 @@ func TestCondemnedGoesAtOnce(t *testing.T) {
 		time.Sleep(time.Second)
 		c.mustHold(dead[0])
 		c.mustHold(live, "n1")
-		last := c.holdAt(content(1_000_000, 100), storage.Mark{Generation: 1})
+		last := c.holdAt(content(1_000_000, 100), blob.Mark{Generation: 1})
 		condemn([]storage.CID{last})
 		c.r.Condemned(slices.Repeat([]storage.CID{last}, queueMax+1))
 		time.Sleep(time.Second)
 		c.mustHold(last)
-		orphan := c.holdAt(content(1_000_001, 100), storage.Mark{Generation: 1})
+		orphan := c.holdAt(content(1_000_001, 100), blob.Mark{Generation: 1})
 		l.set(orphan, storage.Standing{Now: testNow, Grace: testGrace, Unclaimed: testUnclaimed})
 		time.Sleep(collectEvery + time.Second)
 		c.mustHold(orphan)

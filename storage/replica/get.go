@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Timeouts after which a read moves on from one holder of a copy to the next.
@@ -179,7 +180,7 @@ func (g *get) openHere() (storage.PieceReader, error) {
 // ownReader reads this node's own copy, with a timeout.
 type ownReader struct {
 	*stallReader
-	own *storage.Reader
+	own *blob.Reader
 }
 
 // Next implements storage.PieceReader.

@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // content returns n bytes that depend only on seed.
@@ -53,7 +54,7 @@ var errBroke = errors.New("connection broke")
 type testNode struct {
 	id    storage.NodeID
 	fs    *vfs.MemFS
-	store *storage.Store
+	store *blob.Store
 	owner *Owner
 	vouch HolderState
 
@@ -213,7 +214,7 @@ func rotTables(t *testing.T, fs *vfs.MemFS, bytesOf []byte) (found int) {
 
 func (c *testCluster) openStore(n *testNode) {
 	c.t.Helper()
-	store, err := storage.OpenStore("blobs", storage.StoreOptions{FS: n.fs, CacheBytes: 1 << 20, MemTableBytes: 1 << 20, FreeFloorBytes: -1, OnCorrupt: func(cid storage.CID, _ error) {
+	store, err := blob.Open("blobs", blob.Options{FS: n.fs, CacheBytes: 1 << 20, MemTableBytes: 1 << 20, FreeFloorBytes: -1, OnCorrupt: func(cid storage.CID, _ error) {
 		if n == c.self {
 			c.r.OnCorrupt(cid)
 		}
@@ -316,7 +317,7 @@ func (c *testCluster) keep(b []byte, on ...storage.NodeID) storage.CID {
 	c.t.Helper()
 	cid := storage.SumCID(b)
 	for _, id := range on {
-		if _, err := c.nodes[id].store.Put(c.t.Context(), cid, bytes.NewReader(b), storage.Mark{Generation: 1}); err != nil {
+		if _, err := c.nodes[id].store.Put(c.t.Context(), cid, bytes.NewReader(b), blob.Mark{Generation: 1}); err != nil {
 			c.t.Fatal(err)
 		}
 	}

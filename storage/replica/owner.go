@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // HolderState is the part of a node's state that goes into its receipts. A receipt is the node's
@@ -22,7 +23,7 @@ type HolderState struct {
 // only after its own fsync (invariant I3).
 type Owner struct {
 	id    storage.NodeID
-	store *storage.Store
+	store *blob.Store
 	vouch func() HolderState
 
 	mu        sync.Mutex // protects the fields below
@@ -43,7 +44,7 @@ const renewAfter = 5000
 
 // NewOwner returns the Owner for a node and its store. The callback vouch returns the node's
 // current state, which goes into its receipts.
-func NewOwner(id storage.NodeID, store *storage.Store, vouch func() HolderState) *Owner {
+func NewOwner(id storage.NodeID, store *blob.Store, vouch func() HolderState) *Owner {
 	return &Owner{id: id, store: store, vouch: vouch, receiving: map[storage.CID]int{}, newest: map[storage.CID]time.Time{}}
 }
 
@@ -74,12 +75,12 @@ func (o *Owner) receiveVerified(ctx context.Context, cid storage.CID, body io.Re
 // stored bytes. While receive runs, garbage collection does not erase the copy as unreferenced.
 func (o *Owner) receive(
 	ctx context.Context, cid storage.CID, body io.Reader,
-	put func(context.Context, storage.CID, io.Reader, storage.Mark) (storage.BlobInfo, error),
+	put func(context.Context, storage.CID, io.Reader, blob.Mark) (storage.BlobInfo, error),
 ) (storage.Receipt, error) {
 	v := o.vouch()
 	o.count(cid, 1)
 	defer o.count(cid, -1)
-	info, err := put(ctx, cid, body, storage.Mark{Generation: v.Generation, Time: v.Time})
+	info, err := put(ctx, cid, body, blob.Mark{Generation: v.Generation, Time: v.Time})
 	if err != nil {
 		return storage.Receipt{}, err
 	}
@@ -139,7 +140,7 @@ func (o *Owner) hasNew(cid storage.CID) bool {
 func (o *Owner) ReceiveAll(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply {
 	v := o.vouch()
 	verdicts := make([]storage.PutReply, len(blobs))
-	for i, r := range o.store.PutAll(ctx, blobs, storage.Mark{Generation: v.Generation, Time: v.Time}) {
+	for i, r := range o.store.PutAll(ctx, blobs, blob.Mark{Generation: v.Generation, Time: v.Time}) {
 		if verdicts[i].Err = r.Err; r.Err == nil {
 			verdicts[i].Receipt = o.receipt(v, r.Info)
 			o.remember(blobs[i].CID())
@@ -152,7 +153,7 @@ func (o *Owner) ReceiveAll(ctx context.Context, blobs []storage.VerifiedBlob) []
 // bool is false if there is no good copy.
 func (o *Owner) Confirm(_ context.Context, cid storage.CID) (storage.Receipt, bool, error) {
 	v := o.vouch()
-	info, held, err := o.store.Confirm(cid, storage.Mark{Generation: v.Generation, Time: v.Time})
+	info, held, err := o.store.Confirm(cid, blob.Mark{Generation: v.Generation, Time: v.Time})
 	if err != nil || !held {
 		return storage.Receipt{}, false, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 func (c *testCluster) mustReconcile(want Status) {
@@ -220,7 +221,7 @@ func TestReconcilePages(t *testing.T) {
 			case 0:
 				on = on[1:]
 			case 1: // not alive: the store lists it, but the catalogue does not
-				if _, err := c.self.store.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), storage.Mark{}); err != nil {
+				if _, err := c.self.store.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), blob.Mark{}); err != nil {
 					t.Fatal(err)
 				}
 				continue

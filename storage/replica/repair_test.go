@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // TestFewestCopiesFirst: blobs with the fewest copies are restored first, and
@@ -95,7 +96,7 @@ func TestLost(t *testing.T) {
 		}
 		c.mustHold(fine, "n1", "n2", "n3")
 		// A node gets the blob back.
-		if _, err := c.nodes["n2"].store.Put(t.Context(), cid, bytes.NewReader(b), storage.Mark{Generation: 9}); err != nil {
+		if _, err := c.nodes["n2"].store.Put(t.Context(), cid, bytes.NewReader(b), blob.Mark{Generation: 9}); err != nil {
 			t.Fatal(err)
 		}
 		c.mustReconcile(Status{Checked: 2})

@@ -15,9 +15,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/storage"
-	"ringbin/storage/manifest"
-	"ringbin/storage/quickopen"
+	"ringbin/storage/pebbledb"
+	"ringbin/storage/pebbledb/manifest"
+	"ringbin/storage/pebbledb/quickopen"
 )
 
 // Options configure a [DB]. Readable and Load are required.
@@ -27,7 +27,7 @@ type Options struct {
 	CacheBytes    int64                    // 0: 64 MiB
 	MemTableBytes uint64                   // 0: 16 MiB
 	OnHalt        func(error)              // called when the database can't go on, for example because a block is corrupt
-	OnDiskSlow    func(took time.Duration) // called when a disk operation is slow, as in storage.StoreOptions
+	OnDiskSlow    func(took time.Duration) // called when a disk operation is slow, as in blob.Options
 	ReadOnly      bool                     // open an existing database for inspection
 
 	Derived *Derived // an index that each node computes from the records; nil: none
@@ -121,9 +121,9 @@ func (d *DB) openDB(name string) (*pebble.DB, error) {
 	memTable = cmp.Or(memTable, defaultMemTableBytes)
 	cache := pebble.NewCache(cacheBytes)
 	defer cache.Unref()
-	log := storage.PebbleLog{Logger: d.opts.Logger, Fatal: d.opts.OnHalt, Slow: d.opts.OnDiskSlow}
+	log := pebbledb.Log{Logger: d.opts.Logger, Fatal: d.opts.OnHalt, Slow: d.opts.OnDiskSlow}
 	o := &pebble.Options{
-		FS: storage.OrderedFS(d.opts.FS), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, L0CompactionThreshold: 4,
+		FS: pebbledb.OrderedFS(d.opts.FS), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, L0CompactionThreshold: 4,
 		Logger: log, ReadOnly: d.opts.ReadOnly,
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"ringbin/storage"
+	"ringbin/storage/durable"
 )
 
 // A snapshot has a header, the pairs in key order, and a trailer:
@@ -45,7 +45,7 @@ const (
 // prepare returns the name of the active database, and creates one if there is
 // none. It removes other databases that a crash has left.
 func (d *DB) prepare() (string, error) {
-	if err := storage.MkdirAllDurably(d.opts.FS, d.dir); err != nil {
+	if err := durable.MkdirAll(d.opts.FS, d.dir); err != nil {
 		return "", err
 	}
 	name, err := d.active()
@@ -91,13 +91,13 @@ func (d *DB) active() (string, error) {
 // activate makes a complete database the active one. The change is atomic and survives
 // a crash.
 func (d *DB) activate(name string) error {
-	if err := storage.SyncDir(d.opts.FS, d.opts.FS.PathJoin(d.dir, name)); err != nil {
+	if err := durable.SyncDir(d.opts.FS, d.opts.FS.PathJoin(d.dir, name)); err != nil {
 		return err
 	}
-	if err := storage.SyncDir(d.opts.FS, d.dir); err != nil {
+	if err := durable.SyncDir(d.opts.FS, d.dir); err != nil {
 		return err
 	}
-	return storage.WriteFileDurably(d.opts.FS, d.opts.FS.PathJoin(d.dir, activeFile), []byte(name+"\n"))
+	return durable.WriteFile(d.opts.FS, d.opts.FS.PathJoin(d.dir, activeFile), []byte(name+"\n"))
 }
 
 func (d *DB) removeOthers(name string) error {
@@ -443,11 +443,11 @@ func (s sumReader) trailer(db *pebble.DB, count uint64) error {
 func (d *DB) CopyTo(dir string) error {
 	defer d.Hold()()
 	fs := d.opts.FS
-	if err := storage.MkdirAllDurably(fs, dir); err != nil {
+	if err := durable.MkdirAll(fs, dir); err != nil {
 		return err
 	}
 	if err := d.db.Checkpoint(fs.PathJoin(dir, dbPrefix+"1"), pebble.WithFlushedWAL()); err != nil {
 		return fmt.Errorf("copy metadata: %w", err)
 	}
-	return storage.WriteFileDurably(fs, fs.PathJoin(dir, activeFile), []byte(dbPrefix+"1\n"))
+	return durable.WriteFile(fs, fs.PathJoin(dir, activeFile), []byte(dbPrefix+"1\n"))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
 )
@@ -237,7 +238,7 @@ func (f *fixture) countRows(t *testing.T, dir string) {
 	if err != nil || len(databases) == 0 {
 		t.Fatal(err, "no database of metadata")
 	}
-	db, err := pebble.Open(filepath.Dir(databases[0]), &pebble.Options{ReadOnly: true, Logger: storage.PebbleLog{Logger: slog.New(slog.DiscardHandler)}})
+	db, err := pebble.Open(filepath.Dir(databases[0]), &pebble.Options{ReadOnly: true, Logger: pebbledb.Log{Logger: slog.New(slog.DiscardHandler)}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Parameters of the ballast, a file that reserves disk space for when the disk fills up.
@@ -83,7 +84,7 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 }
 
 // Run checks the free disk space every second until ctx ends, and shrinks or recreates the ballast file as needed.
-func (b *Ballast) Run(ctx context.Context, store *storage.Store) {
+func (b *Ballast) Run(ctx context.Context, store *blob.Store) {
 	if b.bytes == 0 {
 		return
 	}

@@ -3,20 +3,20 @@ package disk
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // storeWrites is the collector that StoreWrites returns. It reads all its numbers in
 // one call, so that they are from the same moment.
 type storeWrites struct {
-	read      func() storage.DiskStats
+	read      func() blob.DiskStats
 	written   *prometheus.Desc
 	unflushed *prometheus.Desc
 	running   *prometheus.Desc
 }
 
 // StoreWrites returns a collector of the bytes that a blob store has written.
-func StoreWrites(read func() storage.DiskStats) prometheus.Collector {
+func StoreWrites(read func() blob.DiskStats) prometheus.Collector {
 	name := func(s string) string { return prometheus.BuildFQName("ringbin", "store", s) }
 	return &storeWrites{
 		read:      read,

@@ -10,14 +10,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 func TestStoreWritesAreNamed(t *testing.T) {
 	t.Parallel()
 	r := prometheus.NewRegistry()
-	r.MustRegister(StoreWrites(func() storage.DiskStats {
-		return storage.DiskStats{Logged: 1, Flushed: 2, Ingested: 3, Compacted: 4, Unflushed: 5, Running: 6}
+	r.MustRegister(StoreWrites(func() blob.DiskStats {
+		return blob.DiskStats{Logged: 1, Flushed: 2, Ingested: 3, Compacted: 4, Unflushed: 5, Running: 6}
 	}))
 	page := httptest.NewRecorder()
 	promhttp.HandlerFor(r, promhttp.HandlerOpts{}).ServeHTTP(page, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody))

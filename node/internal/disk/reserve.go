@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Limits for taking space from the ballast.
@@ -20,7 +21,7 @@ const (
 
 // isFull reports whether err means that the volume or its quota is full.
 func isFull(err error) bool {
-	return err != nil && storage.DiskError("disk.isFull", err).Kind == storage.KindFull
+	return err != nil && blob.DiskError("disk.isFull", err).Kind == storage.KindFull
 }
 
 // Retry calls write. While write fails because the disk is full, Retry frees a part of the ballast and

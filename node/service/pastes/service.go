@@ -14,7 +14,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
-	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Service manages pastes and short links.
@@ -23,11 +23,11 @@ type Service struct {
 	accounts *accounts.Service
 	content  *content.Service
 	counts   *counters.Counts
-	store    *storage.Store
+	store    *blob.Store
 }
 
 // New returns a Service. It uses store, this node's blob store, only for statistics.
-func New(st *state.State, a *accounts.Service, c *content.Service, n *counters.Counts, store *storage.Store) *Service {
+func New(st *state.State, a *accounts.Service, c *content.Service, n *counters.Counts, store *blob.Store) *Service {
 	return &Service{state: st, accounts: a, content: c, counts: n, store: store}
 }
 
@@ -36,7 +36,6 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *counters.C
 func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
 	return s.content.Keep(ctx, body)
 }
-
 
 // ListOrder selects a page of a list and its order.
 type ListOrder = lists.Order

@@ -20,6 +20,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 const op = "node.spool"
@@ -121,7 +122,7 @@ func (s *Spool) create(ctx context.Context) (*diskWriter, error) {
 	path := s.fs.PathJoin(s.dir, strconv.FormatUint(s.names.Add(1), 10))
 	f, err := s.fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return nil, storage.DiskError(op, err)
+		return nil, blob.DiskError(op, err)
 	}
 	return &diskWriter{spool: s, path: path, file: f, customer: fairshare.CustomerOf(ctx)}, nil
 }
@@ -154,7 +155,7 @@ func (d *diskWriter) Write(p []byte) (int, error) {
 	}
 	n, err := d.file.Write(p)
 	if err != nil {
-		d.err = storage.DiskError(op, err)
+		d.err = blob.DiskError(op, err)
 	}
 	return n, err
 }
@@ -167,7 +168,7 @@ func (d *diskWriter) Close() error {
 	}
 	d.file = nil
 	if err := file.Close(); err != nil {
-		return storage.DiskError(op, err)
+		return blob.DiskError(op, err)
 	}
 	return nil
 }

@@ -1,0 +1,170 @@
+package blob
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/storage"
+)
+
+// blobFiles tracks the open SSTables of large blobs, one file per blob. The chunks are at known
+// offsets (see blobTable), so readers bypass Pebble and read the file directly. Through Pebble,
+// each chunk would go into the block cache. That costs several times the read itself, and evicts
+// rows that small blobs need.
+//
+// Each chunk that is read this way is checked by its own CRC, which covers the CID and the chunk
+// number. If the file has another format, the CRC is wrong or the read fails, the caller reads the
+// chunk through Pebble, which classifies the error. The scrub (the background integrity check)
+// always reads through Pebble, and so checks Pebble's blocks as well.
+type blobFiles struct {
+	lay layout
+
+	mu   sync.Mutex // protects open; held only briefly
+	open map[storage.CID]*blobFile
+}
+
+// blobFile is one open table of a large blob. Pebble owns it and closes it.
+type blobFile struct {
+	vfs.File
+	files *blobFiles
+	cid   storage.CID
+
+	mu     sync.RWMutex // read-locked during reads, so that Close waits for them
+	closed bool
+}
+
+// blobFS is the file system that Pebble uses. It registers the open tables of large blobs, so that
+// readers can take chunks directly from these files.
+type blobFS struct {
+	vfs.FS
+	files *blobFiles
+}
+
+// Open implements vfs.FS. It registers the SSTables of large blobs, so that readers can bypass Pebble and
+// read them directly. It registers only handles that Pebble opens for random reads, because Pebble keeps
+// those open. For a long sequential read, Pebble opens a second, short-lived handle.
+func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.Open(name, o...)
+	if err != nil || !strings.HasSuffix(name, ".sst") || !slices.Contains(o, vfs.RandomReadsOption) {
+		return f, err // unwrapped, because Pebble checks the kind of error
+	}
+	// Linux caches a file in large pages if it is read sequentially from the first read. Copying
+	// from large pages takes a third of the time.
+	vfs.SequentialReadsOption.Apply(f)
+	table, ok := fs.files.register(f)
+	if !ok {
+		vfs.RandomReadsOption.Apply(f)
+	}
+	return table, nil
+}
+
+// Unwrap implements vfs.FS.
+func (fs blobFS) Unwrap() vfs.FS { return fs.FS }
+
+// register records f as the open table of a large blob, if it is one. Such a table begins with a
+// row without content (see leadKey). register returns the file that Pebble must use. The bool is
+// false for any other table.
+func (b *blobFiles) register(f vfs.File) (vfs.File, bool) {
+	const keyBytes = blobKeyBytes - chunkNumberBytes
+	row := make([]byte, blockBytes(keyBytes, 0))
+	if _, err := f.ReadAt(row, 0); err != nil {
+		return f, false
+	}
+	head := appendRowHead(nil, make([]byte, keyBytes), 0)
+	at := len(head) - len(keyTrailer) - keyBytes
+	key := row[at : at+keyBytes]
+	if key[0] != classLarge || !bytes.Equal(row[:at], head[:at]) {
+		return f, false
+	}
+	if _, err := unframe(key, row[len(head):len(head)+checksumBytes]); err != nil {
+		return f, false
+	}
+	cid, err := cidOfKey(key)
+	if err != nil {
+		return f, false
+	}
+	table := &blobFile{File: f, files: b, cid: cid}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.open[cid] = table
+	return table, true
+}
+
+// Close implements vfs.File.
+func (f *blobFile) Close() error {
+	f.files.mu.Lock()
+	if f.files.open[f.cid] == f {
+		delete(f.files.open, f.cid)
+	}
+	f.files.mu.Unlock()
+	f.mu.Lock()
+	f.closed = true
+	f.mu.Unlock()
+	return f.File.Close() // unwrapped, because Pebble checks the kind of error
+}
+
+// has reports whether a blob's table is open.
+func (b *blobFiles) has(cid storage.CID) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.open[cid] != nil
+}
+
+// drop unregisters a blob's open table file, so that readers go through Pebble.
+func (b *blobFiles) drop(cid storage.CID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.open, cid)
+}
+
+// read reads a blob's chunks into buf, starting with chunk i. It stops at the first chunk that
+// fails a check, begins at or after the offset `end`, or does not fit into buf with its checksum.
+// If the bool is false, it read nothing, and the caller must read chunk i through Pebble.
+func (b *blobFiles) read(cid storage.CID, i, end int64, buf []byte) ([]byte, bool) {
+	b.mu.Lock()
+	f := b.open[cid]
+	b.mu.Unlock()
+	if f == nil {
+		return nil, false
+	}
+	filled := 0
+	for at := i * b.lay.chunk; at < min(end, cid.Size()); at += b.lay.chunk {
+		size := int(min(b.lay.chunk, cid.Size()-at))
+		if cap(buf) < filled+size+checksumBytes {
+			break
+		}
+		// The next chunk overwrites this chunk's checksum in buf, so that the content is contiguous.
+		framed := buf[filled : filled+size+checksumBytes]
+		number := at / b.lay.chunk
+		key := b.lay.key(cid, uint32(number))
+		if f.readValue(key, number, framed) != nil {
+			break
+		}
+		if _, err := unframe(key, framed); err != nil {
+			break
+		}
+		filled += size
+	}
+	return buf[:filled], filled > 0
+}
+
+var errClosed = errors.New("the file is closed")
+
+// readValue reads the stored value of chunk i, which ends in its checksum.
+func (f *blobFile) readValue(key []byte, i int64, framed []byte) error {
+	full := int(f.files.lay.chunk)
+	at := blockBytes(len(key)-chunkNumberBytes, 0) + i*blockBytes(len(key), full)
+	at += int64(len(appendRowHead(nil, key, len(framed)-checksumBytes)))
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if f.closed {
+		return errClosed
+	}
+	_, err := f.ReadAt(framed, at)
+	return err
+}

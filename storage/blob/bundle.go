@@ -1,0 +1,173 @@
+package blob
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+)
+
+// A bundle is a group of small blobs that are stored or sent together. Each blob has its own
+// result. All blobs share one batch and one fsync.
+
+// PutResult is the result of PutAll for one blob.
+type PutResult struct {
+	Info storage.BlobInfo
+	Err  error
+}
+
+// PutAll stores blobs as [Store.Put] does, but writes all small ones in one batch with one fsync.
+// The results are in the order of blobs. An error of one blob does not affect the others, unless it
+// is a disk error.
+func (s *Store) PutAll(ctx context.Context, verified []storage.VerifiedBlob, m Mark) []PutResult {
+	blobs := make([]bundledBlob, len(verified))
+	for i, v := range verified {
+		blobs[i] = bundledBlob{cid: v.CID(), content: v.Content()}
+	}
+	return s.putAll(ctx, blobs, m)
+}
+
+// bundledBlob is a blob whose content has been verified against its CID.
+type bundledBlob struct {
+	cid     storage.CID
+	content []byte
+}
+
+func (s *Store) putAll(ctx context.Context, blobs []bundledBlob, m Mark) []PutResult {
+	b := bundle{s: s, m: m, blobs: blobs, results: make([]PutResult, len(blobs)), order: make([]int, 0, len(blobs))}
+	for i, p := range blobs {
+		r := &b.results[i]
+		switch {
+		case p.cid.Inline():
+			r.Info = b.fresh(p.cid)
+		case s.lay.class(p.cid.Size()) == classSmall:
+			b.order = append(b.order, i)
+		default:
+			r.Info, r.Err = s.Put(ctx, p.cid, bytes.NewReader(p.content), m)
+		}
+	}
+	if len(b.order) > 0 {
+		b.put()
+	}
+	return b.results
+}
+
+// bundle has the state of one PutAll call, which stores a group of small blobs with one fsync.
+type bundle struct {
+	s       *Store
+	m       Mark
+	blobs   []bundledBlob
+	results []PutResult
+	order   []int // indexes of the small blobs, sorted by CID
+	writes  []bundleWrite
+}
+
+// bundleWrite describes what to write for one blob. If the store has a good copy already, that is
+// only a newer mark (the row with the copy's generation and time). Otherwise it is the whole blob.
+type bundleWrite struct {
+	i       int
+	whole   bool
+	newMark bool // write the mark, too; see Store.addSmall
+	held    bool // the store has a copy already, which the new one replaces
+}
+
+func (b *bundle) fresh(cid storage.CID) storage.BlobInfo {
+	return storage.BlobInfo{CID: cid, Generation: b.m.Generation, Time: b.m.Time}
+}
+
+// put stores the small blobs of the bundle. It locks their CIDs in ascending order, so that two
+// bundles can't deadlock. No other caller holds more than one of these locks.
+func (b *bundle) put() {
+	slices.SortFunc(b.order, func(i, j int) int { return b.blobs[i].cid.Compare(b.blobs[j].cid) })
+	same := func(i, j int) bool { return b.blobs[i].cid == b.blobs[j].cid }
+	once := slices.CompactFunc(slices.Clone(b.order), same)
+	unlocks := make([]func(), len(once))
+	for k, i := range once {
+		unlocks[k] = b.s.locks.lock(b.blobs[i].cid)
+	}
+	for _, i := range once {
+		b.decide(i)
+	}
+	if len(b.writes) > 0 {
+		b.finish(b.commit())
+	}
+	for _, unlock := range unlocks {
+		unlock()
+	}
+	for k := 1; k < len(b.order); k++ { // duplicates share one result
+		if i, before := b.order[k], b.order[k-1]; same(i, before) {
+			b.results[i] = b.results[before]
+		}
+	}
+}
+
+// decide determines what to write for one verified blob. If the store has a good copy, at most the
+// copy's mark (its generation and time) is written. The whole blob is written if the copy is
+// missing or corrupt.
+func (b *bundle) decide(i int) {
+	cid, r := b.blobs[i].cid, &b.results[i]
+	held, ok, err := b.s.lookUp(cid)
+	switch {
+	case err != nil:
+		r.Err = err
+	case ok && !held.Corrupt:
+		r.Info = held.BlobInfo
+		if b.m.Generation > held.Generation || b.m.Time > held.Time {
+			r.Info.Generation, r.Info.Time = max(held.Generation, b.m.Generation), max(held.Time, b.m.Time)
+			b.writes = append(b.writes, bundleWrite{i: i})
+		}
+	default:
+		if r.Err = b.s.space.admit(cid.Size()); r.Err != nil {
+			return
+		}
+		r.Info = b.fresh(cid)
+		b.writes = append(b.writes, bundleWrite{i: i, whole: true, newMark: ok || held.marked, held: ok})
+	}
+}
+
+// commit writes all blobs and marks of the bundle in one batch, and returns after the fsync.
+func (b *bundle) commit() error {
+	size := 0
+	for _, w := range b.writes {
+		size += smallBatchBytes(b.blobs[w.i].content)
+	}
+	batch := b.s.db.NewBatchWithSize(size)
+	defer func() { _ = batch.Close() }()
+	for _, w := range b.writes {
+		if err := b.add(batch, w); err != nil {
+			return err
+		}
+	}
+	if err := batch.Commit(b.s.sync); err != nil {
+		return fmt.Errorf("commit %d blobs: %w", len(b.writes), err)
+	}
+	return nil
+}
+
+func (b *bundle) add(batch *pebble.Batch, w bundleWrite) error {
+	if w.whole {
+		return b.s.addSmall(batch, b.blobs[w.i].cid, b.blobs[w.i].content, b.m, w.newMark)
+	}
+	key, value := b.s.markOf(b.results[w.i].Info)
+	return batch.Set(key, value, nil)
+}
+
+// finish updates each blob's result and the store's counters after the batch commit. err is the commit's error.
+func (b *bundle) finish(err error) {
+	for _, w := range b.writes {
+		cid, r := b.blobs[w.i].cid, &b.results[w.i]
+		switch {
+		case err != nil:
+			r.Info, r.Err = storage.BlobInfo{}, DiskError("storage.PutAll", err)
+		case w.whole:
+			b.s.damage.forget(cid)
+			if !w.held {
+				b.s.counts.add(cid, 1)
+			}
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package blob
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+)
+
+// Erase removes a blob if the copy's generation is less than the argument `below`. The generation
+// is the Raft index that this node had applied when it last received or confirmed the copy. Erase
+// reports whether it removed the blob.
+func (s *Store) Erase(cid storage.CID, below uint64) (bool, error) {
+	return s.EraseIf(context.Background(), cid, func(held storage.BlobInfo) (bool, error) { return held.Generation < below, nil })
+}
+
+// EraseIf removes a blob if the callback `may` returns true for the stored copy's BlobInfo. It
+// reports whether it removed the blob.
+//
+// EraseIf holds the CID's lock from before the callback until the blob is gone. Put and Confirm
+// take the same lock. So this node can't confirm to another node in between that it stores the
+// blob. The callback gets the generation and time of the last confirmation. It must not call the
+// Store about this CID, or it deadlocks.
+//
+// EraseIf returns after the fsync. Safety does not need the fsync, since a blob that reappears
+// after a crash is erased again. EraseIf waits for it nevertheless, because callers count the blob
+// as erased.
+func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held storage.BlobInfo) (bool, error)) (bool, error) {
+	unlock := s.locks.lock(cid)
+	defer unlock()
+	held, ok, err := s.Stat(cid)
+	if err != nil || !ok {
+		return false, err
+	}
+	if ok, err := may(held); err != nil || !ok {
+		return false, err
+	}
+	small := s.lay.class(cid.Size()) == classSmall
+	if small {
+		err = s.eraseSmall(cid)
+	} else {
+		s.fresh.drop(cid)
+		s.files.drop(cid) // readers now go through Pebble, and find no blob
+		err = s.eraseLarge(ctx, cid)
+	}
+	if err != nil {
+		return false, storage.E("storage.Erase", storage.KindInternal, err)
+	}
+	if small {
+		s.garbage.Add(cid.Size())
+	}
+	s.damage.forget(cid)
+	s.counts.add(cid, -1)
+	return true, nil
+}
+
+func (s *Store) eraseSmall(cid storage.CID) error {
+	b := s.db.NewBatch()
+	defer func() { _ = b.Close() }()
+	err := b.Delete(markKey(cid), nil)
+	if s.lay.chunks(cid.Size()) == 0 { // only one key: a range deletion would cost more than it frees
+		err = errors.Join(err, b.Delete(s.lay.key(cid, headerChunk), nil))
+	} else {
+		start, end := s.lay.span(cid)
+		err = errors.Join(err, b.DeleteRange(start, end, nil))
+	}
+	if err != nil {
+		return err
+	}
+	return b.Commit(s.sync)
+}
+
+// eraseLarge removes a large blob's SSTable with Pebble's Excise, which frees the disk space at once. A range
+// deletion would instead make a compaction rewrite the neighboring large blobs. The row with the blob's
+// generation and time is deleted separately, so power loss may leave it behind. The next Put overwrites it.
+func (s *Store) eraseLarge(ctx context.Context, cid storage.CID) error {
+	start, end := s.lay.span(cid)
+	var err error
+	// Do not excise while countHeld is still counting the blobs at startup. An excise would also
+	// remove the table from the snapshot that countHeld reads.
+	counted := s.counts.counted.Load()
+	if counted {
+		err = s.db.Excise(ctx, pebble.KeyRange{Start: start, End: end})
+	}
+	// Fall back to a range deletion if Excise was skipped or hit corruption. Excise fails if the blob
+	// shares a corrupt table with other blobs.
+	if !counted || err != nil && pebble.IsCorruptionError(err) {
+		err = s.db.DeleteRange(start, end, s.sync)
+	}
+	if err != nil {
+		return err
+	}
+	return s.db.Delete(markKey(cid), s.sync)
+}
+
+// Thresholds for the compaction that frees the space of erased small blobs. It runs only once the erased
+// bytes reach both thresholds, which bounds write amplification.
+const (
+	garbageShare = 4 // 1/4 of the small blobs' bytes
+	garbageMin   = 64 << 20
+)
+
+// Reclaim frees the disk space of erased small blobs if there is enough to free. The bool reports
+// whether there was enough. Erasing only marks rows as deleted. Without Reclaim, Pebble frees the
+// space only after about as much new content was written. Reclaim takes long, but does not block
+// other calls.
+func (s *Store) Reclaim(ctx context.Context) (bool, error) {
+	garbage := s.garbage.Load()
+	if garbage < max(garbageMin, s.counts.small.Load()/garbageShare) {
+		return false, nil
+	}
+	err := s.db.Flush()
+	if err == nil {
+		err = s.db.Compact(ctx, []byte{classSmall}, []byte{classSmall + 1}, true)
+	}
+	if err != nil {
+		return true, storage.E("storage.Reclaim", storage.KindInternal, err)
+	}
+	s.garbage.Add(-garbage)
+	return true, nil
+}

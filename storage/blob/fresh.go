@@ -1,0 +1,170 @@
+package blob
+
+import (
+	"hash/crc32"
+	"sync"
+	"time"
+
+	"ringbin/storage"
+)
+
+// freshFor is how long an uploaded blob stays in memory at most.
+const freshFor = 30 * time.Second
+
+// freshBlobs caches large blobs in memory for a short time after their upload, because people often read what
+// they have just uploaded. Large blobs bypass the page cache when written, so such a read would hit the disk.
+//
+// A blob that nobody has read yet is never evicted for a new one. So a bulk upload fills the cache once, and
+// its further blobs are not cached until entries expire after freshFor.
+type freshBlobs struct {
+	chunk    int64
+	bytesMax int64
+
+	mu    sync.Mutex // protects the fields below, and those marked in freshBlob
+	bytes int64      // memory of all blobs, including those that are still being written
+	blobs map[storage.CID]*freshBlob
+}
+
+// freshBlob is the content of one blob in memory.
+type freshBlob struct {
+	cid     storage.CID
+	content []byte
+	sums    []uint32 // the CRC of each chunk
+	expiry  *time.Timer
+
+	// freshBlobs.mu protects these fields.
+	users int  // the writer, the map of blobs, and each Reader count as one
+	read  bool // a Reader has opened it
+}
+
+// begin returns empty memory for a blob, or nil if there is no room. The caller must release it.
+func (f *freshBlobs) begin(cid storage.CID) *freshBlob {
+	size := cid.Size()
+	if size > f.bytesMax {
+		return nil
+	}
+	b := &freshBlob{cid: cid, users: 1}
+	f.mu.Lock()
+	for _, old := range f.blobs {
+		if f.bytes+size > f.bytesMax && old.read && old.users == 1 {
+			if f.evict(old); int64(cap(old.content)) == size {
+				b.content = old.content[:0] // reused memory needs no clearing, and causes no page faults
+			}
+		}
+	}
+	fits := f.bytes+size <= f.bytesMax
+	if fits {
+		f.bytes += size
+	}
+	f.mu.Unlock()
+	if !fits {
+		return nil
+	}
+	return b
+}
+
+// add appends a chunk with its CRC. It does nothing if b is nil.
+func (b *freshBlob) add(chunk []byte, sum uint32) {
+	if b == nil {
+		return
+	}
+	if b.content == nil { // allocate only now, when the client has sent something
+		b.content = make([]byte, 0, b.cid.Size())
+	}
+	b.content, b.sums = append(b.content, chunk...), append(b.sums, sum)
+}
+
+// publish offers a blob to readers once it is verified and stored. It does nothing if b is nil.
+func (f *freshBlobs) publish(b *freshBlob) {
+	if b == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.blobs[b.cid] != nil {
+		return
+	}
+	b.users++
+	f.blobs[b.cid] = b
+	b.expiry = time.AfterFunc(freshFor, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.evict(b)
+	})
+}
+
+// open returns the blob if it is in memory, or else nil. The caller must release it.
+func (f *freshBlobs) open(cid storage.CID) *freshBlob {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	b := f.blobs[cid]
+	if b != nil {
+		b.users, b.read = b.users+1, true
+	}
+	return b
+}
+
+// release ends one use of b, which may be nil.
+func (f *freshBlobs) release(b *freshBlob) {
+	if b == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.leave(b)
+}
+
+// leave ends one use of b. The memory counts against the limit until the last use ends, so slow
+// readers can't pin more than the limit. The caller holds f.mu.
+func (f *freshBlobs) leave(b *freshBlob) {
+	if b.users--; b.users == 0 {
+		f.bytes -= b.cid.Size()
+	}
+}
+
+// evict hides b from new readers. The caller holds f.mu.
+func (f *freshBlobs) evict(b *freshBlob) {
+	if f.blobs[b.cid] == b {
+		b.expiry.Stop()
+		delete(f.blobs, b.cid)
+		f.leave(b)
+	}
+}
+
+// drop evicts a blob whose copy on disk is erased or corrupt.
+func (f *freshBlobs) drop(cid storage.CID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if b := f.blobs[cid]; b != nil {
+		f.evict(b)
+	}
+}
+
+// clear evicts all blobs, and stops their timers.
+func (f *freshBlobs) clear() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, b := range f.blobs {
+		f.evict(b)
+	}
+}
+
+// piece returns the cached bytes of b in the range [offset, end), but at most readChunks chunks of them. It
+// returns nil if b is nil or the first chunk fails its CRC. The caller then reads from the disk.
+func (f *freshBlobs) piece(b *freshBlob, offset, end int64) []byte {
+	if b == nil {
+		return nil
+	}
+	first, good := offset/f.chunk, offset
+	for i := first; i < first+readChunks && good < end; i++ {
+		to := min((i+1)*f.chunk, b.cid.Size())
+		if crc32.Checksum(b.content[i*f.chunk:to], crcTable) != b.sums[i] {
+			break
+		}
+		good = min(to, end)
+	}
+	if good == offset {
+		return nil
+	}
+	return b.content[offset:good:good]
+}

@@ -1,0 +1,298 @@
+package blob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+	"ringbin/storage/internal/directfile"
+)
+
+// Put reads body to its end, verifies it against cid and stores it. It returns after the fsync. If
+// a good copy exists already, Put still verifies the body, and raises the copy's generation (a Raft
+// index) and time to the values in m. A corrupt copy is replaced.
+//
+// If the body has another size or digest, nothing is stored, and the error is KindInvalid with code
+// hash_mismatch. An error of body itself is wrapped (errors.Is finds it). The error is KindFull if
+// the write would leave less than the minimum of free disk space.
+func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	if cid.Inline() {
+		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.discard(ctx, cid, body)
+	}
+	held, ok, err := s.Stat(cid)
+	if err != nil {
+		return storage.BlobInfo{}, err
+	}
+	if ok && !held.Corrupt {
+		return s.putAgain(ctx, cid, body, m)
+	}
+	if err := s.space.admit(cid.Size()); err != nil {
+		return storage.BlobInfo{}, err
+	}
+	if s.lay.class(cid.Size()) == classSmall {
+		return s.putSmall(ctx, cid, body, m)
+	}
+	return s.putLarge(ctx, cid, body, m)
+}
+
+// PutVerified is like Put, but does not hash the body, because its sender does. The body must
+// return io.EOF only after the sender has confirmed that all of it matches cid. A checksum must
+// have protected each byte on its way here. The caller decides which senders to trust. The blob is
+// not visible before the body has ended.
+func (s *Store) PutVerified(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	return s.Put(ctx, cid, verifiedBody{body}, m)
+}
+
+// putAgain handles a Put of a blob that is stored already. It verifies and discards the body. Then it records
+// m as the Raft index and time at which the existing copy was last confirmed.
+func (s *Store) putAgain(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	if err := s.discard(ctx, cid, body); err != nil {
+		return storage.BlobInfo{}, err
+	}
+	info, ok, err := s.Confirm(cid, m)
+	if err == nil && !ok {
+		err = &storage.Error{Op: "storage.Put", Kind: storage.KindUnavailable, Text: "the stored copy was removed during the upload"}
+	}
+	return info, err
+}
+
+// discard reads and verifies a body without storing it.
+func (s *Store) discard(ctx context.Context, cid storage.CID, body io.Reader) error {
+	v := newVerifier(cid, body)
+	buf := chunkBuffers.get(s.lay)
+	defer chunkBuffers.put(buf)
+	for {
+		n, err := v.fill(ctx, buf[:s.lay.chunk])
+		if err != nil {
+			return err
+		}
+		if n == 0 {
+			return v.verdict()
+		}
+	}
+}
+
+// putSmall verifies the body in memory, and stores it through PutAll.
+func (s *Store) putSmall(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	v := newVerifier(cid, body)
+	content := make([]byte, cid.Size())
+	if _, err := v.fill(ctx, content); err != nil {
+		return storage.BlobInfo{}, err
+	}
+	if _, err := v.fill(ctx, nil); err != nil {
+		return storage.BlobInfo{}, err
+	}
+	if err := v.verdict(); err != nil {
+		return storage.BlobInfo{}, err
+	}
+	r := s.putAll(ctx, []bundledBlob{{cid: cid, content: content}}, m)[0]
+	return r.Info, r.Err
+}
+
+// smallBatchBytes estimates how many bytes a small blob takes in a batch.
+func smallBatchBytes(content []byte) int { return len(content) + 4*blobKeyBytes + headerBytes }
+
+// addSmall adds all rows of a small blob to a batch. It builds each value and its checksum directly
+// in the batch's memory, which saves a copy.
+//
+// If newMark is true, addSmall also writes the blob's mark, the row that holds updates to its header. The caller
+// sets newMark if an earlier copy or mark exists, even a corrupt one. Deleting the old mark would not be enough:
+// Pebble reads past a deleted key into older tables, and would hit the corrupt block again.
+func (s *Store) addSmall(b *pebble.Batch, cid storage.CID, content []byte, m Mark, newMark bool) error {
+	if newMark { // replaces a corrupt copy, or an older mark
+		start, end := s.lay.span(cid)
+		key, value := s.markOf(storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time})
+		if err := errors.Join(b.DeleteRange(start, end, nil), b.Set(key, value, nil)); err != nil {
+			return err
+		}
+	}
+	for i := range s.lay.chunks(cid.Size()) {
+		key := s.lay.key(cid, i)
+		chunk := content[int64(i)*s.lay.chunk : min(cid.Size(), int64(i+1)*s.lay.chunk)]
+		set := b.SetDeferred(len(key), len(chunk)+checksumBytes)
+		copy(set.Key, key)
+		frame(key, append(set.Value[:0], chunk...))
+		if err := set.Finish(); err != nil {
+			return fmt.Errorf("write chunk: %w", err)
+		}
+	}
+	s.rows.Add(blobRow(cid))
+	key := s.lay.key(cid, headerChunk)
+	if cid.Size() > s.lay.tinyMax {
+		content = nil
+	}
+	set := b.SetDeferred(len(key), headerBytes+len(content)+checksumBytes)
+	copy(set.Key, key)
+	frame(key, append(appendHeader(set.Value[:0], cid, m), content...))
+	if err := set.Finish(); err != nil {
+		return fmt.Errorf("write header: %w", err)
+	}
+	return nil
+}
+
+// header returns the key and value of a blob's header row, without the checksum. It is only for
+// blobs whose content is stored in separate chunk rows, not in the header.
+func (s *Store) header(cid storage.CID, m Mark) (key, value []byte) {
+	s.rows.Add(blobRow(cid))
+	return s.lay.key(cid, headerChunk), appendHeader(nil, cid, m)
+}
+
+// putLarge hashes the body while it streams into a table file outside the
+// database. Pebble ingests the file only if the hash matches.
+func (s *Store) putLarge(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	path := s.fs.PathJoin(s.staging, fmt.Sprintf("%d.sst", s.staged.Add(1)))
+	var fresh *freshBlob
+	if _, upload := body.(verifiedBody); upload { // nobody waits to read the copies that repair makes
+		fresh = s.fresh.begin(cid)
+		defer s.fresh.release(fresh)
+	}
+	if err := s.writeTable(ctx, path, newVerifier(cid, body), m, fresh); err != nil {
+		return storage.BlobInfo{}, errors.Join(err, s.unstage(path))
+	}
+	unlock := s.locks.lock(cid)
+	defer unlock()
+	held, ok, err := s.lookUp(cid)
+	info := storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}
+	switch {
+	case err != nil:
+	case ok && !held.Corrupt: // another Put has stored the blob in the meantime
+		info, err = s.raiseMark(held.BlobInfo, m)
+	default:
+		if err = s.ingest(ctx, path, info, ok || held.marked); err == nil && !ok {
+			s.counts.add(cid, 1)
+			s.fresh.publish(fresh)
+		}
+	}
+	return info, errors.Join(err, s.unstage(path))
+}
+
+// ingest adds a large blob's SSTable to the database, and syncs the directory and the manifest. If newMark is
+// true, it also overwrites the row with the copy's generation and time. The caller holds the CID's lock.
+//
+// With newMark, the same step removes (excises) the table of an earlier, corrupt copy. Otherwise every
+// listing and compaction would still read that table. The removal is skipped while countHeld is counting the
+// blobs at startup, because the table would also vanish from countHeld's snapshot.
+func (s *Store) ingest(ctx context.Context, path string, info storage.BlobInfo, newMark bool) error {
+	var err error
+	if start, end := s.lay.span(info.CID); newMark && s.counts.counted.Load() {
+		_, err = s.db.IngestAndExcise(ctx, []string{path}, nil, nil, pebble.KeyRange{Start: start, End: end})
+	} else {
+		err = s.ingests.do(path, func(paths []string) error { return s.db.Ingest(context.WithoutCancel(ctx), paths) })
+	}
+	if err != nil {
+		return DiskError("storage.Put", err)
+	}
+	if newMark {
+		err = s.writeMark(info)
+	}
+	s.damage.forget(info.CID)
+	return err
+}
+
+// unstage removes a file from the staging directory. After an ingest the file is gone already.
+func (s *Store) unstage(path string) error {
+	if err := s.fs.Remove(path); err != nil && !isNotExist(err) {
+		return storage.E("storage.Put", storage.KindInternal, err)
+	}
+	return nil
+}
+
+func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark, fresh *freshBlob) error {
+	f, err := directfile.Create(s.fs, path, valueOverhead+int(s.lay.chunk))
+	if err != nil {
+		return DiskError("storage.Put", err)
+	}
+	t := blobTable{out: f}
+	if err := s.writeChunks(ctx, &t, v, m, fresh); err != nil {
+		_ = f.Close() // the file is discarded
+		return err
+	}
+	if err := t.end(); err != nil {
+		return DiskError("storage.Put", err)
+	}
+	return nil
+}
+
+// writeChunks reads the body directly into the table's write buffer. It also copies the body to `fresh`, unless that is nil.
+func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Mark, fresh *freshBlob) error {
+	cid := v.cid
+	if err := t.set(s.lay.leadKey(cid), nil); err != nil {
+		return DiskError("storage.Put", err)
+	}
+	for i := range s.lay.chunks(cid.Size()) {
+		if err := s.Room(); err != nil { // other writers have taken the space that Put found free
+			return err
+		}
+		value, err := t.value(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
+		if err != nil {
+			return DiskError("storage.Put", err)
+		}
+		n, err := v.fill(ctx, value.bytes)
+		if err != nil {
+			return err
+		}
+		if n < len(value.bytes) {
+			return v.verdict() // the body ended early
+		}
+		sum := v.sum(value.bytes)
+		fresh.add(value.bytes, sum)
+		value.end(sum)
+	}
+	if _, err := v.fill(ctx, nil); err != nil {
+		return err
+	}
+	if err := v.verdict(); err != nil {
+		return err
+	}
+	if err := t.set(s.header(cid, m)); err != nil {
+		return DiskError("storage.Put", err)
+	}
+	return nil
+}
+
+// Confirm raises the generation and time of a good copy to those of m, and returns after the fsync.
+// The caller can then give a receipt: this node's confirmation that it stores the blob. The bool is
+// false if there is no good copy.
+func (s *Store) Confirm(cid storage.CID, m Mark) (storage.BlobInfo, bool, error) {
+	unlock := s.locks.lock(cid)
+	defer unlock()
+	held, ok, err := s.Stat(cid)
+	if err != nil || !ok || held.Corrupt {
+		return storage.BlobInfo{}, false, err
+	}
+	info, err := s.raiseMark(held, m)
+	return info, err == nil, err
+}
+
+// raiseMark updates the Raft index and time at which a copy was last confirmed to the values in m. It never
+// lowers either. The caller holds the CID's lock.
+func (s *Store) raiseMark(held storage.BlobInfo, m Mark) (storage.BlobInfo, error) {
+	if m.Generation <= held.Generation && m.Time <= held.Time {
+		return held, nil
+	}
+	held.Generation, held.Time = max(held.Generation, m.Generation), max(held.Time, m.Time)
+	if err := s.writeMark(held); err != nil {
+		return storage.BlobInfo{}, err
+	}
+	return held, nil
+}
+
+func (s *Store) writeMark(info storage.BlobInfo) error {
+	key, value := s.markOf(info)
+	return storage.Wrap("storage.Put", storage.KindInternal, s.db.Set(key, value, s.sync))
+}
+
+// markOf returns the key and value of a blob's mark, the row that stores info's Generation, Time and Corrupt.
+func (s *Store) markOf(info storage.BlobInfo) (key, value []byte) {
+	s.rows.Add(markRow(info.CID))
+	key = markKey(info.CID)
+	var flags byte
+	if info.Corrupt {
+		flags = flagCorrupt
+	}
+	return key, framedMark(key, Mark{Generation: info.Generation, Time: info.Time}, flags)
+}

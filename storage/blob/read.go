@@ -1,0 +1,341 @@
+package blob
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+)
+
+// Stat returns what is known of a blob's copy without reading its bytes. The bool is false if there
+// is no copy. Inline content never has a copy.
+func (s *Store) Stat(cid storage.CID) (storage.BlobInfo, bool, error) {
+	c, ok, err := s.lookUp(cid)
+	return c.BlobInfo, ok, err
+}
+
+// copyState is the result of lookUp.
+type copyState struct {
+	storage.BlobInfo
+	fault  error  // corruption that this look-up found; nil if none, or if quarantined earlier
+	marked bool   // a mark row exists, even if it is unreadable or there is no copy
+	tiny   []byte // the content of a tiny blob, which is part of the header
+}
+
+// lookUp reads a copy's header row and its mark row, which holds later changes of generation, time
+// and flags. The bool is false if there is no copy.
+func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
+	if cid.Inline() || s.rows.Excludes(blobRow(cid)) && s.rows.Excludes(markRow(cid)) {
+		return copyState{}, false, nil
+	}
+	// Read the mark row first. If it flags the copy as corrupt, the header need not be read again.
+	c, err := s.readMark(cid)
+	if err != nil || c.Corrupt && c.fault == nil {
+		return c, err == nil, err
+	}
+	key := s.lay.key(cid, headerChunk)
+	err = s.get(cid, key, func(v []byte) error {
+		b, err := unframe(key, v)
+		if err != nil {
+			return err
+		}
+		m, tiny, err := parseHeader(cid, b)
+		c.Generation, c.Time, c.tiny = max(c.Generation, m.Generation), max(c.Time, m.Time), bytes.Clone(tiny)
+		return err
+	})
+	switch {
+	case errors.Is(err, pebble.ErrNotFound):
+		return c, false, nil
+	case err != nil && storage.KindOf(err) == storage.KindCorrupt:
+		c.Corrupt, c.fault = true, err
+	case err != nil:
+		return copyState{}, false, err
+	}
+	return c, true, nil
+}
+
+// readMark reads a copy's mark row, which holds later changes of generation, time and flags. If the
+// row is corrupt, the copy's generation is lost, so the copy counts as corrupt.
+func (s *Store) readMark(cid storage.CID) (copyState, error) {
+	c := copyState{BlobInfo: storage.BlobInfo{CID: cid}}
+	if s.rows.Excludes(markRow(cid)) {
+		return c, nil
+	}
+	key := markKey(cid)
+	err := s.get(cid, key, func(v []byte) error {
+		m, flags, err := parseMark(key, v)
+		c.Generation, c.Time, c.Corrupt = m.Generation, m.Time, flags&flagCorrupt != 0
+		return err
+	})
+	switch {
+	case errors.Is(err, pebble.ErrNotFound):
+		return c, nil
+	case err != nil && storage.KindOf(err) == storage.KindCorrupt:
+		c.Corrupt, c.fault = true, err
+	case err != nil:
+		return c, err
+	}
+	c.marked = true
+	return c, nil
+}
+
+// Open returns a reader for `length` bytes of a blob, starting at `offset`. A negative length reads to the
+// end. The error is KindNotFound if there is no copy, KindCorrupt if the copy failed a check now or earlier,
+// and KindRange if the range is not within the content. If ctx ends, all reads fail.
+//
+// While a corrupt database is being replaced, its copies are readable, too.
+func (s *Store) Open(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
+	r, err := s.openCopy(ctx, cid, offset, length)
+	if err == nil {
+		return r, nil
+	}
+	old, done := s.useOld()
+	if old == nil {
+		return nil, err
+	}
+	r, oldErr := old.openCopy(ctx, cid, offset, length)
+	if oldErr != nil {
+		done()
+		return nil, err
+	}
+	r.done = done
+	return r, nil
+}
+
+// openCopy opens a range of a blob in the current database. Unlike Open, it does not fall back to a
+// corrupt database that is being replaced.
+func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
+	r, err := s.reader(ctx, cid, offset, length)
+	if err != nil {
+		return nil, err
+	}
+	if s.lay.class(cid.Size()) == classLarge {
+		r.fresh = s.fresh.open(cid)
+	}
+	direct := r.offset < r.end && (s.lay.chunks(cid.Size()) == 1 || s.files.has(cid))
+	if direct {
+		c, err := s.readMark(cid)
+		direct = err == nil && !c.Corrupt
+	}
+	if direct {
+		// Skip the header and read the first chunk at once. That is safe, because each chunk's checksum covers
+		// the CID. It also saves work: a small blob's header is in the same block as the next blob's content.
+		r.takeBuffer()
+		err = r.Load()
+	} else {
+		err = r.find()
+	}
+	if err != nil {
+		_ = r.Close() // never fails
+		return nil, err
+	}
+	return r, nil
+}
+
+// reader checks the range and returns a Reader for it, without looking the copy up yet.
+func (s *Store) reader(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
+	if offset < 0 || offset > cid.Size() || length > cid.Size()-offset {
+		return nil, storage.E("storage.Open", storage.KindRange, fmt.Errorf("%d bytes from %d of %d", length, offset, cid.Size()))
+	}
+	if length < 0 {
+		length = cid.Size() - offset
+	}
+	r := &Reader{s: s, ctx: ctx, cid: cid, offset: offset, end: offset + length}
+	r.Pieces = *storage.NewPieces(r.piece)
+	return r, nil
+}
+
+// find checks that the store has a good copy of the blob, and prepares r for reading. If the content is
+// small enough to be embedded in the CID or in the header row, find loads it at once.
+func (r *Reader) find() error {
+	const op = "storage.Open"
+	if r.cid.Inline() {
+		r.setContent(r.cid.Content())
+		return nil
+	}
+	held, ok, err := r.s.lookUp(r.cid)
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		return storage.E(op, storage.KindNotFound, nil)
+	case held.fault != nil:
+		return r.s.corrupt(r.cid, held.fault)
+	case held.Corrupt:
+		return storage.E(op, storage.KindCorrupt, nil)
+	}
+	if r.cid.Size() <= r.s.lay.tinyMax {
+		if int64(len(held.tiny)) != r.cid.Size() {
+			return r.s.corrupt(r.cid, errors.New("header has too few bytes"))
+		}
+		r.setContent(held.tiny)
+		return nil
+	}
+	r.takeBuffer()
+	return nil
+}
+
+// setContent makes the reader serve its range from b, which is the blob's whole content.
+func (r *Reader) setContent(b []byte) {
+	r.SetPiece(b[r.offset:r.end])
+	r.offset = r.end
+}
+
+// takeBuffer takes a buffer for the rest of the range from one of the pools.
+func (r *Reader) takeBuffer() {
+	r.pool = &chunkBuffers
+	if r.s.lay.class(r.cid.Size()) == classLarge && r.end-r.offset > r.s.lay.chunk {
+		if r.s.large.Add(1) <= readBuffersMax {
+			r.pool = &readBuffers
+		} else {
+			r.s.large.Add(-1)
+		}
+	}
+	r.buf = r.pool.get(r.s.lay)
+}
+
+// InMemory reports whether the rest of the range is in memory, so that no further read waits for the disk.
+func (r *Reader) InMemory() bool { return r.offset >= r.end }
+
+// Reader reads a blob. It checks the CRC of each chunk before it returns any of its bytes. It reads
+// up to readChunks chunks at a time. Between reads it holds no database iterator, so a slow caller
+// blocks nothing.
+type Reader struct {
+	storage.Pieces // up to readChunks chunks each
+
+	s      *Store
+	ctx    context.Context // io.Reader has no context parameter
+	cid    storage.CID
+	offset int64 // of the next byte to load
+	end    int64
+	buf    []byte // memory for chunks; nil for inline and tiny blobs
+	pool   *bufferPool
+	fresh  *freshBlob // the content, if it is still in memory from its upload; otherwise nil
+	scrub  bool       // read through Pebble, which also checks the blocks around the chunks
+	done   func()     // called by Close; may be nil
+}
+
+// Close releases the reader's memory.
+func (r *Reader) Close() error {
+	if r.buf != nil {
+		r.pool.put(r.buf)
+		r.dropBuffer()
+	}
+	r.s.fresh.release(r.fresh)
+	r.fresh = nil
+	if r.done != nil {
+		r.done()
+		r.done = nil
+	}
+	r.SetPiece(nil)
+	r.end = 0
+	return nil
+}
+
+func (r *Reader) dropBuffer() {
+	if r.pool == &readBuffers {
+		r.s.large.Add(-1)
+	}
+	r.SetPiece(nil)
+	r.buf = nil
+}
+
+// piece reads the chunk at the current offset, and as many following chunks as fit into the buffer. If the
+// context ends, piece returns without waiting for the read, so that the caller can try another copy. This
+// matters for a corrupt block, where Pebble spends seconds searching for the flipped bit.
+func (r *Reader) piece() ([]byte, error) {
+	if r.offset >= r.end {
+		return nil, io.EOF
+	}
+	if err := r.ctx.Err(); err != nil {
+		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
+	}
+	if piece := r.s.fresh.piece(r.fresh, r.offset, r.end); piece != nil {
+		r.offset += int64(len(piece))
+		return piece, nil
+	}
+	i, end, buf := r.offset/r.s.lay.chunk, r.end, r.buf
+	type loaded struct {
+		chunks []byte
+		err    error
+	}
+	done := make(chan loaded, 1)
+	r.s.wg.Go(func() {
+		chunks, err := r.fetch(i, end, buf)
+		done <- loaded{chunks, err}
+	})
+	select {
+	case l := <-done:
+		if l.err != nil {
+			return nil, l.err
+		}
+		start := i * r.s.lay.chunk
+		piece := l.chunks[r.offset-start : min(int64(len(l.chunks)), r.end-start)]
+		r.offset += int64(len(piece))
+		return piece, nil
+	case <-r.ctx.Done():
+		r.dropBuffer() // do not return the buffer to its pool: the goroutine may still write into it
+		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
+	}
+}
+
+// fetch reads chunk i into buf. If it can bypass Pebble, it also reads further chunks that begin before the offset
+// `end`. It must not use the Reader's mutable fields, because its caller, Reader.piece, may have returned already.
+func (r *Reader) fetch(i, end int64, buf []byte) ([]byte, error) {
+	if !r.scrub {
+		if chunks, ok := r.s.files.read(r.cid, i, end, buf); ok {
+			return chunks, nil
+		}
+	}
+	lay := r.s.lay
+	key := lay.key(r.cid, uint32(i))
+	var chunk []byte
+	err := r.s.get(r.cid, key, func(v []byte) error {
+		b, err := unframe(key, v)
+		if err == nil && int64(len(b)) != min(lay.chunk, r.cid.Size()-i*lay.chunk) {
+			err = errors.New("chunk has another size")
+		}
+		chunk = append(buf[:0], b...)
+		return err
+	})
+	if errors.Is(err, pebble.ErrNotFound) || err != nil && storage.KindOf(err) == storage.KindCorrupt {
+		return nil, r.lost(err)
+	}
+	return chunk, err
+}
+
+// lost returns the error for a missing or corrupt chunk: KindNotFound if the blob was erased during
+// the read, otherwise KindCorrupt.
+func (r *Reader) lost(err error) error {
+	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held {
+		return storage.E("storage.Read", storage.KindNotFound, err)
+	}
+	return r.s.corrupt(r.cid, err)
+}
+
+// corrupt quarantines a copy and returns a KindCorrupt error. A quarantined copy stays on disk, but
+// is no longer served. The next Put replaces it. A read-only store forgets the quarantine when it is
+// closed.
+func (s *Store) corrupt(cid storage.CID, err error) error {
+	unlock := s.locks.lock(cid)
+	s.fresh.drop(cid)
+	info, ok, statErr := s.Stat(cid)
+	switch {
+	case statErr != nil || !ok:
+	case s.opts.ReadOnly:
+		s.damage.remember(cid, markKey(cid), err)
+	default:
+		info.Corrupt = true
+		statErr = s.writeMark(info)
+	}
+	unlock()
+	if s.opts.OnCorrupt != nil {
+		s.opts.OnCorrupt(cid, err)
+	}
+	return storage.E("storage.Read", storage.KindCorrupt, errors.Join(err, statErr))
+}

@@ -1,0 +1,209 @@
+package blob
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/storage"
+	"ringbin/storage/durable"
+	"ringbin/storage/pebbledb"
+)
+
+// A database with corrupt files can't be repaired in place. Pebble would retry the compaction of
+// the corrupt table for ever, and every list would fail at it. So the store creates an empty
+// database beside it, and asks to be opened again. From then on the new database takes all writes.
+// The old one is only read, for blobs that the new one lacks. The node copies what it needs with
+// Adopt, and fetches the rest from its peers. When nothing is missing, EndRebuild removes the old
+// database.
+//
+// Stat, List and Confirm see only the new database. So the node never gives a receipt (its
+// confirmation of a stored copy) for a copy in the old database.
+
+// awaitDamage waits until the database must be replaced. It then creates the next database, which
+// the next Open uses. The switch takes effect when the new database is renamed to its final
+// name. If power is lost before that, the store opens with only the old database.
+func (s *Store) awaitDamage(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.damage.full:
+		}
+		if old, done := s.useOld(); old != nil {
+			done()
+			continue // EndRebuild checks again whether the current database must be replaced
+		}
+		if err := s.makeDatabase(s.number + 1); err != nil {
+			s.logger.Error("a corrupt database can't be replaced", "path", s.path, "err", err)
+			continue
+		}
+		s.logger.Error("a database is corrupt: a new one replaces it once the store is opened again", "path", s.path)
+		if s.opts.OnDamaged != nil {
+			s.opts.OnDamaged()
+		}
+		return
+	}
+}
+
+// openOld opens the corrupt database that is being replaced, read-only. `numbers` holds its number, or is empty
+// if there is none. openOld sets s.rebuilding if that database exists, or one that SetAside has renamed.
+func (s *Store) openOld(numbers []int) error {
+	aside, err := ListAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
+	if err != nil {
+		return err
+	}
+	if len(numbers) > 0 {
+		o := s.opts
+		o.ReadOnly, o.CacheBytes = true, memTableBytesMin
+		old := newStore(s.dir, o)
+		if err := old.open(numbers[0]); err != nil {
+			return err
+		}
+		s.old = old
+	}
+	s.rebuilding.Store(s.old != nil || len(aside) > 0)
+	return nil
+}
+
+// useOld returns the store of the database that is being replaced, or nil. If there is one, the
+// caller must call done when it does not use the store any more.
+func (s *Store) useOld() (old *Store, done func()) {
+	if !s.oldUse.TryRLock() {
+		return nil, nil // EndRebuild is removing it, since nobody needs it any more
+	}
+	if s.old == nil {
+		s.oldUse.RUnlock()
+		return nil, nil
+	}
+	return s.old, s.oldUse.RUnlock
+}
+
+// Rebuilding reports whether the files of a replaced database still exist. That includes a database
+// that could not be opened and was set aside.
+func (s *Store) Rebuilding() bool { return s.rebuilding.Load() }
+
+// Adopt copies a blob from the database that is being replaced. The error is KindNotFound if there
+// is no such database or it has no copy, and KindCorrupt if the copy failed a check.
+func (s *Store) Adopt(ctx context.Context, cid storage.CID) error {
+	old, done := s.useOld()
+	if old == nil {
+		return storage.E("storage.Adopt", storage.KindNotFound, nil)
+	}
+	defer done()
+	info, _, err := old.Stat(cid)
+	if err != nil {
+		return err
+	}
+	r, err := old.Open(ctx, cid, 0, -1)
+	if err != nil {
+		return err
+	}
+	_, err = s.Put(ctx, cid, r, Mark{Generation: info.Generation, Time: info.Time})
+	_ = r.Close() // never fails
+	if storage.CodeOf(err) == "hash_mismatch" {
+		return old.corrupt(cid, err)
+	}
+	return err
+}
+
+// EndRebuild removes the corrupt database that was replaced, and any database that SetAside has renamed. The
+// caller must have made sure that the current database has every copy that is still needed. While somebody
+// still reads from the old database, EndRebuild does nothing, and Rebuilding stays true.
+func (s *Store) EndRebuild() error {
+	if !s.oldUse.TryLock() {
+		return nil
+	}
+	defer s.oldUse.Unlock()
+	if err := s.removeOld(); err != nil {
+		return storage.E("storage.EndRebuild", storage.KindInternal, err)
+	}
+	s.rebuilding.Store(false)
+	s.damage.check() // the current database may have to be replaced, too
+	return nil
+}
+
+// removeOld deletes the corrupt database that was replaced. It renames the directory before closing the
+// database, so that a later Open finds neither the database nor half-deleted remains of it.
+func (s *Store) removeOld() error {
+	if s.old != nil {
+		erased := s.fs.PathJoin(s.dir, storeErasedDir)
+		if err := s.removeAll(erased); err != nil {
+			return err
+		}
+		if err := durable.Rename(s.fs, s.old.path, erased); err != nil && !isNotExist(err) {
+			return err
+		}
+		if err := s.old.Close(); err != nil {
+			s.logger.Warn("the old database did not close well", "err", err)
+		}
+		s.old = nil
+		if err := s.removeAll(erased); err != nil {
+			return err
+		}
+		s.logger.Info("the corrupt database is replaced", "path", s.path)
+	}
+	return removeAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
+}
+
+// HasStore reports whether a directory has the database of a store. If not, Open creates an
+// empty store there.
+func HasStore(fs vfs.FS, dir string) (bool, error) {
+	names, err := fs.List(dir)
+	if isNotExist(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, storage.E("storage.HasStore", storage.KindInternal, err)
+	}
+	return len(dbNumbers(names)) > 0, nil
+}
+
+// SetAside renames a database that can't be opened, so that the next Open creates an empty
+// one. [Store.EndRebuild] removes the renamed database. A database that was set aside earlier is
+// removed at once.
+//
+// The caller must first increment the node's incarnation number. That invalidates the node's earlier
+// confirmations (see [storage.Receipt]) that it stores the blobs in this database.
+func SetAside(fs vfs.FS, corrupt *pebbledb.CorruptError) error {
+	return storage.Wrap("storage.SetAside", storage.KindInternal, MoveAside(fs, corrupt.Path, fs.PathJoin(fs.PathDir(corrupt.Path), storeAsideDBDir)))
+}
+
+// MoveAside renames a directory with corrupt files. The new path begins with prefix. MoveAside first
+// removes what it renamed earlier with the same prefix.
+func MoveAside(fs vfs.FS, path, prefix string) error {
+	if err := removeAside(fs, prefix); err != nil {
+		return err
+	}
+	return durable.Rename(fs, path, prefix+"1")
+}
+
+func removeAside(fs vfs.FS, prefix string) error {
+	before, err := ListAside(fs, prefix)
+	if err != nil {
+		return err
+	}
+	for _, path := range before {
+		if err := fs.RemoveAll(path); err != nil {
+			return fmt.Errorf("remove %s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+// ListAside returns the paths of the existing directories that MoveAside has renamed with this prefix.
+func ListAside(fs vfs.FS, prefix string) ([]string, error) {
+	names, err := fs.List(fs.PathDir(prefix))
+	if err != nil {
+		return nil, fmt.Errorf("look for %s*: %w", prefix, err)
+	}
+	var paths []string
+	for _, name := range names {
+		if strings.HasPrefix(name, fs.PathBase(prefix)) {
+			paths = append(paths, fs.PathJoin(fs.PathDir(prefix), name))
+		}
+	}
+	return paths, nil
+}

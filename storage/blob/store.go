@@ -1,0 +1,229 @@
+package blob
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/storage"
+	"ringbin/storage/durable"
+	"ringbin/storage/internal/rowfilter"
+	"ringbin/storage/pebbledb"
+)
+
+// storeFormat is the Pebble format of new stores. Older stores are upgraded to it. An upgrade can't be
+// undone, so switch to a new format only when the previous release of ringbin can already read it.
+const storeFormat = pebble.FormatTableFormatV6
+
+// Defaults of a Store.
+const (
+	defaultCacheBytes = 64 << 20
+	memTableBytesMin  = 4 << 20
+	memTableBytesMax  = 16 << 20
+	freshShare        = 2  // large blobs that were just uploaded take up to half of the cache size, in addition to the cache
+	rowFilterShare    = 32 // the row filter takes 1/32 of the cache size, in addition to the cache
+)
+
+// Options configure a Store.
+type Options struct {
+	FS            vfs.FS // default: the operating system's
+	Logger        *slog.Logger
+	CacheBytes    int64  // memory for memtables and cached blocks; 0: 64 MiB
+	MemTableBytes uint64 // 0: a quarter of CacheBytes, from 4 to 16 MiB
+	// FreeFloorBytes is the free space below which writes are refused with
+	// KindFull. 0: the larger of 5 % of the volume and 2 GiB; below 0: off.
+	FreeFloorBytes int64
+	// OnCorrupt is called for each copy that failed a check. cid is the zero CID if the copy is not
+	// known. OnCorrupt must not block. It may be nil.
+	OnCorrupt func(cid storage.CID, err error)
+	// OnFatal is called when Pebble can't continue, for example after a failed write to its log.
+	// The goroutine that got the error panics afterwards, so that it acknowledges nothing.
+	OnFatal func(error)
+	// OnDamaged is called when so much of the database is corrupt that it must be replaced. The caller
+	// must close the store and open it again. OnDamaged must not block. It may be nil.
+	OnDamaged func()
+	// OnDiskSlow is called for each file system operation that takes very long.
+	// It must not block. It may be nil.
+	OnDiskSlow func(took time.Duration)
+	// ReadOnly opens an existing store without changing it. Copies that fail a check are not
+	// quarantined, and Stats returns zeros.
+	ReadOnly bool
+
+	layout layout // zero: defaultLayout; tests make chunks small
+	noSync bool   // for tests that must notice lost writes
+}
+
+// Mark records when a node last received or confirmed its copy of a blob.
+type Mark struct {
+	Generation uint64 // the node's applied Raft index; it never falls
+	Time       int64  // running time in Unix milliseconds
+}
+
+// Store keeps blobs on this node.
+//
+// A blob consists of a header and its chunks. The header is written in the same atomic step as the
+// last chunk. So a blob without a header does not exist. A Store acknowledges only what it has
+// fsynced (invariant I3), and returns only bytes that passed their checks (invariant I2). Content
+// of up to InlineMax bytes is part of its CID and is never stored.
+type Store struct {
+	opts   Options
+	fs     vfs.FS
+	dir    string
+	logger *slog.Logger
+	lay    layout
+	cache  *pebble.Cache
+	files  *blobFiles
+	fresh  *freshBlobs
+	sync   *pebble.WriteOptions
+
+	path   string // of the database
+	number int    // of the database; see dbName
+	db     *pebble.DB
+	damage damage
+
+	oldUse     sync.RWMutex // read-locked while old is in use; protects old
+	old        *Store       // the corrupt database that this one replaces, only read; otherwise nil
+	rebuilding atomic.Bool  // there is an old database, or one that was set aside
+
+	staging string
+	staged  atomic.Uint64 // counter for the names of files in the staging directory
+	locks   cidLocks
+	ingests ingests // groups the ingests of large blobs' tables
+	space   spaceWatch
+	counts  counts
+	garbage atomic.Int64      // bytes of erased small blobs that still occupy disk space
+	rows    *rowfilter.Filter // which headers and marks the database may have; see blobRow
+	large   atomic.Int64      // readers that hold one of readBuffers; at most readBuffersMax
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+}
+
+// Open opens the store in dir, or creates one. Power loss during the first open does no harm:
+// the next Open works. If a database's files are corrupt or missing, the error wraps a
+// [*pebbledb.CorruptError], which the caller can pass to [SetAside].
+func Open(dir string, o Options) (*Store, error) {
+	const op = "storage.OpenStore"
+	s := newStore(dir, o.withDefaults())
+	numbers, err := s.prepare()
+	if err == nil {
+		err = s.open(numbers[len(numbers)-1])
+	}
+	if err != nil {
+		return nil, storage.E(op, storage.KindInternal, err)
+	}
+	if err := s.openOld(numbers[:len(numbers)-1]); err != nil {
+		return nil, errors.Join(storage.E(op, storage.KindInternal, err), s.Close())
+	}
+	if !o.ReadOnly {
+		ctx, cancel := context.WithCancel(context.Background())
+		s.cancel = cancel
+		snapshot := s.db.NewSnapshot()
+		s.wg.Go(func() { s.countHeld(ctx, snapshot) })
+		s.wg.Go(func() { s.awaitDamage(ctx) })
+	}
+	return s, nil
+}
+
+func newStore(dir string, o Options) *Store {
+	s := &Store{
+		opts: o, fs: o.FS, dir: dir, logger: o.Logger, lay: o.layout, sync: pebble.Sync,
+		damage:  damage{full: make(chan struct{}, 1), tables: map[string]bool{}, rows: map[storage.CID]map[string]error{}},
+		files:   &blobFiles{lay: o.layout, open: map[storage.CID]*blobFile{}},
+		fresh:   &freshBlobs{chunk: o.layout.chunk, bytesMax: o.CacheBytes / freshShare, blobs: map[storage.CID]*freshBlob{}},
+		rows:    rowfilter.New(o.CacheBytes / rowFilterShare),
+		staging: o.FS.PathJoin(dir, storeStagingDir), cancel: func() {},
+	}
+	if o.noSync || storage.BugEnabled(storage.BugReceiptUnsynced) {
+		s.sync = pebble.NoSync
+	}
+	s.space.fs, s.space.dir, s.space.floor = o.FS, dir, o.FreeFloorBytes
+	return s
+}
+
+// open opens one of the databases in the store's directory. It never creates one.
+func (s *Store) open(number int) error {
+	s.number, s.path = number, s.fs.PathJoin(s.dir, dbName(number))
+	s.cache = pebble.NewCache(s.opts.CacheBytes)
+	o := s.options()
+	o.ReadOnly = s.opts.ReadOnly
+	var err error
+	if s.db, err = pebbledb.Open(s.fs, s.path, o); err != nil {
+		s.cache.Unref()
+	}
+	return err
+}
+
+func (o Options) withDefaults() Options {
+	o.FS = cmp.Or(o.FS, vfs.Default)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
+	if o.MemTableBytes == 0 {
+		// Pebble charges its memtables, usually two, against the block cache, so size them relative to the cache.
+		o.MemTableBytes = uint64(min(max(o.CacheBytes/4, memTableBytesMin), memTableBytesMax))
+	}
+	if o.layout == (layout{}) {
+		o.layout = defaultLayout
+	}
+	return o
+}
+
+// prepare returns the numbers of the databases, ascending. Before that it creates the directories,
+// removes files that were left incomplete, and creates an empty database if there is none.
+func (s *Store) prepare() ([]int, error) {
+	if !s.opts.ReadOnly {
+		if err := durable.MkdirAll(s.fs, s.dir); err != nil {
+			return nil, err
+		}
+	}
+	names, err := s.fs.List(s.dir)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", s.dir, err)
+	}
+	numbers := dbNumbers(names)
+	if len(numbers) > 2 {
+		return nil, fmt.Errorf("%s has %d databases, but only one can replace another", s.dir, len(numbers))
+	}
+	if s.opts.ReadOnly {
+		if len(numbers) == 0 {
+			numbers = []int{1} // missing: open returns the error
+		}
+		return numbers, nil
+	}
+	for _, name := range names {
+		if name == storeStagingDir || name == storeErasedDir || strings.HasSuffix(name, pebbledb.TempSuffix) {
+			if err := s.removeAll(s.fs.PathJoin(s.dir, name)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if err := s.fs.MkdirAll(s.staging, 0o700); err != nil {
+		return nil, fmt.Errorf("make staging: %w", err)
+	}
+	if len(numbers) == 0 {
+		return []int{1}, s.makeDatabase(1)
+	}
+	return numbers, nil
+}
+
+// Close waits for background work and closes the databases. No other call may be
+// in progress.
+func (s *Store) Close() error {
+	s.cancel()
+	s.wg.Wait()
+	s.fresh.clear()
+	err := s.db.Close()
+	if s.old != nil {
+		err = errors.Join(err, s.old.Close())
+	}
+	s.cache.Unref()
+	return storage.Wrap("storage.Close", storage.KindInternal, err)
+}
