@@ -15,7 +15,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
@@ -279,13 +279,13 @@ func TestSealedKeysOutliveARestore(t *testing.T) {
 	s3 := newObjectKey(t, r)
 	large := s3.fill(t, r.s(0))
 	for _, generation := range []string{"1", "2"} {
-		backup := filepath.Join(dir, "backup"+generation)
-		if _, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: backup, Source: backupOf{r}}); err != nil {
+		saved := filepath.Join(dir, "backup"+generation)
+		if _, err := backup.Create(t.Context(), backup.CreateOptions{Dir: saved, Source: backupOf{r}}); err != nil {
 			t.Fatal(err)
 		}
 		closeNode(t, n)
 		data := filepath.Join(dir, generation)
-		if _, err := offline.RestoreBackup(t.Context(), offline.RestoreOptions{Dir: backup, DataDir: data}); err != nil {
+		if _, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: saved, DataDir: data}); err != nil {
 			t.Fatal(err)
 		}
 		n = openIn(t, data, secret, nil)

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/backup"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/internal/periodic"
-	"ringbin/node/offline"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -25,7 +25,7 @@ type BackupSchedule struct {
 	To     string        // a directory, or s3:URL/BUCKET/PREFIX; "": no backups
 	Every  time.Duration // a backup is due at each multiple of it, in UTC; 0: a day
 	Keep   time.Duration // older backups are removed; 0: all are kept
-	Access offline.Access
+	Access backup.Access
 }
 
 // Intervals and limits of scheduled backups. A period is the configured time between two backups.
@@ -46,7 +46,7 @@ const (
 // strings. It does not open files, because a node should serve its users even if it can't make backups.
 func (b BackupSchedule) fault(dataDir string) (field, want string) {
 	every := cmp.Or(b.Every, defaultBackupEvery)
-	switch wrong := offline.TargetFault(b.To, dataDir); {
+	switch wrong := backup.TargetFault(b.To, dataDir); {
 	case b.To != "" && wrong != "":
 		return "backup-to", wrong
 	case every < backupEveryLeast:
@@ -111,7 +111,7 @@ func (s *scheduledBackups) due() bool {
 
 func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
 	if s.locked { // also on a former leader, whose lock would hold up the next one
-		s.locked = offline.RemoveLocks(ctx, s.To, s.Access) != nil
+		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
 	}
 	leads := raft.IsLeader()
 	if !s.due() || leads && time.Now().Before(s.retry) {
@@ -132,7 +132,7 @@ func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
 		s.failures, s.cause = 0, ""
 		return
 	}
-	if cause := offline.Cause(err); leads || cause != s.cause {
+	if cause := backup.Cause(err); leads || cause != s.cause {
 		s.cause = cause
 		s.n.logger.Warn("backup failed", "to", s.To, "err", cause)
 	}
@@ -144,21 +144,21 @@ func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
 
 // readManifest reads the time of the newest backup from the destination, whichever node made it.
 func (s *scheduledBackups) readManifest(ctx context.Context) error {
-	m, err := offline.LastBackup(ctx, s.To, s.Access)
+	m, err := backup.Last(ctx, s.To, s.Access)
 	switch {
 	case storage.KindOf(err) == storage.KindNotFound:
 		return nil
 	case err != nil:
 		return err
 	case m.Cluster != s.n.clusterID():
-		return offline.OtherCluster(m.Cluster, s.n.clusterID())
+		return backup.OtherCluster(m.Cluster, s.n.clusterID())
 	}
 	return s.note(m)
 }
 
 // note records the creation time in a backup's manifest as the time of the last backup. If the manifest lists
 // missing blobs, note records nothing and returns an error.
-func (s *scheduledBackups) note(m offline.Manifest) error {
+func (s *scheduledBackups) note(m backup.Manifest) error {
 	if len(m.Missing) > 0 {
 		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))
 	}
@@ -193,7 +193,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	}
 	n.logger.Info("backup begins", "to", s.To)
 	s.locked = true
-	r, err := offline.CreateBackup(ctx, offline.BackupOptions{
+	r, err := backup.Create(ctx, backup.CreateOptions{
 		Dir: s.To, Access: s.Access, Source: ownSource{n.service}, Prune: s.Keep > 0, Keep: s.Keep, Logger: n.logger,
 		WorkDir: n.dir.Path(datadir.Spool), // each start empties it
 	})
@@ -264,7 +264,7 @@ func (s *scheduledBackups) reasons(now time.Time) (reasons []health.Reason) {
 // backupCaller is the identity under which a node makes its own backups.
 var backupCaller = accounts.Caller{Backups: true}
 
-// ownSource is the offline.BackupSource that reads metadata and blobs through this node's own Service.
+// ownSource is the backup.Source that reads metadata and blobs through this node's own Service.
 type ownSource struct{ s *Service }
 
 // closingReader is a reader with a function that closes it.
@@ -276,7 +276,7 @@ type closingReader struct {
 
 func (c closingReader) Close() error { return c.close() }
 
-// Snapshot implements offline.BackupSource.
+// Snapshot implements backup.Source.
 func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
 	snapshot, err := o.s.Snapshot(ctx, backupCaller)
 	if err != nil {
@@ -296,7 +296,7 @@ func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) 
 	}}, snapshot.Cluster, nil
 }
 
-// Blob implements offline.BackupSource. It retries for a few seconds, in case the nodes with the blob are restarting.
+// Blob implements backup.Source. It retries for a few seconds, in case the nodes with the blob are restarting.
 func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
 	for try := 1; ; try++ {
 		content, err := o.s.StoredBlob(ctx, backupCaller, cid)

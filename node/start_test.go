@@ -19,7 +19,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/node/internal/propose"
-	"ringbin/node/offline"
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/durable"
@@ -46,7 +46,7 @@ func heavyNode(b *testing.B, references int) (dir string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	if _, _, err := offline.BeginEpoch(fsm, meta.NewEpoch{Node: self, Reason: "benchmark"}, 1, 1); err != nil {
+	if _, _, err := stores.BeginEpoch(fsm, meta.NewEpoch{Node: self, Reason: "benchmark"}, 1, 1); err != nil {
 		b.Fatal(err)
 	}
 	h := heavy{b: b, fsm: fsm, self: self.ID, now: time.Now().Add(-time.Hour).UnixMilli()}

@@ -19,7 +19,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -79,7 +79,7 @@ func secretFile(t *testing.T, text string) string {
 
 func newBackupKey(t *testing.T) string {
 	t.Helper()
-	key, err := offline.NewBackupKey()
+	key, err := backup.NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,37 +105,37 @@ func TestBackupInBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	access := offline.Access{CredentialsFile: secretFile(t, k.ID+" "+k.Secret)}
-	run := func(prefix string, test func(t *testing.T, o offline.BackupOptions)) {
+	access := backup.Access{CredentialsFile: secretFile(t, k.ID+" "+k.Secret)}
+	run := func(prefix string, test func(t *testing.T, o backup.CreateOptions)) {
 		t.Run(prefix, func(t *testing.T) {
 			proxy.set(nil)
-			o := offline.BackupOptions{Dir: "s3:" + proxy.url + "/backups/" + prefix, Access: access, Source: &source{c: c}}
-			if r, err := offline.CreateBackup(t.Context(), o); err != nil || r.Fetched != 3 || r.Verified != 3 {
+			o := backup.CreateOptions{Dir: "s3:" + proxy.url + "/backups/" + prefix, Access: access, Source: &source{c: c}}
+			if r, err := backup.Create(t.Context(), o); err != nil || r.Fetched != 3 || r.Verified != 3 {
 				t.Fatalf("%+v: %v", r, err)
 			}
 			test(t, o)
 		})
 	}
-	run("rot", func(t *testing.T, o offline.BackupOptions) {
+	run("rot", func(t *testing.T, o backup.CreateOptions) {
 		t.Helper()
 		for o := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "rot/blobs/", Recursive: true}) {
 			put(t, o.Key, make([]byte, o.Size))
 			break
 		}
-		if r, err := offline.CreateBackup(t.Context(), o); err != nil || r.Damaged != 1 || r.Fetched != 1 || r.Kept != 2 {
+		if r, err := backup.Create(t.Context(), o); err != nil || r.Damaged != 1 || r.Fetched != 1 || r.Kept != 2 {
 			t.Errorf("the sample must find a damaged file: %+v: %v", r, err)
 		}
 	})
 	for prefix, folder := range map[string]string{"wrong-blobs": "/blobs/", "wrong-snapshot": ".snap"} {
-		run(prefix, func(t *testing.T, o offline.BackupOptions) {
+		run(prefix, func(t *testing.T, o backup.CreateOptions) {
 			t.Helper()
 			proxy.set(rewriting(folder, func(w http.ResponseWriter, body []byte) { _, _ = w.Write(make([]byte, len(body))) }))
-			if _, err := offline.CreateBackup(t.Context(), o); storage.KindOf(err) != storage.KindCorrupt {
+			if _, err := backup.Create(t.Context(), o); storage.KindOf(err) != storage.KindCorrupt {
 				t.Errorf("a backup that can't be read back: %v", err)
 			}
 		})
 	}
-	run("broken", func(t *testing.T, o offline.BackupOptions) {
+	run("broken", func(t *testing.T, o backup.CreateOptions) {
 		t.Helper()
 		var breaks atomic.Int64
 		proxy.set(rewriting("/blobs/", func(w http.ResponseWriter, body []byte) {
@@ -144,17 +144,17 @@ func TestBackupInBucket(t *testing.T) {
 			}
 			_, _ = w.Write(body)
 		}))
-		restore := offline.RestoreOptions{Dir: o.Dir, Access: access, DataDir: filepath.Join(t.TempDir(), "new"), AllowLost: true}
+		restore := backup.RestoreOptions{Dir: o.Dir, Access: access, DataDir: filepath.Join(t.TempDir(), "new"), AllowLost: true}
 		breaks.Store(1000)
-		if r, err := offline.RestoreBackup(t.Context(), restore); storage.KindOf(err) != storage.KindUnavailable {
+		if r, err := backup.Restore(t.Context(), restore); storage.KindOf(err) != storage.KindUnavailable {
 			t.Errorf("content is not lost because the store fails: %+v: %v", r, err)
 		}
 		breaks.Store(2)
-		if r, err := offline.RestoreBackup(t.Context(), restore); err != nil || r.Blobs != 3 {
+		if r, err := backup.Restore(t.Context(), restore); err != nil || r.Blobs != 3 {
 			t.Errorf("two transfers broke off: %+v: %v", r, err)
 		}
 	})
-	run("left", func(t *testing.T, o offline.BackupOptions) {
+	run("left", func(t *testing.T, o backup.CreateOptions) {
 		t.Helper()
 		o.Prune, o.Access.Owner = true, "first"
 		proxy.set(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -164,17 +164,17 @@ func TestBackupInBucket(t *testing.T) {
 			}
 			next.ServeHTTP(w, r)
 		})
-		if _, err := offline.CreateBackup(t.Context(), o); err != nil {
+		if _, err := backup.Create(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 		proxy.set(nil)
 		for _, owner := range []string{"", "firs", "second", "first"} {
 			access := o.Access
 			access.Owner = owner
-			if err := offline.RemoveLocks(t.Context(), o.Dir, access); err != nil {
+			if err := backup.RemoveLocks(t.Context(), o.Dir, access); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := offline.CreateBackup(t.Context(), o); (err == nil) != (owner == "first") {
+			if _, err := backup.Create(t.Context(), o); (err == nil) != (owner == "first") {
 				t.Errorf("after owner %q has removed its locks: %v", owner, err)
 			}
 		}
@@ -182,20 +182,20 @@ func TestBackupInBucket(t *testing.T) {
 			t.Errorf("%s is left: %v", o.Key, o.Err)
 		}
 	})
-	run("shared", func(t *testing.T, o offline.BackupOptions) {
+	run("shared", func(t *testing.T, o backup.CreateOptions) {
 		t.Helper()
 		o.Prune = true
 		put(t, "shared/locks/other", nil)
-		if r, err := offline.CreateBackup(t.Context(), o); err != nil || !strings.Contains(r.NotPruned, "locks/other") {
+		if r, err := backup.Create(t.Context(), o); err != nil || !strings.Contains(r.NotPruned, "locks/other") {
 			t.Errorf("beside a process that adds: %+v: %v", r, err)
 		}
 		put(t, "shared/locks/other.prune", nil)
-		if _, err := offline.CreateBackup(t.Context(), o); storage.KindOf(err) != storage.KindConflict {
+		if _, err := backup.Create(t.Context(), o); storage.KindOf(err) != storage.KindConflict {
 			t.Errorf("beside a process that prunes: %v", err)
 		}
 		year := regexp.MustCompile(`(other(?:\.prune)?</Key><LastModified>)\d{4}`)
 		proxy.set(rewriting("locks", func(w http.ResponseWriter, body []byte) { _, _ = w.Write(year.ReplaceAll(body, []byte("${1}2001"))) }))
-		if r, err := offline.CreateBackup(t.Context(), o); err != nil || r.NotPruned != "" {
+		if r, err := backup.Create(t.Context(), o); err != nil || r.NotPruned != "" {
 			t.Errorf("after both have died: %+v: %v", r, err)
 		}
 		for o := range s3.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Prefix: "shared/locks/"}) {
@@ -217,20 +217,20 @@ func TestEncryptedBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	access := offline.Access{KeyFile: secretFile(t, newBackupKey(t))}
-	create := func(dir string, access offline.Access, stop int64) (offline.BackupReport, error) {
-		return offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Access: access, Source: &source{c: c, stop: stop}})
+	access := backup.Access{KeyFile: secretFile(t, newBackupKey(t))}
+	create := func(dir string, access backup.Access, stop int64) (backup.CreateReport, error) {
+		return backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Access: access, Source: &source{c: c, stop: stop}})
 	}
 	dir, plain := t.TempDir(), t.TempDir()
 	if _, err := create(dir, access, 1); err == nil {
 		t.Fatal("the first backup was not interrupted")
 	}
-	for name, other := range map[string]offline.Access{"no key": {}, "another key": {KeyFile: secretFile(t, newBackupKey(t))}} {
+	for name, other := range map[string]backup.Access{"no key": {}, "another key": {KeyFile: secretFile(t, newBackupKey(t))}} {
 		if _, err := create(dir, other, 0); storage.KindOf(err) != storage.KindUnauthenticated {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	backup(t, plain, &source{c: c})
+	makeBackup(t, plain, &source{c: c})
 	for _, state := range []string{"finished", "unfinished"} {
 		if _, err := create(plain, access, 0); storage.KindOf(err) != storage.KindInvalid {
 			t.Errorf("a key for a %s backup in clear: %v", state, err)
@@ -266,7 +266,7 @@ func TestEncryptedBackup(t *testing.T) {
 	if err := os.Rename(blobs[0], blobs[1]); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir, Access: access}); err != nil || len(v.Problems) != 2 {
+	if v, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: dir, Access: access}); err != nil || len(v.Problems) != 2 {
 		t.Errorf("%q: %v", v.Problems, err)
 	}
 }
@@ -279,12 +279,12 @@ func TestBackupsAreKept(t *testing.T) {
 	c, dir := testcluster.Start(t, 1, testcluster.Options{}), t.TempDir()
 	_, key := c.Account(1000)
 	// made makes a backup with content that no other one has, and dates it back.
-	made := func(age time.Duration) offline.Manifest {
+	made := func(age time.Duration) backup.Manifest {
 		b := content(uint64(age), 1000)
 		if _, _, err := c.Client(0, key).Put(b, 30); err != nil {
 			t.Fatal(err)
 		}
-		m := backup(t, dir, &source{c: c}).Manifest
+		m := makeBackup(t, dir, &source{c: c}).Manifest
 		m.Created, m.Time = m.Created.Add(-age), m.Time.Add(-age)
 		text, err := json.Marshal(m)
 		if err == nil {
@@ -301,15 +301,15 @@ func TestBackupsAreKept(t *testing.T) {
 		keep   time.Duration
 		pruned int64
 	}{{10 * day, 0}, {7 * day, 3}} { // pruning waits until it is worth it; a manifest, a snapshot and a blob
-		r, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: &source{c: c}, Prune: true, Keep: step.keep})
+		r, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: &source{c: c}, Prune: true, Keep: step.keep})
 		if err != nil || r.Pruned != step.pruned || r.NotPruned != "" {
 			t.Errorf("keeping %s: %+v: %v", step.keep, r, err)
 		}
 	}
-	if v, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir, Index: recent.Index}); err != nil || v.Checked != 1 || len(v.Problems) != 0 {
+	if v, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: dir, Index: recent.Index}); err != nil || v.Checked != 1 || len(v.Problems) != 0 {
 		t.Errorf("the recent backup: %+v: %v", v, err)
 	}
-	if _, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir, Index: old.Index}); storage.KindOf(err) != storage.KindNotFound {
+	if _, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: dir, Index: old.Index}); storage.KindOf(err) != storage.KindNotFound {
 		t.Errorf("the old backup: %v", err)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"ringbin/node"
+	"ringbin/node/backup"
 	nodehealth "ringbin/node/health"
-	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -67,9 +67,9 @@ func TestPruneInBucket(t *testing.T) {
 					next.ServeHTTP(w, r)
 				}
 			})
-			prune := func() offline.BackupReport {
-				r, err := offline.CreateBackup(t.Context(), offline.BackupOptions{
-					Dir: "s3:" + proxy.url + "/" + bucket, Access: offline.Access{CredentialsFile: secretFile(t, k.ID+" "+k.Secret)}, Source: &source{c: c}, Prune: true,
+			prune := func() backup.CreateReport {
+				r, err := backup.Create(t.Context(), backup.CreateOptions{
+					Dir: "s3:" + proxy.url + "/" + bucket, Access: backup.Access{CredentialsFile: secretFile(t, k.ID+" "+k.Secret)}, Source: &source{c: c}, Prune: true,
 				})
 				if err != nil || r.NotPruned != "" {
 					t.Fatalf("%+v: %v", r, err)
@@ -121,23 +121,23 @@ func TestIncompleteBackupIsNoDefault(t *testing.T) {
 	testcluster.Parallel(t)
 	c, dir := testcluster.Start(t, 1, testcluster.Options{}), t.TempDir()
 	_, key := c.Account(1000)
-	complete, lost := backup(t, dir, &source{c: c}), content(1, 1000)
+	complete, lost := makeBackup(t, dir, &source{c: c}), content(1, 1000)
 	if _, _, err := c.Client(0, key).Put(lost, 30); err != nil {
 		t.Fatal(err)
 	}
-	incomplete, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: lossySource{&source{c: c}, storage.SumCID(lost)}, Prune: true})
+	incomplete, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: lossySource{&source{c: c}, storage.SumCID(lost)}, Prune: true})
 	if err != nil || len(incomplete.Missing) != 1 || incomplete.Pruned != 0 {
 		t.Fatalf("%+v: %v", incomplete, err)
 	}
-	if m, err := offline.LastBackup(t.Context(), dir, offline.Access{}); err != nil || m.Name != complete.Name {
+	if m, err := backup.Last(t.Context(), dir, backup.Access{}); err != nil || m.Name != complete.Name {
 		t.Errorf("the last backup: %+v: %v", m, err)
 	}
-	o := offline.RestoreOptions{Dir: dir, DataDir: filepath.Join(t.TempDir(), "new")}
-	if r, err := offline.RestoreBackup(t.Context(), o); err != nil || r.Index != complete.Index || len(r.Skipped) != 1 {
+	o := backup.RestoreOptions{Dir: dir, DataDir: filepath.Join(t.TempDir(), "new")}
+	if r, err := backup.Restore(t.Context(), o); err != nil || r.Index != complete.Index || len(r.Skipped) != 1 {
 		t.Errorf("the default: %+v: %v", r, err)
 	}
 	o.DataDir, o.Index, o.AllowLost = filepath.Join(t.TempDir(), "new"), incomplete.Index, true
-	if r, err := offline.RestoreBackup(t.Context(), o); err != nil || len(r.Lost) != 1 {
+	if r, err := backup.Restore(t.Context(), o); err != nil || len(r.Lost) != 1 {
 		t.Errorf("the incomplete backup: %+v: %v", r, err)
 	}
 }

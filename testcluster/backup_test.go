@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -59,18 +59,18 @@ func (s *source) Blob(_ context.Context, cid storage.CID) (io.ReadCloser, error)
 	return io.NopCloser(bytes.NewReader(a.Body)), err
 }
 
-func backup(t *testing.T, dir string, s *source) offline.BackupReport {
+func makeBackup(t *testing.T, dir string, s *source) backup.CreateReport {
 	t.Helper()
-	r, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: s})
+	r, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: s})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-func verify(t *testing.T, dir string) offline.VerifyReport {
+func verify(t *testing.T, dir string) backup.VerifyReport {
 	t.Helper()
-	r, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir})
+	r, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,14 +102,14 @@ func TestBackupAndRestore(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "backup")
 
 	// An interrupted first backup must not count as a backup.
-	_, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: &source{c: c, stop: 3}})
+	_, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: &source{c: c, stop: 3}})
 	if !errors.Is(err, errStopped) {
 		t.Fatalf("interrupted: %v", err)
 	}
-	if _, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: dir}); storage.KindOf(err) != storage.KindNotFound {
+	if _, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: dir}); storage.KindOf(err) != storage.KindNotFound {
 		t.Errorf("an interrupted first backup counts as one: %v", err)
 	}
-	first := backup(t, dir, &source{c: c})
+	first := makeBackup(t, dir, &source{c: c})
 	stored := int64(len(sizes) - 3) // the three smallest contents are inlined in their CIDs
 	if first.Blobs != stored || first.Fetched+first.Kept != stored || first.Kept == 0 || len(first.Missing) != 0 {
 		t.Errorf("after an interrupted one: %+v", first)
@@ -118,19 +118,19 @@ func TestBackupAndRestore(t *testing.T) {
 	// leaves the last one valid.
 	put(100, 70_000)
 	put(101, 2_000_000)
-	if _, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: &source{c: c, stop: 1}}); !errors.Is(err, errStopped) {
+	if _, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: &source{c: c, stop: 1}}); !errors.Is(err, errStopped) {
 		t.Fatalf("interrupted: %v", err)
 	}
 	if v := verify(t, dir); v.Index != first.Index || len(v.Problems) != 0 || v.Checked != stored {
 		t.Errorf("after an interrupted one: %+v", v)
 	}
-	second := backup(t, dir, &source{c: c})
+	second := makeBackup(t, dir, &source{c: c})
 	if second.Blobs != stored+2 || second.Kept < stored || second.Index <= first.Index {
 		t.Errorf("second: %+v", second)
 	}
 
 	restored := filepath.Join(t.TempDir(), "restored")
-	r, err := offline.RestoreBackup(t.Context(), offline.RestoreOptions{Dir: dir, DataDir: restored})
+	r, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: dir, DataDir: restored})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,14 +144,14 @@ func TestBackupAndRestore(t *testing.T) {
 	}})
 	c2.WaitConverged()
 	again := filepath.Join(t.TempDir(), "again") // before the key is used, because the time of its last use is stored
-	backup(t, again, &source{c: c2})
+	makeBackup(t, again, &source{c: c2})
 	comparePairs(t, pairs(t, dir, second.Snapshot), pairs(t, again, verify(t, again).Snapshot))
 	compareClusters(t, c, c2, account, key, cids)
 	if s := clusterStatus(t, c2, 0); s.R != 3 || copies(s) != 3*second.Blobs {
 		t.Errorf("R %d, %d copies of %d blobs", s.R, copies(s), second.Blobs)
 	}
 	// A cluster must not overwrite the backup of another one.
-	if _, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: &source{c: c2}}); storage.KindOf(err) != storage.KindConflict {
+	if _, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: &source{c: c2}}); storage.KindOf(err) != storage.KindConflict {
 		t.Errorf("a backup of another cluster into the same directory: %v", err)
 	}
 	if _, _, err := c2.Client(1, key).Put(content(200, 3000), 30); err != nil {
@@ -266,7 +266,7 @@ func TestTamperedBackup(t *testing.T) {
 		}
 	}
 	dir := filepath.Join(t.TempDir(), "backup")
-	r := backup(t, dir, &source{c: c})
+	r := makeBackup(t, dir, &source{c: c})
 	cid := storage.SumCID(content(1, 300_000))
 	blob := filepath.Join(dir, "blobs", fmt.Sprintf("%03x", cid.Partition()), cid.String())
 	for name, path := range map[string]string{"snapshot": filepath.Join(dir, "snapshots", r.Snapshot), "blob": blob} {
@@ -280,7 +280,7 @@ func TestTamperedBackup(t *testing.T) {
 			if v := verify(t, dir); len(v.Problems) != 1 {
 				t.Errorf("found %q", v.Problems)
 			}
-			_, err = offline.RestoreBackup(t.Context(), offline.RestoreOptions{Dir: dir, DataDir: filepath.Join(t.TempDir(), "new")})
+			_, err = backup.Restore(t.Context(), backup.RestoreOptions{Dir: dir, DataDir: filepath.Join(t.TempDir(), "new")})
 			if storage.KindOf(err) != storage.KindCorrupt {
 				t.Errorf("restored all the same: %v", err)
 			}
@@ -293,7 +293,7 @@ func TestTamperedBackup(t *testing.T) {
 	}
 	// A corrupt file has the right size, so only a backup with Check replaces it.
 	rewrite(t, blob, make([]byte, 300_000))
-	report, err := offline.CreateBackup(t.Context(), offline.BackupOptions{Dir: dir, Source: &source{c: c}, Check: true, Prune: true})
+	report, err := backup.Create(t.Context(), backup.CreateOptions{Dir: dir, Source: &source{c: c}, Check: true, Prune: true})
 	if err != nil || report.Fetched != 1 || report.Kept != 1 {
 		t.Errorf("checked: %v %+v", err, report)
 	}

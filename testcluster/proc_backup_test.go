@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/node/backup"
 	nodehealth "ringbin/node/health"
-	"ringbin/node/offline"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -36,7 +36,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 	owner := ringbin(append(atStore, "account", "create", "--email", "store@example.com", "--name", "Store")...)
 	s3Key, backupKey := ringbin(append(atStore, "key", "create", "--account", owner, "--api", "s3", "--name", "backup")...), ringbin("backup", "key")
 	proxy := newStoreProxy(t, store.Addr(0))
-	to, access := "s3:"+proxy.url+"/backups/daily", offline.Access{CredentialsFile: secretFile(t, s3Key), KeyFile: secretFile(t, backupKey)}
+	to, access := "s3:"+proxy.url+"/backups/daily", backup.Access{CredentialsFile: secretFile(t, s3Key), KeyFile: secretFile(t, backupKey)}
 	flags := []string{"--backup-credentials-file", access.CredentialsFile, "--backup-key-file", access.KeyFile}
 
 	// While the store refuses, each node warns.
@@ -53,11 +53,11 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 			})
 		}
 	}
-	waitNewBackup := func() (m offline.Manifest) {
+	waitNewBackup := func() (m backup.Manifest) {
 		t.Helper()
 		since := time.Now().Add(time.Second) // a snapshot is taken a little before its date
 		p.WaitFor("a new backup", func() bool {
-			m, _ = offline.LastBackup(t.Context(), to, access) // zero after an error
+			m, _ = backup.Last(t.Context(), to, access) // zero after an error
 			return m.Created.After(since)
 		})
 		return m

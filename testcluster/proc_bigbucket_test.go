@@ -27,7 +27,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ringbin/api/s3"
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
 )
@@ -58,7 +58,7 @@ func BenchmarkBigBucket(b *testing.B) {
 	b.Run("fill", filled.report)
 	backups := b.TempDir()
 	fetch := n // the first backup fetches all blobs, the second none
-	backup := func(b *testing.B, f bigFigures) {
+	backUp := func(b *testing.B, f bigFigures) {
 		b.Helper()
 		g.backup(b, f, backups, fetch)
 		fetch = 0
@@ -71,8 +71,8 @@ func BenchmarkBigBucket(b *testing.B) {
 		{"list-folders", g.listFolders},
 		{"restart", g.restart},
 		{"snapshot", g.snapshot},
-		{"backup", backup},
-		{"backup-again", backup},
+		{"backup", backUp},
+		{"backup-again", backUp},
 		{"purge", g.purge},
 	} {
 		b.Run(phase.name, func(b *testing.B) { g.measure(b, phase.run).report(b) })
@@ -312,7 +312,7 @@ func (g *bigBucket) snapshot(b *testing.B, f bigFigures) {
 func (g *bigBucket) backup(b *testing.B, f bigFigures, dir string, fetch int) {
 	b.Helper()
 	before := g.exited
-	var r offline.BackupReport
+	var r backup.CreateReport
 	if err := json.Unmarshal([]byte(g.command(b, "backup", "create", dir, "--output", "json")), &r); err != nil {
 		b.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/quantity"
 	"ringbin/node"
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/storage"
 )
 
@@ -32,7 +32,7 @@ func backupCommand() *cobra.Command {
 
 // accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
 // server and the backup commands share these options, so a node's configuration file works for both.
-func accessFlags(f *pflag.FlagSet, a *offline.Access) {
+func accessFlags(f *pflag.FlagSet, a *backup.Access) {
 	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: the store is asked")
@@ -62,7 +62,7 @@ the backup.`,
 	var file string
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default: standard output")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		key, err := offline.NewBackupKey()
+		key, err := backup.NewKey()
 		if err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 	}
 	o := bindOperator(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token of \"ringbin backup token\", or with the operator's"
-	var b offline.BackupOptions
+	var b backup.CreateOptions
 	accessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "hash the content that is there already, and fetch bad files again")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots, and content that nothing refers to any more")
@@ -173,7 +173,7 @@ run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 			return err
 		}
 		b.Dir, b.Source, b.Logger = args[0], source, offlineLogger(cmd)
-		r, err := offline.CreateBackup(cmd.Context(), b)
+		r, err := backup.Create(cmd.Context(), b)
 		if err != nil {
 			return err
 		}
@@ -211,7 +211,7 @@ run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
 	return cmd
 }
 
-func printManifest(w io.Writer, m offline.Manifest) {
+func printManifest(w io.Writer, m backup.Manifest) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
 	line("cluster   %s", m.Cluster)
 	line("index     %d of term %d, cluster time %s", m.Index, m.Term, m.Time.Format(time.RFC3339))
@@ -241,14 +241,14 @@ func backupList() *cobra.Command {
 		Long: `List the backups at a target, oldest first. "verify" and "restore" use the one
 that is marked as the default, unless --backup-name or --index selects another.` + aboutPlaces,
 	}
-	var access offline.Access
+	var access backup.Access
 	accessFlags(cmd.Flags(), &access)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		backups, err := offline.ListBackups(cmd.Context(), args[0], access)
+		backups, err := backup.List(cmd.Context(), args[0], access)
 		if err != nil {
 			return err
 		}
-		return show(cmd, map[string][]offline.ListedBackup{"backups": backups}, func(w io.Writer) {
+		return show(cmd, map[string][]backup.Listed{"backups": backups}, func(w io.Writer) {
 			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
 			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
 			for _, l := range backups {
@@ -272,13 +272,13 @@ func backupVerify() *cobra.Command {
 		Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1),
 		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutPlaces,
 	}
-	var o offline.VerifyOptions
+	var o backup.VerifyOptions
 	accessFlags(cmd.Flags(), &o.Access)
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().IntVar(&o.Sample, "sample", 0, "read only so many blobs, chosen at random; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
-		r, err := offline.VerifyBackup(cmd.Context(), o)
+		r, err := backup.Verify(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
@@ -312,14 +312,14 @@ fill up by themselves. The new cluster has an id of its own; keep the old secret
 file for it, if there is one, and clients' keys, balances and content are as
 they were.` + aboutPlaces,
 	}
-	var o offline.RestoreOptions
+	var o backup.RestoreOptions
 	accessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "directory to make (required)")
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore what there is when content of the backup is missing or bad")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
-		r, err := offline.RestoreBackup(cmd.Context(), o)
+		r, err := backup.Restore(cmd.Context(), o)
 		if err != nil {
 			return err
 		}

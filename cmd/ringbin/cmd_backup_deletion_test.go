@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -127,18 +127,18 @@ func TestDeletionDuringBackup(t *testing.T) {
 			c.token, c.live = c.Token(0), c.upload()
 			c.SetGrace(time.Second)
 			dir := t.TempDir()
-			token, backup, restored := filepath.Join(dir, "token"), filepath.Join(dir, "backup"), filepath.Join(dir, "restored")
+			token, saved, restored := filepath.Join(dir, "token"), filepath.Join(dir, "backup"), filepath.Join(dir, "restored")
 			if err := os.WriteFile(token, []byte(c.AdminToken()), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			front := c.front(func() func() { return test.add(c) }, test.times, test.released)
-			out := ringbin(t, "", "backup", "create", backup, "--url="+front, "--admin-token-file="+token, "--output=json")
-			var r offline.BackupReport
+			out := ringbin(t, "", "backup", "create", saved, "--url="+front, "--admin-token-file="+token, "--output=json")
+			var r backup.CreateReport
 			if err := json.Unmarshal([]byte(out), &r); err != nil || r.Blobs != 1 || r.Fetched != 1 || r.Kept != 0 || len(r.Missing) > 0 {
 				t.Fatalf("%s: %v", out, err)
 			}
-			ringbin(t, "", "backup", "verify", backup)
-			ringbin(t, "", "backup", "restore", backup, "--data-dir="+restored)
+			ringbin(t, "", "backup", "verify", saved)
+			ringbin(t, "", "backup", "restore", saved, "--data-dir="+restored)
 
 			after := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.DataDir = restored }})
 			if _, err := after.Client(0, "").Get(c.live); err != nil {

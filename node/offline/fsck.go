@@ -12,6 +12,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -245,7 +246,7 @@ func (f *fsck) owned(ctx context.Context, store *blob.Store, fsm *meta.FSM) erro
 	if cur == nil {
 		return nil
 	}
-	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
+	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {
 		if !cur.Owns(f.report.Node, b.CID) {
 			return nil
 		}

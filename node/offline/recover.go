@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -19,14 +18,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/cluster"
-	"ringbin/cluster/layout"
 	"ringbin/node/datadir"
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
-	"ringbin/storage/clock"
 	"ringbin/storage/durable"
 	"ringbin/storage/meta"
-	"ringbin/storage/table"
 )
 
 // RecoverOptions are the options of [Recover].
@@ -179,7 +176,7 @@ func (r *recovery) lookAhead() error {
 	if err := os.RemoveAll(r.d.Path(recoverDir)); err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
-	own, err := openMeta(r.d.Path(datadir.Meta), r.o.Logger)
+	own, err := stores.OpenMeta(r.d.Path(datadir.Meta), r.o.Logger)
 	if err != nil {
 		return err
 	}
@@ -187,7 +184,7 @@ func (r *recovery) lookAhead() error {
 	if err := errors.Join(own.CopyTo(r.d.Path(recoverDir)), own.Close()); err != nil {
 		return err
 	}
-	if r.ahead, err = openMeta(r.d.Path(recoverDir), r.o.Logger); err != nil {
+	if r.ahead, err = stores.OpenMeta(r.d.Path(recoverDir), r.o.Logger); err != nil {
 		return err
 	}
 	if r.log, err = cluster.OpenOfflineLog(r.d.Path(datadir.Raft), r.o.Logger); err != nil {
@@ -295,7 +292,7 @@ func (r *recovery) countLost(ctx context.Context) error {
 	rep.BlobsBlank = !has // don't create an empty store: it would hide the loss from the node
 	var store *blob.Store
 	if has {
-		if store, err = openStore(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { // a store outlives the call that opens it
+		if store, err = stores.OpenBlobs(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { // a store outlives the call that opens it
 			return err
 		}
 		defer func() { _ = store.Close() }() // it was only read, so an error does no harm
@@ -305,7 +302,7 @@ func (r *recovery) countLost(ctx context.Context) error {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	w := bufio.NewWriter(f)
-	err = eachAlive(ctx, r.ahead, func(b meta.Blob) error { return r.look(store, b.CID, w) })
+	err = stores.EachAlive(ctx, r.ahead, func(b meta.Blob) error { return r.look(store, b.CID, w) })
 	return storage.Wrap(op, storage.KindInternal, errors.Join(err, w.Flush(), f.Sync(), f.Close()))
 }
 
@@ -323,28 +320,6 @@ func (r *recovery) look(store *blob.Store, cid storage.CID, lost io.Writer) erro
 	return err
 }
 
-// eachAlive calls `each` for every stored blob that has an unexpired reference. It judges expiry by a clock that
-// ignores recent jumps ([clock.Times].Settled), so a wrong clock can't make it skip blobs.
-func eachAlive(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) error {
-	var after *storage.CID
-	for ctx.Err() == nil {
-		blobs, err := fsm.Blobs(after, recoverBatch, fsm.Times().Settled)
-		if err != nil {
-			return err
-		}
-		for i := range blobs {
-			if err := each(blobs[i]); err != nil {
-				return err
-			}
-		}
-		if len(blobs) < recoverBatch {
-			return nil
-		}
-		after = &blobs[len(blobs)-1].CID
-	}
-	return ctx.Err()
-}
-
 // decide builds the Raft log entry that restarts the cluster's history (a new epoch) with this node
 // as the only member. It first tries the entry on the copy of the metadata, since a refused entry
 // must not get into the log.
@@ -356,52 +331,9 @@ func (r *recovery) decide() (entry []byte, err error) {
 	}
 	self.Incarnation = max(self.Incarnation, r.d.Identity().Incarnation)
 	reason := fmt.Sprintf("recovered from node %s, whose log ends at index %d of term %d; what came later is lost", self.ID, rep.LastIndex, rep.LastTerm)
-	entry, epoch, err := BeginEpoch(r.ahead, meta.NewEpoch{Node: self, Others: r.unnamed, Reason: reason}, rep.LastIndex+2, rep.LastTerm)
+	entry, epoch, err := stores.BeginEpoch(r.ahead, meta.NewEpoch{Node: self, Others: r.unnamed, Reason: reason}, rep.LastIndex+2, rep.LastTerm)
 	rep.Epoch = epoch.Number
 	return entry, err
-}
-
-// BeginEpoch builds the Raft log entry that restarts the cluster's history (a new epoch) with one
-// node as the only member. It applies the entry to fsm, with the given index and term.
-func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
-	const op = "node.BeginEpoch"
-	if begin.Ring, err = ringOfOne(fsm, begin.Node); err != nil {
-		return nil, e, err
-	}
-	var id meta.RequestID
-	_, _ = rand.Read(id[:])
-	commands, err := meta.EpochCommands(id, begin, time.Now())
-	if err != nil {
-		return nil, e, err
-	}
-	// Reuse the cluster's last monotonic timestamp for the entry, because only a leader may advance that clock.
-	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, commands)
-	pending := fsm.Expect(id)
-	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
-		return nil, e, storage.E(op, storage.KindInternal, err)
-	}
-	res := <-pending.Done()
-	if res.Err != nil {
-		return nil, e, res.Err
-	}
-	e, _ = res.Value.(meta.Epoch)
-	return entry, e, nil
-}
-
-// ringOfOne returns a ring that assigns every partition to one node.
-func ringOfOne(fsm *meta.FSM, self meta.Node) (storage.Ring, error) {
-	member := storage.RingNode{ID: self.ID, Incarnation: self.Incarnation, Zone: self.Zone, Capacity: max(self.Capacity, 1)}
-	ring, err := layout.ComputeRing(nil, []storage.RingNode{member}, 1)
-	if err != nil {
-		return ring, err
-	}
-	cur, next := fsm.Ring()
-	for _, r := range []*storage.Ring{cur, next} {
-		if r != nil {
-			ring.Version = max(ring.Version, r.Version+1)
-		}
-	}
-	return ring, nil
 }
 
 // Forget turns a former member into a new node that keeps its blobs. The node gets a

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/backup"
 	"ringbin/node/offline"
 	"ringbin/node/openid"
 	"ringbin/testcluster/dialogue"
@@ -97,14 +98,14 @@ func TestFixtures(t *testing.T) {
 			})
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, f.restore(t, "backup", offline.Access{}), f.script("read"), f.writeAfterRestore(t))
+				f.check(t, f.restore(t, "backup", backup.Access{}), f.script("read"), f.writeAfterRestore(t))
 			})
 			if f.BackupKey == "" {
 				return
 			}
 			t.Run("encrypted", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, f.restore(t, "encrypted", offline.Access{KeyFile: tempFile(t, f.BackupKey)}), f.script("read"), f.writeAfterRestore(t))
+				f.check(t, f.restore(t, "encrypted", backup.Access{KeyFile: tempFile(t, f.BackupKey)}), f.script("read"), f.writeAfterRestore(t))
 			})
 		})
 	}
@@ -169,14 +170,14 @@ func tempFile(t *testing.T, text string) string {
 }
 
 // restore verifies one of the fixture's backups and restores it into a new directory.
-func (f *fixture) restore(t *testing.T, archive string, access offline.Access) string {
+func (f *fixture) restore(t *testing.T, archive string, access backup.Access) string {
 	t.Helper()
-	backup, dir := unpack(t, f.archive(archive)), filepath.Join(t.TempDir(), "restored")
-	v, err := offline.VerifyBackup(t.Context(), offline.VerifyOptions{Dir: backup, Access: access})
+	saved, dir := unpack(t, f.archive(archive)), filepath.Join(t.TempDir(), "restored")
+	v, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: saved, Access: access})
 	if err != nil || len(v.Problems) > 0 {
 		t.Fatalf("the backup: %v %q", err, v.Problems)
 	}
-	r, err := offline.RestoreBackup(t.Context(), offline.RestoreOptions{Dir: backup, Access: access, DataDir: dir})
+	r, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: saved, Access: access, DataDir: dir})
 	if err != nil || len(r.Lost) > 0 || r.Blobs == 0 {
 		t.Fatalf("restored %+v: %v", r, err)
 	}

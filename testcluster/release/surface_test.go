@@ -27,7 +27,8 @@ var promised = map[string][]string{
 	"ringbin/storage":      {"CID", "ParseCID", "SumCID"},
 	"ringbin/node":         {"Config", "SMTPConfig", "BackupSchedule", "Network", "Handlers", "Open", "Node", "ErrReopen"},
 	"ringbin/node/openid":  {"Config", "FirstRefuse", "FirstMatch", "FirstCreate"}, // for node.Config.OIDC
-	"ringbin/node/offline": {"Access"},                                             // for node.Config.Backup
+	"ringbin/node/offline": {"Access"},                                             // its former path
+	"ringbin/node/backup":  {"Access"},                                             // for node.Config.Backup
 	"ringbin/api":          {"New"},
 }
 

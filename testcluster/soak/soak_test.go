@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/offline"
+	"ringbin/node/backup"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
@@ -289,7 +289,7 @@ func (s *soak) restoreBackup() {
 	for range 2 {
 		since := time.Now()
 		s.waitFor("new backup", func() string {
-			if m, err := offline.LastBackup(s.t.Context(), s.backups, offline.Access{}); err != nil || !m.Created.After(since) {
+			if m, err := backup.Last(s.t.Context(), s.backups, backup.Access{}); err != nil || !m.Created.After(since) {
 				return fmt.Sprintf("the newest is of %v: %v", m.Created, err)
 			}
 			return ""

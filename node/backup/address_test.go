@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"errors"
@@ -32,7 +32,7 @@ func TestTargetInDataDirectory(t *testing.T) {
 			}
 		}
 	}
-	if _, err := CreateBackup(t.Context(), BackupOptions{Dir: at("to-used/a"), Source: sourceAt(t, 10, 0)}); storage.KindOf(err) != storage.KindInvalid {
+	if _, err := Create(t.Context(), CreateOptions{Dir: at("to-used/a"), Source: sourceAt(t, 10, 0)}); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("a backup into a data directory: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -69,12 +70,12 @@ func (b *backup) keptBackups(c catalog) (kept catalog, due bool) {
 		earlier[l.Name] = true
 	}
 	// A manifest of a newer format stays, and stops the pruning: it is unknown which files it needs.
-	removable := func(l ListedBackup) bool {
+	removable := func(l Listed) bool {
 		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isDamage(l.err))
 	}
 	// A single wrong clock must not delete backups. So measure the age twice and take the lower value: by this
 	// machine's clock, and by the cluster's clock that ignores recent jumps (b.settled).
-	age := func(l ListedBackup) time.Duration { return min(b.report.Created.Sub(l.Created), b.settled.Sub(l.Time)) }
+	age := func(l Listed) time.Duration { return min(b.report.Created.Sub(l.Created), b.settled.Sub(l.Time)) }
 	var oldest time.Duration
 	var lastExpired uint64 // a damaged manifest has no date, so it expires with the first backup after it
 	for _, l := range c {
@@ -92,7 +93,7 @@ func (b *backup) keptBackups(c catalog) (kept catalog, due bool) {
 }
 
 // addFiles adds the names of all files that a backup needs to an inventory.
-func (b *backup) addFiles(ctx context.Context, l ListedBackup, to inventory) error {
+func (b *backup) addFiles(ctx context.Context, l Listed, to inventory) error {
 	if l.err != nil {
 		return l.err
 	}
@@ -107,6 +108,6 @@ func (b *backup) addFiles(ctx context.Context, l ListedBackup, to inventory) err
 	if err != nil {
 		return err
 	}
-	err = eachAlive(ctx, fsm, func(blob meta.Blob) error { return add(b.blobName(blob.CID)) })
+	err = stores.EachAlive(ctx, fsm, func(blob meta.Blob) error { return add(b.blobName(blob.CID)) })
 	return errors.Join(err, fsm.Close())
 }

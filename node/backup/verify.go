@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -25,7 +26,7 @@ import (
 // SampleMax is the largest number of blobs in a sample.
 const SampleMax = 1_000_000
 
-// VerifyOptions are the options of [VerifyBackup].
+// VerifyOptions are the options of [Verify].
 type VerifyOptions struct {
 	Dir    string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access Access
@@ -50,9 +51,9 @@ func (r *VerifyReport) problem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }
 
-// VerifyBackup reads and hashes the metadata of a backup, and its blobs or a sample of them. It
+// Verify reads and hashes the metadata of a backup, and its blobs or a sample of them. It
 // lists any damage in the report. It returns an error only if the backup could not be checked.
-func VerifyBackup(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
+func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	var r VerifyReport
 	if o.Sample < 0 || o.Sample > SampleMax {
 		return r, badOption("sample", "%d is not 0 to %d", o.Sample, SampleMax)
@@ -169,7 +170,7 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 func sample(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error) {
 	var chosen []storage.CID
 	seen := 0
-	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
+	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {
 		seen++
 		i := rand.IntN(seen) //nolint:gosec // a sample is no secret
 		if seen <= count {
@@ -200,7 +201,7 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 func eachAliveAtOnce(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	slots := semaphore.NewWeighted(fetchersMax)
-	err := eachAlive(ctx, fsm, func(b meta.Blob) error {
+	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {
 		taken := min(b.CID.Size()/slotBytes+1, slotsPerBlob)
 		if slots.Acquire(ctx, taken) != nil {
 			return ctx.Err()

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func asSaved(t *testing.T, text string) map[string]string {
 
 func newKey(t *testing.T) string {
 	t.Helper()
-	key, err := NewBackupKey()
+	key, err := NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"context"
@@ -13,13 +13,14 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// BackupSource provides the data of a backup. It is the API of a node. Its methods are
+// Source provides the data of a backup. It is the API of a node. Its methods are
 // called from several goroutines.
-type BackupSource interface {
+type Source interface {
 	// Snapshot opens a snapshot of the cluster's metadata for reading. It also returns the cluster's id.
 	Snapshot(ctx context.Context) (body io.ReadCloser, clusterID string, err error)
 	// Blob opens the bytes of a blob. If no copy in the cluster can be read, it returns KindGone if the
@@ -27,11 +28,11 @@ type BackupSource interface {
 	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
 }
 
-// BackupOptions are the options of [CreateBackup].
-type BackupOptions struct {
+// CreateOptions are the options of [Create].
+type CreateOptions struct {
 	Dir    string // a directory, or s3:URL/BUCKET/PREFIX
 	Access Access
-	Source BackupSource
+	Source Source
 	// Check hashes the blobs that the backup already has, and fetches damaged ones
 	// again.
 	Check bool
@@ -49,8 +50,8 @@ type BackupOptions struct {
 	Progress func(done, total int64)
 }
 
-// BackupReport has the manifest of a new backup, and statistics about the run that made it.
-type BackupReport struct {
+// CreateReport has the manifest of a new backup, and statistics about the run that made it.
+type CreateReport struct {
 	Manifest
 
 	Fetched      int64 `json:"fetched_blobs"`
@@ -65,17 +66,17 @@ type BackupReport struct {
 	VersionsKept string `json:"versions_kept,omitempty"`
 }
 
-// CreateBackup brings a backup up to date. It stores all metadata at one log index and the
+// Create brings a backup up to date. It stores all metadata at one log index and the
 // bytes of all blobs with a live reference. Before it publishes the backup, it reads back the
 // metadata and a sample of the blobs. If it is interrupted, the last backup stays valid, and
 // the next call reuses the blobs that were fetched.
-func CreateBackup(ctx context.Context, o BackupOptions) (BackupReport, error) {
+func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 	if want := TargetFault(o.Dir, ""); want != "" {
-		return BackupReport{}, badOption(theAddress, "%s", want)
+		return CreateReport{}, badOption(theAddress, "%s", want)
 	}
 	a, err := openArchive(o.Dir, o.Access, o.Logger)
 	if err != nil {
-		return BackupReport{}, err
+		return CreateReport{}, err
 	}
 	defer a.files.close()
 	b := &backup{archive: a, o: o}
@@ -87,8 +88,8 @@ func CreateBackup(ctx context.Context, o BackupOptions) (BackupReport, error) {
 type backup struct {
 	*archive
 
-	o      BackupOptions
-	report BackupReport
+	o      CreateOptions
+	report CreateReport
 
 	earlier catalog   // the backups that were finished before this run took its snapshot
 	cluster string    // id of the cluster that the target belongs to; "" until the first snapshot of a new target
@@ -214,7 +215,7 @@ func (b *backup) describeSnapshot(ctx context.Context, fsm *meta.FSM, size int64
 	m.Cluster, m.Created = b.cluster, time.Now().UTC().Truncate(time.Second)
 	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum)
 	b.settled = time.UnixMilli(fsm.Times().Settled)
-	return eachAlive(ctx, fsm, func(blob meta.Blob) error {
+	return stores.EachAlive(ctx, fsm, func(blob meta.Blob) error {
 		m.Blobs++
 		m.BlobBytes += blob.CID.Size()
 		return nil
@@ -283,7 +284,7 @@ func (b *backup) publish(ctx context.Context) (err error) {
 // manifest, because a restore would miss the backup and pruning would remove its files.
 func (b *backup) rereadCatalog(ctx context.Context) (catalog, error) {
 	c, err := b.readCatalog(ctx)
-	if err == nil && !slices.ContainsFunc(c, func(l ListedBackup) bool { return l.Name == b.report.Name && l.err == nil }) {
+	if err == nil && !slices.ContainsFunc(c, func(l Listed) bool { return l.Name == b.report.Name && l.err == nil }) {
 		err = &storage.Error{Op: "node.rereadCatalog", Kind: storage.KindUnavailable, Text: b.address + " does not list or return the manifest that was just written: try again"}
 	}
 	return c, err

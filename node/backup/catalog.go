@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"cmp"
@@ -27,8 +27,8 @@ const (
 	snapshotFilesMax = 1_000_000
 )
 
-// ListedBackup is one of the backups at a target.
-type ListedBackup struct {
+// Listed is one of the backups at a target.
+type Listed struct {
 	Manifest
 
 	// Problem is why the manifest can't be read. Only Name and Index are then known.
@@ -42,7 +42,7 @@ type ListedBackup struct {
 }
 
 // Fault returns why the backup is not complete, or "".
-func (l ListedBackup) Fault() string {
+func (l Listed) Fault() string {
 	if len(l.Missing) > 0 {
 		return fmt.Sprintf("incomplete: %d blobs are missing", len(l.Missing))
 	}
@@ -50,10 +50,10 @@ func (l ListedBackup) Fault() string {
 }
 
 // catalog has all backups at a target, oldest first.
-type catalog []ListedBackup
+type catalog []Listed
 
-// ListBackups returns the backups at an address, oldest first. It takes no lock.
-func ListBackups(ctx context.Context, address string, access Access) ([]ListedBackup, error) {
+// List returns the backups at an address, oldest first. It takes no lock.
+func List(ctx context.Context, address string, access Access) ([]Listed, error) {
 	a, err := openArchive(address, access, nil)
 	if err != nil {
 		return nil, err
@@ -88,14 +88,14 @@ func (a *archive) parseSnapshotName(file string) (number uint64, isManifest, our
 }
 
 // readManifest reads a manifest. It returns KindConflict if the manifest has the format of a newer version.
-func (a *archive) readManifest(ctx context.Context, file string) (ListedBackup, error) {
+func (a *archive) readManifest(ctx context.Context, file string) (Listed, error) {
 	const op = "node.readManifest"
 	var m Manifest
 	if err := a.readJSON(ctx, file, &m); err != nil {
-		return ListedBackup{}, err
+		return Listed{}, err
 	}
 	if m.Format > datadir.FormatLeveled {
-		return ListedBackup{}, &storage.Error{
+		return Listed{}, &storage.Error{
 			Op: op, Kind: storage.KindConflict,
 			Text: fmt.Sprintf("%s of %s has format %d, this program knows %d: use a newer version", file, a.address, m.Format, datadir.FormatLeveled),
 		}
@@ -105,9 +105,9 @@ func (a *archive) readManifest(ctx context.Context, file string) (ListedBackup, 
 	ofSnapshot, _, ours := a.parseSnapshotName(a.stored(m.snapshotName()))
 	if err != nil || !ours || ofSnapshot != number || number%generationUnit != m.Index || m.Format < datadir.FormatReleased ||
 		file != manifestFile && file != manifestName(m.Name) {
-		return ListedBackup{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: a.stored(file) + " is damaged: its fields contradict each other"}
+		return Listed{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: a.stored(file) + " is damaged: its fields contradict each other"}
 	}
-	return ListedBackup{Manifest: m, number: number}, nil
+	return Listed{Manifest: m, number: number}, nil
 }
 
 // readCatalog reads all manifests. A damaged one is an entry with a Problem, not an error.
@@ -122,13 +122,13 @@ func (a *archive) readCatalog(ctx context.Context) (catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	if hasHead && !slices.ContainsFunc(c, func(l ListedBackup) bool { return l.number == head.number && l.err == nil }) {
-		c = append(slices.DeleteFunc(c, func(l ListedBackup) bool { return l.number == head.number }), head)
+	if hasHead && !slices.ContainsFunc(c, func(l Listed) bool { return l.number == head.number && l.err == nil }) {
+		c = append(slices.DeleteFunc(c, func(l Listed) bool { return l.number == head.number }), head)
 	}
 	c.sort(head.Name)
-	for _, acceptable := range []func(ListedBackup) bool{
-		func(l ListedBackup) bool { return l.Fault() == "" },
-		func(l ListedBackup) bool { return l.err == nil }, // a restore refuses it without AllowLost
+	for _, acceptable := range []func(Listed) bool{
+		func(l Listed) bool { return l.Fault() == "" },
+		func(l Listed) bool { return l.err == nil }, // a restore refuses it without AllowLost
 	} {
 		for i, l := range slices.Backward(c) {
 			if acceptable(l) {
@@ -145,7 +145,7 @@ func (a *archive) readManifests(ctx context.Context) (catalog, error) {
 	var c catalog
 	err := a.files.list(ctx, snapshotsDir, func(file string, _ int64) error {
 		if number, isManifest, ours := a.parseSnapshotName(file); ours && isManifest {
-			c = append(c, ListedBackup{Manifest: Manifest{Name: strconv.FormatUint(number, 10), Index: number % generationUnit}, number: number})
+			c = append(c, Listed{Manifest: Manifest{Name: strconv.FormatUint(number, 10), Index: number % generationUnit}, number: number})
 		}
 		if len(c) > snapshotFilesMax {
 			return fmt.Errorf("%s has more than %d manifests", snapshotsDir, snapshotFilesMax)
@@ -174,7 +174,7 @@ func (a *archive) readManifests(ctx context.Context) (catalog, error) {
 		return nil, err
 	}
 	// Another process may have pruned since the listing.
-	return slices.DeleteFunc(c, func(l ListedBackup) bool { return storage.KindOf(l.err) == storage.KindNotFound }), nil
+	return slices.DeleteFunc(c, func(l Listed) bool { return storage.KindOf(l.err) == storage.KindNotFound }), nil
 }
 
 // sort puts the backups in order. `head` is the name of the backup in manifest.json.
@@ -200,13 +200,13 @@ func (c catalog) sort(head string) {
 			}
 		}
 	}
-	rank := func(l ListedBackup) uint64 {
+	rank := func(l Listed) uint64 {
 		if l.generation == 0 && l.Name != head {
 			return 0
 		}
 		return l.generation + 1
 	}
-	slices.SortFunc(c, func(x, y ListedBackup) int {
+	slices.SortFunc(c, func(x, y Listed) int {
 		return cmp.Or(cmp.Compare(rank(x), rank(y)), compareLogs(x.Manifest, y.Manifest), cmp.Compare(x.number, y.number))
 	})
 }
@@ -236,7 +236,7 @@ func (c catalog) nameFor(m Manifest) (string, error) {
 
 // defaultAt returns the position of the default backup, or -1 if no manifest can be read.
 func (c catalog) defaultAt() int {
-	return slices.IndexFunc(c, func(l ListedBackup) bool { return l.Default })
+	return slices.IndexFunc(c, func(l Listed) bool { return l.Default })
 }
 
 // selection selects a backup by its name or its Raft index. The zero value selects the default backup.
@@ -262,12 +262,12 @@ func (a *archive) choose(ctx context.Context, s selection) (m Manifest, skipped 
 	if s == (selection{}) {
 		return a.chooseDefault(c)
 	}
-	c = slices.DeleteFunc(c, func(l ListedBackup) bool { return l.Name != s.name && (s.index == 0 || l.Index != s.index) })
+	c = slices.DeleteFunc(c, func(l Listed) bool { return l.Name != s.name && (s.index == 0 || l.Index != s.index) })
 	if len(c) == 0 {
 		return m, nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: a.address + " has no such backup: see \"ringbin backup list\""}
 	}
 	last := c[len(c)-1]
-	if slices.ContainsFunc(c, func(l ListedBackup) bool { return l.StateHash != last.StateHash }) {
+	if slices.ContainsFunc(c, func(l Listed) bool { return l.StateHash != last.StateHash }) {
 		return m, nil, badOption("index", "%d backups have the index %d: select one with --backup-name, see \"ringbin backup list\"", len(c), s.index)
 	}
 	return last.Manifest, nil, last.err

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"bytes"
@@ -34,8 +34,8 @@ type backupKey struct {
 	emptySize int64  // of an encrypted file without content, in bytes
 }
 
-// NewBackupKey returns a new key for encrypted backups, in the format of the key file.
-func NewBackupKey() (string, error) {
+// NewKey returns a new key for encrypted backups, in the format of the key file.
+func NewKey() (string, error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", storage.E("node.NewBackupKey", storage.KindInternal, err)

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/statetest"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
@@ -38,7 +39,7 @@ func (fixedSource) Blob(context.Context, storage.CID) (io.ReadCloser, error) {
 // sourceAt returns a cluster that has run for some time, up to an index.
 func sourceAt(t *testing.T, index uint64, running time.Duration) fixedSource {
 	t.Helper()
-	fsm := stateAt(t, t.TempDir(), meta.LevelNewest)
+	fsm := statetest.MetaAt(t, t.TempDir(), meta.LevelNewest)
 	self, _ := fsm.Node("n1")
 	command, err := meta.Encode(meta.Header{ID: meta.RequestID{byte(index)}}, meta.PutNode{Node: self})
 	if err == nil {
@@ -60,9 +61,9 @@ func sourceAt(t *testing.T, index uint64, running time.Duration) fixedSource {
 	return fixedSource{state: b.Bytes()}
 }
 
-func created(t *testing.T, o BackupOptions) BackupReport {
+func created(t *testing.T, o CreateOptions) CreateReport {
 	t.Helper()
-	r, err := CreateBackup(t.Context(), o)
+	r, err := Create(t.Context(), o)
 	if err != nil || r.NotPruned != "" {
 		t.Fatalf("%+v: %v", r, err)
 	}
@@ -74,7 +75,7 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
 	dir := t.TempDir()
-	m := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)}).Manifest
+	m := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)}).Manifest
 	m.Created = m.Created.Add(-365 * day) // as a machine sees it whose clock is a year ahead
 	a := archive{files: newDirectory(dir)}
 	if err := a.hold(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, manifestName(m.Name), m) }); err != nil {
@@ -85,7 +86,7 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 		running time.Duration
 		pruned  int64
 	}{{11, day, 0}, {12, 40 * day, 2}} {
-		r := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, step.index, step.running), Prune: true, Keep: 30 * day})
+		r := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, step.index, step.running), Prune: true, Keep: 30 * day})
 		if r.Pruned != step.pruned {
 			t.Errorf("after %s, %d files were pruned, not %d", step.running, r.Pruned, step.pruned)
 		}
@@ -103,21 +104,21 @@ func (unlocked) hold(ctx context.Context, _ use, work func(context.Context) erro
 func TestOvertakenBackup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
 	wantNewest := func(index uint64) {
 		t.Helper()
-		if v, err := VerifyBackup(t.Context(), VerifyOptions{Dir: dir}); err != nil || v.Index != index || len(v.Problems) > 0 {
+		if v, err := Verify(t.Context(), VerifyOptions{Dir: dir}); err != nil || v.Index != index || len(v.Problems) > 0 {
 			t.Errorf("the newest backup must be %d: %+v: %v", index, v, err)
 		}
 	}
 	slow := sourceAt(t, 11, 0)
 	slow.asked = func() {
-		created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 12, 0)})
+		created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 12, 0)})
 		if err := os.Mkdir(filepath.Join(dir, archiveTmp), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b := &backup{archive: &archive{files: unlocked{newDirectory(dir)}}, o: BackupOptions{Source: slow, Prune: true}}
+	b := &backup{archive: &archive{files: unlocked{newDirectory(dir)}}, o: CreateOptions{Source: slow, Prune: true}}
 	b.logger = slog.New(slog.DiscardHandler)
 	if err := b.hold(t.Context(), adding, t.TempDir(), b.run); err != nil || b.report.Pruned != 2 {
 		t.Errorf("%+v: %v", b.report, err)
@@ -125,21 +126,21 @@ func TestOvertakenBackup(t *testing.T) {
 	wantNewest(12)
 
 	// After a recovery, the index of a cluster may be lower than that of its last backup.
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 9, 0)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 9, 0)})
 	wantNewest(9)
 }
 
 // TestLostCover checks that only its own key continues an encrypted backup whose manifest.json is gone.
 func TestLostCover(t *testing.T) {
 	t.Parallel()
-	own := BackupOptions{Dir: t.TempDir(), Source: sourceAt(t, 10, 0), Prune: true, Access: Access{KeyFile: fileWith(t, newKey(t))}}
+	own := CreateOptions{Dir: t.TempDir(), Source: sourceAt(t, 10, 0), Prune: true, Access: Access{KeyFile: fileWith(t, newKey(t))}}
 	created(t, own)
 	if err := os.Remove(filepath.Join(own.Dir, manifestFile)); err != nil {
 		t.Fatal(err)
 	}
 	other := own
 	other.Access.KeyFile = fileWith(t, newKey(t))
-	if _, err := CreateBackup(t.Context(), other); storage.KindOf(err) != storage.KindUnauthenticated {
+	if _, err := Create(t.Context(), other); storage.KindOf(err) != storage.KindUnauthenticated {
 		t.Fatalf("another key: %v", err)
 	}
 	created(t, own)

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 // wantBackups checks the indexes of the backups in a directory, oldest first, and which one is the default.
 func wantBackups(t *testing.T, dir string, chosen uint64, indexes ...uint64) {
 	t.Helper()
-	list, err := ListBackups(t.Context(), dir, Access{})
+	list, err := List(t.Context(), dir, Access{})
 	var got []uint64
 	for _, l := range list {
 		got = append(got, l.Index)
@@ -27,7 +27,7 @@ func wantBackups(t *testing.T, dir string, chosen uint64, indexes ...uint64) {
 	if err != nil || !slices.Equal(got, indexes) {
 		t.Fatalf("backups at %v, want %v: %v", got, indexes, err)
 	}
-	if v, err := VerifyBackup(t.Context(), VerifyOptions{Dir: dir}); err != nil || v.Index != chosen || len(v.Problems) > 0 {
+	if v, err := Verify(t.Context(), VerifyOptions{Dir: dir}); err != nil || v.Index != chosen || len(v.Problems) > 0 {
 		t.Fatalf("the default must be %d: %+v: %v", chosen, v, err)
 	}
 }
@@ -46,7 +46,7 @@ func writeManifest(t *testing.T, dir string, m Manifest, files ...string) {
 // createdByRelease makes a backup with the names that versions up to 1.0.0 use.
 func createdByRelease(t *testing.T, dir string, source fixedSource) Manifest {
 	t.Helper()
-	m := created(t, BackupOptions{Dir: t.TempDir(), Source: source}).Manifest
+	m := created(t, CreateOptions{Dir: t.TempDir(), Source: source}).Manifest
 	m.Name, m.Snapshot = "", fmt.Sprintf("%d.snap", m.Index)
 	writeManifest(t, dir, m, manifestName(strconv.FormatUint(m.Index, 10)), manifestFile)
 	if err := os.WriteFile(filepath.Join(dir, m.snapshotName()), source.state, 0o600); err != nil {
@@ -59,16 +59,16 @@ func createdByRelease(t *testing.T, dir string, source fixedSource) Manifest {
 func TestRepeatedIndex(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	needed := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 20, 0)})
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 20, 0)}) // the same state again
+	needed := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 20, 0)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 20, 0)}) // the same state again
 	wantBackups(t, dir, 20, 20)
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 20, time.Hour)})
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 15, 2*time.Hour)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 20, time.Hour)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 15, 2*time.Hour)})
 	wantBackups(t, dir, 15, 20, 20, 15)
-	if v, err := VerifyBackup(t.Context(), VerifyOptions{Dir: dir, Name: needed.Name}); err != nil || v.StateHash != needed.StateHash || len(v.Problems) > 0 {
+	if v, err := Verify(t.Context(), VerifyOptions{Dir: dir, Name: needed.Name}); err != nil || v.StateHash != needed.StateHash || len(v.Problems) > 0 {
 		t.Errorf("the first backup: %+v: %v", v, err)
 	}
-	if _, err := VerifyBackup(t.Context(), VerifyOptions{Dir: dir, Index: 20}); storage.KindOf(err) != storage.KindInvalid {
+	if _, err := Verify(t.Context(), VerifyOptions{Dir: dir, Index: 20}); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("an ambiguous index: %v", err)
 	}
 }
@@ -88,8 +88,8 @@ func TestLateBackupOfOldEpoch(t *testing.T) {
 func TestStaleHead(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	older := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 11, 0)})
+	older := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 11, 0)})
 	writeManifest(t, dir, older.Manifest, manifestFile)
 	wantBackups(t, dir, 11, 10, 11)
 }
@@ -101,14 +101,14 @@ func TestTargetSharedWithRelease(t *testing.T) {
 	createdByRelease(t, dir, sourceAt(t, 50, 0))
 	createdByRelease(t, dir, sourceAt(t, 10, time.Hour)) // after a rollback
 	wantBackups(t, dir, 10, 50, 10)
-	m := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 11, 2*time.Hour)})
+	m := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 11, 2*time.Hour)})
 	if _, err := strconv.ParseUint(m.Name, 10, 64); err != nil {
 		t.Errorf("version 1.0.0 would prune the blobs of this backup: %v", err)
 	}
 	wantBackups(t, dir, 11, 10, 50, 11)
 	createdByRelease(t, dir, sourceAt(t, 12, 3*time.Hour))
 	wantBackups(t, dir, 12, 10, 50, 11, 12)
-	if r := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 13, 4*time.Hour), Prune: true}); r.Pruned != 8 {
+	if r := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 13, 4*time.Hour), Prune: true}); r.Pruned != 8 {
 		t.Errorf("%d files were pruned", r.Pruned)
 	}
 	wantBackups(t, dir, 13, 13)
@@ -133,7 +133,7 @@ func TestDamagedManifestExpires(t *testing.T) {
 		dir := t.TempDir()
 		var all []Manifest
 		for i, age := range []time.Duration{30 * day, 20 * day, 10 * day} {
-			m := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10+uint64(i), 30*day-age)}).Manifest
+			m := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10+uint64(i), 30*day-age)}).Manifest
 			m.Created = m.Created.Add(-age)
 			writeManifest(t, dir, m, manifestName(m.Name), manifestFile)
 			all = append(all, m)
@@ -142,8 +142,8 @@ func TestDamagedManifestExpires(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, damaged), []byte(damage), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		o := BackupOptions{Dir: dir, Source: sourceAt(t, 13, 30*day), Prune: true, Keep: 15 * day}
-		if r, err := CreateBackup(t.Context(), o); err != nil || r.Pruned != 0 || !strings.Contains(r.NotPruned, damaged) {
+		o := CreateOptions{Dir: dir, Source: sourceAt(t, 13, 30*day), Prune: true, Keep: 15 * day}
+		if r, err := Create(t.Context(), o); err != nil || r.Pruned != 0 || !strings.Contains(r.NotPruned, damaged) {
 			t.Errorf("within the retention period: %+v: %v", r, err)
 		}
 		o.Keep = 5 * day
@@ -158,9 +158,9 @@ func TestDamagedManifestExpires(t *testing.T) {
 func TestNewerFormatStopsPruning(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
 	writeManifest(t, dir, Manifest{Format: 9}, manifestName("5"))
-	r, err := CreateBackup(t.Context(), BackupOptions{Dir: dir, Source: sourceAt(t, 11, 0), Prune: true})
+	r, err := Create(t.Context(), CreateOptions{Dir: dir, Source: sourceAt(t, 11, 0), Prune: true})
 	if err != nil || r.Pruned != 0 || !strings.Contains(r.NotPruned, "newer version") {
 		t.Errorf("%+v: %v", r, err)
 	}
@@ -176,8 +176,8 @@ func (unlistable) list(context.Context, string, func(string, int64) error) error
 func TestChooseWithoutListing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	first := created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
-	created(t, BackupOptions{Dir: dir, Source: sourceAt(t, 11, 0)})
+	first := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
+	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 11, 0)})
 	a := archive{files: unlistable{newDirectory(dir)}}
 	for s, index := range map[selection]uint64{{}: 11, {name: first.Name}: 10} {
 		if m, _, err := a.choose(t.Context(), s); err != nil || m.Index != index {
@@ -195,7 +195,7 @@ func (lagging) list(context.Context, string, func(string, int64) error) error { 
 func TestUnlistedManifestFailsTheRun(t *testing.T) {
 	t.Parallel()
 	a := &archive{files: lagging{newDirectory(t.TempDir())}, logger: slog.New(slog.DiscardHandler)}
-	b := &backup{archive: a, o: BackupOptions{Source: sourceAt(t, 10, 0)}}
+	b := &backup{archive: a, o: CreateOptions{Source: sourceAt(t, 10, 0)}}
 	if err := b.hold(t.Context(), adding, t.TempDir(), b.run); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("%+v: %v", b.report, err)
 	}

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 func TestRestoredIdentityHasChecksum(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new")
-	r, err := RestoreBackup(t.Context(), RestoreOptions{Dir: backupAt(t, meta.LevelNewest), DataDir: dir})
+	r, err := Restore(t.Context(), RestoreOptions{Dir: backupAt(t, meta.LevelNewest), DataDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ringbin/node/datadir"
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -139,10 +140,10 @@ func readArchive(ctx context.Context, address string, access Access, logger *slo
 	return a.hold(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
 }
 
-// LastBackup returns the manifest of the newest complete backup at an address, or of the newest incomplete one if none
+// Last returns the manifest of the newest complete backup at an address, or of the newest incomplete one if none
 // is complete. It returns KindNotFound if no backup was finished there. It takes no lock, and usually reads only
 // manifest.json, which can be one backup behind after runs have overlapped.
-func LastBackup(ctx context.Context, address string, access Access) (Manifest, error) {
+func Last(ctx context.Context, address string, access Access) (Manifest, error) {
 	a, err := openArchive(address, access, nil)
 	if err != nil {
 		return Manifest{}, err
@@ -151,7 +152,7 @@ func LastBackup(ctx context.Context, address string, access Access) (Manifest, e
 	return a.newest(ctx)
 }
 
-// newest checks that the encryption key matches the backup, and returns the manifest that [LastBackup] describes.
+// newest checks that the encryption key matches the backup, and returns the manifest that [Last] describes.
 func (a *archive) newest(ctx context.Context) (Manifest, error) {
 	if _, err := a.checkKey(ctx); err != nil {
 		return Manifest{}, err
@@ -328,7 +329,7 @@ func (a *archive) openCopy() (*meta.FSM, error) {
 
 // openSnapshot opens metadata from a snapshot file, and checks the file's trailer.
 func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
-	fsm, err := openMeta(dir, logger)
+	fsm, err := stores.OpenMeta(dir, logger)
 	if err != nil {
 		return nil, err
 	}

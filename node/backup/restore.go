@@ -1,4 +1,4 @@
-package offline
+package backup
 
 import (
 	"context"
@@ -15,13 +15,14 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 )
 
-// RestoreOptions are the options of [RestoreBackup].
+// RestoreOptions are the options of [Restore].
 type RestoreOptions struct {
 	Dir     string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access  Access
@@ -53,11 +54,11 @@ type RestoreReport struct {
 // restoring is the suffix of a data directory that is being filled.
 const restoring = ".restoring"
 
-// RestoreBackup makes the data directory of a new cluster with one node from a backup. The node
+// Restore makes the data directory of a new cluster with one node from a backup. The node
 // starts like any other, and others can join it. The new cluster treats the nodes of the backed-up
 // cluster as permanently removed. The directory is built under a temporary name, and renamed when
 // it is complete.
-func RestoreBackup(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
+func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 	const op = "node.RestoreBackup"
 	if o.DataDir == "" {
 		return RestoreReport{}, storage.Invalid(op, "", "data-dir", "required")
@@ -130,7 +131,7 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 	}
 	reason := fmt.Sprintf("restored from a backup of cluster %s at index %d", r.report.From, r.report.Index)
 	begin := meta.NewEpoch{Node: self, Reason: reason, Former: r.report.From}
-	_, epoch, err := BeginEpoch(fsm, begin, r.report.Index+1, fsm.AppliedTerm())
+	_, epoch, err := stores.BeginEpoch(fsm, begin, r.report.Index+1, fsm.AppliedTerm())
 	if err != nil {
 		return err
 	}
@@ -154,7 +155,7 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 }
 
 func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
-	store, err := openStore(filepath.Join(r.dir, datadir.Blobs), r.logger) // a store outlives the call that opens it
+	store, err := stores.OpenBlobs(filepath.Join(r.dir, datadir.Blobs), r.logger) // a store outlives the call that opens it
 	if err != nil {
 		return err
 	}

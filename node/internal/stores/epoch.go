@@ -1,0 +1,56 @@
+package stores
+
+import (
+	"crypto/rand"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/cluster/layout"
+	"ringbin/storage"
+	"ringbin/storage/clock"
+	"ringbin/storage/meta"
+	"ringbin/storage/table"
+)
+
+// BeginEpoch builds the Raft log entry that restarts the cluster's history (a new epoch) with one
+// node as the only member. It applies the entry to fsm, with the given index and term.
+func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
+	const op = "node.BeginEpoch"
+	if begin.Ring, err = ringOfOne(fsm, begin.Node); err != nil {
+		return nil, e, err
+	}
+	var id meta.RequestID
+	_, _ = rand.Read(id[:])
+	commands, err := meta.EpochCommands(id, begin, time.Now())
+	if err != nil {
+		return nil, e, err
+	}
+	// Reuse the cluster's last monotonic timestamp for the entry, because only a leader may advance that clock.
+	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, commands)
+	pending := fsm.Expect(id)
+	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
+		return nil, e, storage.E(op, storage.KindInternal, err)
+	}
+	res := <-pending.Done()
+	if res.Err != nil {
+		return nil, e, res.Err
+	}
+	e, _ = res.Value.(meta.Epoch)
+	return entry, e, nil
+}
+
+// ringOfOne returns a ring that assigns every partition to one node.
+func ringOfOne(fsm *meta.FSM, self meta.Node) (storage.Ring, error) {
+	member := storage.RingNode{ID: self.ID, Incarnation: self.Incarnation, Zone: self.Zone, Capacity: max(self.Capacity, 1)}
+	ring, err := layout.ComputeRing(nil, []storage.RingNode{member}, 1)
+	if err != nil {
+		return ring, err
+	}
+	cur, next := fsm.Ring()
+	for _, r := range []*storage.Ring{cur, next} {
+		if r != nil {
+			ring.Version = max(ring.Version, r.Version+1)
+		}
+	}
+	return ring, nil
+}
