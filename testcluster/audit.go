@@ -10,7 +10,7 @@ import (
 )
 
 // graceMax is the longest time for which unreferenced bytes may stay on a disk,
-// as docs/design/deletion.md states.
+// as docs/internals/storage.md states.
 const graceMax = 24 * time.Hour
 
 // Workload runs clients that use a cluster as ordinary users do.
