@@ -1,4 +1,4 @@
-# Three nodes of ringbin. ../kubernetes.md has the steps, and makes the secret "ringbin" first.
+# Three nodes of ringbin. ../operate/kubernetes.md has the steps, and makes the secret "ringbin" first.
 
 # Gives each pod a name. Nodes must find each other before any of them is ready.
 apiVersion: v1
