@@ -1,4 +1,4 @@
-# Three nodes of ringbin. ../operate/kubernetes.md has the steps, and makes the secret "ringbin" first.
+# A three-node ringbin cluster. Create the secret "ringbin" first: see ../operate/kubernetes.md.
 
 # Gives each pod a name. Nodes must find each other before any of them is ready.
 apiVersion: v1

@@ -1,4 +1,4 @@
-# Alert rules for ringbin. ../operate/monitoring.md says what to do about each.
+# Alert rules for ringbin. ../operate/monitoring.md explains how to respond to each.
 # Each cluster is one job of Prometheus, whose name begins with "ringbin".
 groups:
   # Wake somebody: users notice, or content is at risk.
