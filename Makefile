@@ -109,9 +109,9 @@ suites: ## public test suites of S3, with a clone of Ceph's s3-tests in S3_TESTS
 
 BENCH_RUNS ?= 3
 
-bench: build ## measures a cluster of its own on spare ports BENCH_RUNS times, and writes the medians into docs/performance.md
+bench: build ## measures a cluster of its own on spare ports BENCH_RUNS times, and writes the medians into docs/reference/performance.md
 	set -e; for run in $$(seq $(BENCH_RUNS)); do ./bin/ringbin bench --self --output json; done > bin/bench.json
-	$(GO) run ./cmd/ringbin/internal/bench/figures docs/performance.md $$(git rev-parse --short HEAD) < bin/bench.json
+	$(GO) run ./cmd/ringbin/internal/bench/figures docs/reference/performance.md < bin/bench.json
 
 fuzz: ## each fuzzer for FUZZTIME
 	@set -e; for p in $$($(GO) list ./...); do \

@@ -11,7 +11,8 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"ringbin/cmd/ringbin/internal/bench"
 )
@@ -29,10 +30,10 @@ func main() {
 	}
 }
 
-// run updates the Markdown file args[0]. args[1] is the commit that was measured.
+// run updates the Markdown file args[0].
 func run(args []string) error {
-	if len(args) != 2 {
-		return fmt.Errorf("%d arguments: give a page and a commit", len(args))
+	if len(args) != 1 {
+		return fmt.Errorf("got %d arguments, want the path of one Markdown file", len(args))
 	}
 	reports, err := readReports(os.Stdin)
 	if err != nil {
@@ -47,10 +48,11 @@ func run(args []string) error {
 	if !found || !closed {
 		return fmt.Errorf("%s has no lines %q and %q", args[0], strings.TrimSpace(begin), strings.TrimSpace(end))
 	}
-	return os.WriteFile(args[0], []byte(before+begin+figures(reports, args[1], time.Now())+end+after), 0o644)
+	return os.WriteFile(args[0], []byte(before+begin+figures(reports)+end+after), 0o644)
 }
 
-// readReports returns all reports in a stream, at least one.
+// readReports returns all reports in a stream, at least one. They must have the same workloads in the same order, and
+// no failed requests, which would distort the figures.
 func readReports(from io.Reader) ([]bench.Report, error) {
 	var reports []bench.Report
 	for in := json.NewDecoder(from); ; {
@@ -61,6 +63,12 @@ func readReports(from io.Reader) ([]bench.Report, error) {
 			return nil, fmt.Errorf("read report %d: %w", len(reports)+1, err)
 		}
 		reports = append(reports, r)
+		if !slices.EqualFunc(r.Rows, reports[0].Rows, func(a, b bench.Row) bool { return a.Kind == b.Kind && a.SizeBytes == b.SizeBytes }) {
+			return nil, fmt.Errorf("report %d has different workloads than report 1", len(reports))
+		}
+		if i := slices.IndexFunc(r.Rows, func(x bench.Row) bool { return x.Failed > 0 }); i >= 0 {
+			return nil, fmt.Errorf("report %d has failed %s requests: %s", len(reports), r.Rows[i].Kind, r.Rows[i].FirstError)
+		}
 	}
 }
 
@@ -69,29 +77,83 @@ func median[T any](all []T, of func(T) float64) float64 {
 	return of(slices.SortedFunc(slices.Values(all), func(a, b T) int { return cmp.Compare(of(a), of(b)) })[len(all)/2])
 }
 
-// figures returns the machine and the goals of the reports as Markdown. Each number is a median by itself.
-func figures(reports []bench.Report, commit string, at time.Time) string {
+// requestNames maps the workloads of the throughput table to their labels.
+var requestNames = map[string]string{
+	"s3 put": "S3 upload", "s3 get": "S3 download", "put": "HashBin upload", "get": "HashBin download",
+}
+
+// figures returns the hardware and the results of the reports as Markdown. Each number is the median of all reports.
+func figures(reports []bench.Report) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Measured on %s at commit %s; runs: %d, with their medians. The machine has %d CPUs, does %.0f fsyncs a second, and\ncomputes %.0f MiB/s of SHA-512 on one core.\n\n",
-		at.Format(time.DateOnly), commit, len(reports), reports[0].Machine.CPUs,
+	runs := "one run"
+	if len(reports) > 1 {
+		runs = fmt.Sprintf("the medians of %d runs", len(reports))
+	}
+	fmt.Fprintf(&b, "The tables show %s of `ringbin bench --self`. The machine had %d CPUs, and managed %.0f fsyncs per second and\n%.0f MiB/s of SHA-512 on one core.\n\n",
+		runs, reports[0].Machine.CPUs,
 		median(reports, func(r bench.Report) float64 { return r.Machine.FsyncsPerSecond }),
 		median(reports, func(r bench.Report) float64 { return r.Machine.SHA512MiBPerSec }))
-	b.WriteString("| measured | figure | times the floor | goal |\n|---|---|---|---|\n")
-	runs := map[string][]bench.Goal{}
-	for _, r := range reports {
-		for _, g := range r.Goals {
-			runs[g.Name] = append(runs[g.Name], g)
-		}
-	}
-	for _, g := range reports[0].Goals {
-		g.Figure = median(runs[g.Name], func(g bench.Goal) float64 { return g.Figure })
-		g.Ratio = median(runs[g.Name], func(g bench.Goal) float64 { return g.Ratio })
-		g.Limit = median(runs[g.Name], func(g bench.Goal) float64 { return g.Limit })
-		times := ""
-		if g.Ratio > 0 {
-			times = fmt.Sprintf("%.1f", g.Ratio)
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", g.Name, g.Value(), times, g.Want())
-	}
+	writeRequests(&b, reports)
+	b.WriteString("\n### Resource use\n\n")
+	writeResources(&b, reports)
 	return b.String()
+}
+
+// rowMedian returns the median of one value in row i of the reports.
+func rowMedian(reports []bench.Report, i int, of func(bench.Row) float64) float64 {
+	return median(reports, func(r bench.Report) float64 { return of(r.Rows[i]) })
+}
+
+// writeRequests writes the table of throughput, latency and CPU time.
+func writeRequests(b *strings.Builder, reports []bench.Report) {
+	b.WriteString("| Request | Size | Concurrency | Requests/s | MiB/s | p50 (ms) | p99 (ms) | CPU per request (ms) |\n|---|---|---|---|---|---|---|---|\n")
+	for i, row := range reports[0].Rows {
+		name, ok := requestNames[row.Kind]
+		if !ok {
+			continue
+		}
+		fmt.Fprintf(b, "| %s | %s | %d |", name, size(float64(row.SizeBytes)), row.Concurrency)
+		for _, of := range []func(bench.Row) float64{
+			func(x bench.Row) float64 { return x.OpsPerSec },
+			func(x bench.Row) float64 { return x.MiBPerSec },
+			func(x bench.Row) float64 { return x.P50Millis },
+			func(x bench.Row) float64 { return x.P99Millis },
+			func(x bench.Row) float64 { return x.ServerCPUMicros / 1000 },
+		} {
+			fmt.Fprintf(b, " %s |", number(rowMedian(reports, i, of)))
+		}
+		b.WriteString("\n")
+	}
+}
+
+// writeResources writes the table of memory use, idle CPU time and write amplification.
+func writeResources(b *strings.Builder, reports []bench.Report) {
+	b.WriteString("| Measurement | Result |\n|---|---|\n")
+	fmt.Fprintf(b, "| Memory of an idle node | %s |\n", size(median(reports, func(r bench.Report) float64 { return r.IdleBytes })))
+	fmt.Fprintf(b, "| Memory of a node during 16 concurrent uploads of 64 MiB | %s |\n",
+		size(median(reports, func(r bench.Report) float64 { return r.BusyBytes })))
+	fmt.Fprintf(b, "| CPU use of an idle node | %s%% of a core |\n",
+		number(median(reports, func(r bench.Report) float64 { return 100 * r.IdleCPUs / float64(r.Nodes) })))
+	for i, row := range reports[0].Rows {
+		if row.Kind == "put" {
+			fmt.Fprintf(b, "| Bytes written to disk per stored byte, for %s uploads | %s |\n",
+				size(float64(row.SizeBytes)), number(rowMedian(reports, i, func(x bench.Row) float64 { return x.WrittenPerByte })))
+		}
+	}
+}
+
+// size formats a number of bytes, such as "64 KiB".
+func size(bytes float64) string {
+	return strings.Replace(humanize.IBytes(uint64(bytes)), ".0 ", " ", 1)
+}
+
+// number formats a measurement with at least two significant digits, down to 0.1.
+func number(v float64) string {
+	switch {
+	case v < 1:
+		return fmt.Sprintf("%.2f", v)
+	case v < 10:
+		return fmt.Sprintf("%.1f", v)
+	}
+	return fmt.Sprintf("%.0f", v)
 }

@@ -3,24 +3,36 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 )
+
+const runs = `{"nodes":3,"rows":[{"kind":"put","size_bytes":1024,"concurrency":64,"ops_per_second":900,"p50_ms":2,"server_cpu_us_per_op":700}]}
+	{"nodes":3,"rows":[{"kind":"put","size_bytes":1024,"concurrency":64,"ops_per_second":100,"p50_ms":3,"server_cpu_us_per_op":900}]}
+	{"nodes":3,"rows":[{"kind":"put","size_bytes":1024,"concurrency":64,"ops_per_second":200,"p50_ms":9,"server_cpu_us_per_op":100}]}`
 
 func TestMediansOfRuns(t *testing.T) {
 	t.Parallel()
-	const runs = `{"goals":[{"name":"put","unit":"us","figure":900,"ratio":2}]}
-		{"goals":[{"name":"put","unit":"us","figure":100,"ratio":3}]}
-		{"goals":[{"name":"put","unit":"us","figure":200,"ratio":9}]}`
 	reports, err := readReports(strings.NewReader(runs))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := figures(reports, "abc", time.Time{}); !strings.Contains(got, "runs: 3,") || !strings.Contains(got, "| put | 200 us | 3.0 |") {
-		t.Error(got)
+	got := figures(reports)
+	for _, want := range []string{"medians of 3 runs", "| HashBin upload | 1 KiB | 64 | 200 | 0.00 | 3.0 | 0.00 | 0.70 |"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is missing in:\n%s", want, got)
+		}
 	}
-	for _, bad := range []string{"", runs + "{"} {
-		if _, err := readReports(strings.NewReader(bad)); err == nil {
-			t.Errorf("%q is accepted", bad)
+}
+
+func TestUnusableReports(t *testing.T) {
+	t.Parallel()
+	for name, input := range map[string]string{
+		"empty":               "",
+		"truncated":           runs + "{",
+		"different workloads": runs + `{"rows":[]}`,
+		"failed requests":     `{"rows":[{"kind":"put","failed":1}]}`,
+	} {
+		if _, err := readReports(strings.NewReader(input)); err == nil {
+			t.Errorf("%s: got no error", name)
 		}
 	}
 }
