@@ -347,9 +347,9 @@ func TestProviderIsDownOrOdd(t *testing.T) {
 	o.accountOf(o.through(asUser, ann()))
 
 	ticket, query := o.begin(asUser, grant{token: ann()})
-	ends := o.n.Service().Now() + accounts.TicketLife.Milliseconds()
+	expires := o.n.Service().Now() + accounts.TicketLife.Milliseconds()
 	ahead.Store(int64(accounts.TicketLife))
-	wait.For(t, time.Minute, "the cluster's date to follow the clock", func() bool { return o.n.Service().Now() >= ends })
+	wait.For(t, time.Minute, "the cluster's date to follow the clock", func() bool { return o.n.Service().Now() >= expires })
 	o.refused("the ticket has expired", o.callback(ticket, query), http.StatusForbidden, stale)
 
 	o.patch("/api/admin/settings", `{"pastewizard":{"base_url":"https://paste.example/bin"}}`)

@@ -41,7 +41,7 @@ func TestTrailingEntriesAreLimitedBySize(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
-		defer tt.end()
+		defer tt.stopAll()
 		tt.trailing = trailingLogs
 		node := tt.nodes[0]
 		tt.restart(node)
@@ -98,7 +98,7 @@ func TestLargeSnapshotsAreRare(t *testing.T) {
 		if next := taken(); next == first {
 			t.Error("no snapshot after eight times the threshold")
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }
 

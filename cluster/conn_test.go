@@ -177,7 +177,7 @@ func TestConnReadsAhead(t *testing.T) {
 
 // Close ends at once a write that the other side does not read. Nothing is
 // written after a failed write.
-func TestConnCloseEndsWrite(t *testing.T) {
+func TestConnCloseAbortsWrite(t *testing.T) {
 	t.Parallel()
 	trust := mustTrust(t, secretLine(1))
 	synctest.Test(t, func(t *testing.T) {

@@ -49,7 +49,7 @@ func (r *Raft) electEarly(id storage.NodeID) {
 	}
 	r.wg.Go(func() {
 		defer r.electing.Store(false)
-		if r.hasEnded(id) {
+		if r.hasExited(id) {
 			r.replaceLeader(id, r.stretch(leaseTimeout))
 		}
 	})
@@ -131,10 +131,10 @@ func (r *Raft) follows(id storage.NodeID) bool {
 	return ok && leader == id && id != r.opts.ID
 }
 
-// hasEnded reports whether the process of a node has ended, which is the case if its address
-// refuses connections. A process that is ending closes its ports one after the other, so hasEnded
+// hasExited reports whether the process of a node has ended, which is the case if its address
+// refuses connections. A process that is ending closes its ports one after the other, so hasExited
 // tries several times.
-func (r *Raft) hasEnded(id storage.NodeID) bool {
+func (r *Raft) hasExited(id storage.NodeID) bool {
 	for range probesMax {
 		addr, ok := r.opts.Resolve(id)
 		if !ok {
@@ -190,15 +190,15 @@ func (r *Raft) pause(d time.Duration) bool {
 // ended.
 type watchedConn struct {
 	net.Conn
-	once  sync.Once
-	ended func()
+	once    sync.Once
+	onClose func()
 }
 
 // Read implements net.Conn.
 func (c *watchedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err != nil {
-		c.once.Do(c.ended)
+		c.once.Do(c.onClose)
 	}
 	return n, err
 }

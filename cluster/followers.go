@@ -65,7 +65,7 @@ func newFollowers(r *Raft, log hclog.Logger) *followers {
 	f := &followers{sends: r.sends, watch: r.Watch, lag: r.lag, contacts: newContacts()}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
-	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, began: f.contacts.record, ended: r.electEarly}
+	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.record, onClose: r.electEarly}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: pool, Timeout: timeout, Logger: log, MsgpackUseNewTimeFormat: true,
@@ -91,11 +91,11 @@ func (r *Raft) sends(id storage.NodeID, term uint64) bool {
 // accept connections.
 type leaderStream struct {
 	*streamLayer
-	mu      sync.Mutex      // protects the fields below
-	term    context.Context // ends the connections
-	endTerm context.CancelFunc
-	ahead   map[raft.ServerAddress][]*opening // connections that the next calls of Dial return
-	opening sync.WaitGroup
+	mu         sync.Mutex      // protects the fields below
+	term       context.Context // ends the connections
+	cancelTerm context.CancelFunc
+	ahead      map[raft.ServerAddress][]*opening // connections that the next calls of Dial return
+	opening    sync.WaitGroup
 }
 
 // opening is a connection that is still being dialed. Its fields `conn` and `err` are valid once `done` is closed.
@@ -111,10 +111,10 @@ type opening struct {
 func (l *leaderStream) disconnect() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.endTerm != nil {
-		l.endTerm()
+	if l.cancelTerm != nil {
+		l.cancelTerm()
 	}
-	l.term, l.endTerm = context.WithCancel(l.ctx)
+	l.term, l.cancelTerm = context.WithCancel(l.ctx)
 	l.ahead = map[raft.ServerAddress][]*opening{}
 }
 

@@ -63,7 +63,7 @@ func TestFollowerIsBack(t *testing.T) {
 				if !leader.raft.IsLeader() {
 					t.Error("the leader has changed")
 				}
-				tt.end()
+				tt.stopAll()
 			})
 		})
 	}
@@ -132,7 +132,7 @@ func TestWaitingAppendEnds(t *testing.T) {
 				case <-time.After(time.Second):
 					t.Error("it still waits after a second")
 				}
-				tt.end()
+				tt.stopAll()
 			})
 		})
 	}
@@ -151,7 +151,7 @@ func TestHandOverToOneThatAnswers(t *testing.T) {
 			time.Sleep(time.Second)
 			node := tt.nodes[i]
 			if node == leader {
-				tt.end()
+				tt.stopAll()
 				return
 			}
 			tt.net.silent.set(string(node.id), frozen)
@@ -165,7 +165,7 @@ func TestHandOverToOneThatAnswers(t *testing.T) {
 				t.Errorf("the next entry took %v", took)
 			}
 			tt.net.silent.set(string(node.id), heard)
-			tt.end()
+			tt.stopAll()
 		})
 	}
 }
@@ -192,7 +192,7 @@ func TestSilentLeader(t *testing.T) {
 			tt.net.silent.set(string(old.id), heard)
 			time.Sleep(5 * time.Second)
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }
 
@@ -215,7 +215,7 @@ func TestDistantNodes(t *testing.T) {
 			tt.net.silent.set(string(old.id), heard)
 			time.Sleep(5 * time.Second)
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }
 
@@ -352,7 +352,7 @@ func TestPartIsNotTheWhole(t *testing.T) {
 		time.Sleep(time.Second)
 		only.logMax.Store(0)
 		wg.Wait()
-		tt.end()
+		tt.stopAll()
 	})
 }
 
@@ -381,7 +381,7 @@ func TestSlowLink(t *testing.T) {
 					_, at, _ := node.fsm.state()
 					t.Errorf("the follower is at %d after a minute", at)
 				}
-				tt.end()
+				tt.stopAll()
 			})
 		})
 	}
@@ -404,6 +404,6 @@ func TestClosingWaitsForNobody(t *testing.T) {
 		if err := conn.Close(); err != nil || time.Since(began) > 0 {
 			t.Errorf("it took %v, err %v", time.Since(began), err)
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }

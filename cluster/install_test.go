@@ -183,7 +183,7 @@ func onBothLogs(t *testing.T, test func(t *testing.T, tt *tailTest)) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				tt := newTailTestOn(t, kind)
-				defer tt.end()
+				defer tt.stopAll()
 				test(t, tt)
 			})
 		})
@@ -275,9 +275,9 @@ func (tt *tailTest) restart(node *tailNode) {
 	tt.start(node)
 }
 
-// end stops all nodes, then waits for the timeouts of everything that can't be
+// stopAll stops all nodes, then waits for the timeouts of everything that can't be
 // stopped.
-func (tt *tailTest) end() {
+func (tt *tailTest) stopAll() {
 	for _, node := range tt.nodes {
 		tt.stop(node)
 	}
@@ -396,7 +396,7 @@ func TestLogOfRestartingNodes(t *testing.T) {
 				t.Errorf("%s has a log of %d entries", node.id, n)
 			}
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }
 
@@ -457,7 +457,7 @@ func TestInFlightMax(t *testing.T) {
 		if n := old.raft.inFlight.Load(); n != 0 {
 			t.Errorf("%d entries are counted as in flight, and all were answered", n)
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }
 
@@ -502,6 +502,6 @@ func TestSnapshotOutlivesTerm(t *testing.T) {
 		if !tt.caughtUp(joiner, tt.leader(nil), size/rate*time.Second*3/4) {
 			t.Error("the snapshot was sent again")
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }

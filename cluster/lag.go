@@ -35,7 +35,7 @@ type lags struct {
 // lagging describes a follower whose next append the leader is delaying, to send more entries in one batch.
 type lagging struct {
 	has, committed uint64        // the follower's last log index, and the last one that it knows to be committed
-	end            chan struct{} // closed to end the pause early
+	resume         chan struct{} // closed to end the pause early
 }
 
 func newLags() *lags {
@@ -78,13 +78,13 @@ func mayLag(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage
 // waits for a higher commit index than the one in `sent`, the previous append.
 func (l *lags) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	has := sent.Entries[len(sent.Entries)-1].Index
-	p := &lagging{has: has, committed: min(sent.LeaderCommitIndex, has), end: make(chan struct{})}
+	p := &lagging{has: has, committed: min(sent.LeaderCommitIndex, has), resume: make(chan struct{})}
 	l.mu.Lock()
 	if l.needed[id] > p.committed {
 		l.mu.Unlock()
 		return
 	}
-	l.end(id) // a pause from an earlier term may still last
+	l.resume(id) // a pause from an earlier term may still last
 	l.paused[id] = p
 	l.mu.Unlock()
 
@@ -92,13 +92,13 @@ func (l *lags) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEn
 	defer over.Stop()
 	select {
 	case <-over.C:
-	case <-p.end:
+	case <-p.resume:
 	case <-ctx.Done():
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.paused[id] == p {
-		l.end(id)
+		l.resume(id)
 	}
 }
 
@@ -107,14 +107,14 @@ func (l *lags) hurry(id storage.NodeID, index uint64) {
 	defer l.mu.Unlock()
 	l.needed[id] = max(l.needed[id], index)
 	if p := l.paused[id]; p != nil && p.committed < index {
-		l.end(id)
+		l.resume(id)
 	}
 }
 
-// end ends the pause of a follower, if it is in one. The caller holds l.mu.
-func (l *lags) end(id storage.NodeID) {
+// resume ends the pause of a follower, if it is in one. The caller holds l.mu.
+func (l *lags) resume(id storage.NodeID) {
 	if p := l.paused[id]; p != nil {
-		close(p.end)
+		close(p.resume)
 		delete(l.paused, id)
 	}
 }

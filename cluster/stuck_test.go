@@ -25,7 +25,7 @@ func TestSecondTransferToStalledVoter(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
-		defer tt.end()
+		defer tt.stopAll()
 		leader, stalled := tt.stallFollower()
 		defer stalled.logHeld.Store(false)
 		for range 2 {
@@ -50,7 +50,7 @@ func TestEndlessTransferIsReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
-		defer tt.end()
+		defer tt.stopAll()
 		leader, stalled := tt.stallFollower()
 		for range 2 {
 			_ = leader.raft.raft.LeadershipTransferToServer(raft.ServerID(stalled.id), raft.ServerAddress(stalled.id)).Error() // times out

@@ -26,9 +26,9 @@ type streamLayer struct {
 	net.Listener
 	o   Options
 	ctx context.Context // raft.StreamLayer has no context parameter
-	// The callback `began` is called when another node opens a connection, and `ended` when that
+	// The callback `onOpen` is called when another node opens a connection, and `onClose` when that
 	// connection closes. They must not block.
-	began, ended func(storage.NodeID)
+	onOpen, onClose func(storage.NodeID)
 
 	// Raft does not wait for the goroutine that accepts connections. That goroutine must not call
 	// Options.IsRemoved after Close, because the data that IsRemoved reads may be closed by then.
@@ -74,8 +74,8 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 			continue
 		}
 		probeOften(c.raw.Conn)
-		s.began(id)
-		return &watchedConn{Conn: conn, ended: func() { s.ended(id) }}, nil
+		s.onOpen(id)
+		return &watchedConn{Conn: conn, onClose: func() { s.onClose(id) }}, nil
 	}
 }
 

@@ -48,7 +48,7 @@ func TestHeartbeatsPassWrites(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }
 
@@ -64,6 +64,6 @@ func TestStableKeys(t *testing.T) {
 				t.Errorf("%s of a leader, who voted for itself: %q, %v", key, b, err)
 			}
 		}
-		tt.end()
+		tt.stopAll()
 	})
 }

@@ -270,7 +270,7 @@ func (n *Node) status() peer.Status {
 	}
 	st.BackupRead = n.backupRead.Load()
 	if n.certs != nil {
-		st.CertificateEnds, st.CertificateFile, st.CertificateFault = n.certs.Ends(), n.certs.File(), n.certs.Fault()
+		st.CertificateEnds, st.CertificateFile, st.CertificateFault = n.certs.Expires(), n.certs.File(), n.certs.Fault()
 	}
 	st.BallastOut, st.DiskSlow = n.ballast.IsOut(), n.slow.Recent()+n.logWrites.Slow()
 	st.LogWrite = n.logWrites.Usual().Microseconds()

@@ -92,9 +92,9 @@ func TestSessionScopes(t *testing.T) {
 	wantCode(t, "nothing", err, storage.KindUnauthenticated, "auth_missing")
 }
 
-// TestSessionsEnd checks that a session ends on every node within 5 s when its key
+// TestSessionsExpire checks that a session ends on every node within 5 s when its key
 // or its account does, or when it is closed.
-func TestSessionsEnd(t *testing.T) {
+func TestSessionsExpire(t *testing.T) {
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx := t.Context()

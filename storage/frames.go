@@ -143,8 +143,8 @@ func (s *Framer) Frame(p *Piece, n int) {
 	s.offset += int64(n)
 }
 
-// End returns the bytes that end the stream.
-func (s *Framer) End() []byte {
+// Trailer returns the bytes that end the stream.
+func (s *Framer) Trailer() []byte {
 	return binary.BigEndian.AppendUint32(make([]byte, pieceHead, pieceOverhead), crcOfPiece(s.cidCRC, s.offset, nil))
 }
 
@@ -175,7 +175,7 @@ func (s *FramedReader) frame() ([]byte, error) {
 	}
 	if s.left == 0 {
 		s.ended = true
-		return s.s.End(), nil
+		return s.s.Trailer(), nil
 	}
 	n := int(min(s.left, PieceBytes))
 	if s.piece == nil {
@@ -260,7 +260,7 @@ func (u *Unframer) read(into []byte) (int, error) {
 		u.offset, u.left = u.offset+n, u.left-n
 	}
 	if u.left == 0 {
-		if u.err = u.end(); !errors.Is(u.err, io.EOF) || n == 0 {
+		if u.err = u.readTrailer(); !errors.Is(u.err, io.EOF) || n == 0 {
 			return 0, u.err
 		}
 	}
@@ -295,8 +295,8 @@ func (u *Unframer) check(b []byte) (uint32, error) {
 // computing it again. The bool is false if these bytes were not a whole piece.
 func (u *Unframer) LastCRC(n int) (uint32, bool) { return u.sum, n > 0 && n == u.summed }
 
-// end reads the end of the stream. It returns io.EOF if nothing follows.
-func (u *Unframer) end() error {
+// readTrailer reads the end of the stream. It returns io.EOF if nothing follows.
+func (u *Unframer) readTrailer() error {
 	if _, err := u.check(nil); err != nil {
 		return err
 	}

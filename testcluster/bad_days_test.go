@@ -32,11 +32,11 @@ func TestLeaderIsKilled(t *testing.T) {
 	c.Kill(leader)
 	waitWrites(t, w, 20)
 	for _, r := range readers {
-		r.end()
+		r.stop()
 	}
 	c.Restart(leader)
 	waitWrites(t, w, 10)
-	endWriters(t, w)
+	stopWriters(t, w)
 	c.WaitConverged()
 	for i, m := range clusterStatus(t, c, 0).Nodes {
 		if m.Missing != 0 {
@@ -65,7 +65,7 @@ func TestAllAreKilled(t *testing.T) {
 		c.WaitReady()
 		waitWrites(t, w, 10)
 	}
-	endWriters(t, w)
+	stopWriters(t, w)
 }
 
 // TestPartitions cuts the leader off in one or both directions. Another leader
@@ -95,7 +95,7 @@ func TestPartitions(t *testing.T) {
 			waitWrites(t, w, 10)
 			c.Heal()
 			waitWrites(t, w, 5)
-			endWriters(t, w)
+			stopWriters(t, w)
 		})
 	}
 }

@@ -241,17 +241,17 @@ func (c *Cluster) Running(i int) *node.Node {
 // over its leadership.
 func (c *Cluster) Kill(i int) {
 	c.tb.Helper()
-	c.end(i, killed)
+	c.crash(i, killed)
 }
 
-// end takes a node down without a clean shutdown.
-func (c *Cluster) end(i int, how ending) {
+// crash takes a node down without a clean shutdown.
+func (c *Cluster) crash(i int, how stopMode) {
 	c.tb.Helper()
 	if c.Running(i) == nil {
 		return
 	}
 	c.environment.down(i, how)
-	c.stop(endedContext(), i)
+	c.stop(cancelledContext(), i)
 }
 
 // Stop stops a node as SIGTERM does. The node has 30 seconds to close.
@@ -321,7 +321,7 @@ func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 		c.nodes[i].disk.LosePower(percent, rand.New(rand.NewPCG(seeds[i], 0)))
 	})
 	c.copying.Add(int64(time.Since(began)))
-	together(nodes, func(i int) { c.stop(endedContext(), i) })
+	together(nodes, func(i int) { c.stop(cancelledContext(), i) })
 }
 
 // together calls do for several nodes at the same time and waits for all calls.

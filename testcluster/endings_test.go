@@ -13,9 +13,9 @@ import (
 	"ringbin/testcluster"
 )
 
-// TestOneGetsTheEnding lets 1,000 clients ask for one ending of a short link, through all nodes at once. One gets it, and
+// TestOneGetsTheCustomID lets 1,000 clients ask for one ending of a short link, through all nodes at once. One gets it, and
 // the link leads where that client wants.
-func TestOneGetsTheEnding(t *testing.T) {
+func TestOneGetsTheCustomID(t *testing.T) {
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	account, _ := c.Account(0)

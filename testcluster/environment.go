@@ -19,7 +19,7 @@ type environment interface {
 	// beforeOpen is called each time before node i is opened.
 	beforeOpen(i int, c *node.Config)
 	// down crashes node i: its machine or process ends without a clean shutdown.
-	down(i int, how ending)
+	down(i int, how stopMode)
 	// set defines which kinds of traffic are cut from one node to another. It replaces earlier cuts
 	// in that direction.
 	set(from, to int, cut links.Cuts)
@@ -31,13 +31,13 @@ type environment interface {
 	finish(failed bool)
 }
 
-// ending is how a test takes a node down: by a clean shutdown, a kill or a power loss.
-type ending int
+// stopMode is how a test takes a node down: by a clean shutdown, a kill or a power loss.
+type stopMode int
 
 const (
-	stopped   ending = iota // clean shutdown
-	killed                  // kill -9: all writes so far are kept, but no shutdown code takes effect
-	powerLost               // unsynced writes may be lost, and peers get no TCP reset
+	stopped   stopMode = iota // clean shutdown
+	killed                    // kill -9: all writes so far are kept, but no shutdown code takes effect
+	powerLost                 // unsynced writes may be lost, and peers get no TCP reset
 )
 
 // loopback is the environment that uses real loopback connections and real files.
@@ -59,7 +59,7 @@ func (*loopback) beforeOpen(int, *node.Config) {}
 
 // down simulates a crash of node i by breaking all its connections. The node's goroutines keep
 // running until it is closed, but they can no longer affect other nodes.
-func (l *loopback) down(i int, _ ending) { l.links.Sever(i) }
+func (l *loopback) down(i int, _ stopMode) { l.links.Sever(i) }
 
 func (l *loopback) set(from, to int, cut links.Cuts) { l.links.Cut(from, to, cut) }
 

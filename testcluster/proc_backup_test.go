@@ -136,7 +136,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 	proxy.set(nil)
 	p.Start(follower)
 	waitWarning(true)
-	endWriters(t, w)
+	stopWriters(t, w)
 	leader = p.WaitLeader()
 	p.Freeze(leader)
 	p.WaitLeader()

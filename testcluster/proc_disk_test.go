@@ -113,11 +113,11 @@ func diskFillsUp(t *testing.T, bin string) {
 	before := p.Acked()
 	reader := readSteadily(t, p, 0, before)
 	waitWrites(t, w, 50)
-	reader.end()
+	reader.stop()
 	if ended, err := p.EndedWithin(0, 0); ended {
 		t.Fatalf("the node with the full disk ended: %v\n%s", err, tail(p.LogText(0)))
 	}
-	endWriters(t, w)
+	stopWriters(t, w)
 	if n, texts := w.Refused(); n > 0 {
 		t.Errorf("%d uploads were refused while two owners had room: %v", n, texts)
 	}
@@ -180,7 +180,7 @@ func diskIsFull(t *testing.T, bin string) {
 	p.WaitReady()
 	restarts := stop()
 	waitWrites(t, w, 30)
-	endWriters(t, w)
+	stopWriters(t, w)
 	t.Logf("disk full to the last byte: longest write gap %s, the node was started again %d times", all.Round(time.Millisecond), restarts)
 	p.Check()
 	stopProcesses(p)

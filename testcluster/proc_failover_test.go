@@ -64,12 +64,12 @@ func TestProcessFailover(t *testing.T) {
 		time.Sleep(steady)
 		rates[2] += w.Rate(ready, time.Now()) / float64(kills)
 		for _, r := range readers {
-			readGaps = append(readGaps, r.end())
+			readGaps = append(readGaps, r.stop())
 		}
 		t.Logf("leader n%d killed: no write for %s, no write of one writer for %s at most",
 			leader, all.Round(time.Millisecond), slices.Max(each).Round(time.Millisecond))
 	}
-	endWriters(t, w)
+	stopWriters(t, w)
 	t.Logf("%d kills of the leader under %d writers of %d bytes: %d acknowledged, %d connections lost with the killed node",
 		kills, failoverWriters, failoverBytes, w.Count(), w.Lost())
 	t.Logf("write gap: %s; of single writers: %s; read gap on the nodes that stayed: %s", spread(gaps), spread(byWriter), spread(readGaps))
@@ -134,8 +134,8 @@ func readSteadily(t *testing.T, s workload.Site, node int, cids []storage.CID) *
 	return r
 }
 
-// end stops the reader and returns the longest time between two reads.
-func (r *steadyReader) end() time.Duration {
+// stop stops the reader and returns the longest time between two reads.
+func (r *steadyReader) stop() time.Duration {
 	r.t.Helper()
 	r.cancel()
 	r.wg.Wait()

@@ -72,7 +72,7 @@ func leaderIsFrozen(t *testing.T, bin string) {
 		waitWrites(t, w, 50)
 		time.Sleep(nap - time.Since(asleep)) // the rest of the time for which the leader is frozen
 		// No writes happen from here on, so the balance is constant.
-		endWriters(t, w)
+		stopWriters(t, w)
 		call(t, p.Client(next, key), http.MethodDelete, "/api/auth/apikeys/"+id, "", nil)
 		want, err := p.Client(next, key).Balance()
 		if err != nil {
@@ -168,7 +168,7 @@ func rollingRestart(t *testing.T, bin string) {
 			p.WaitReady()
 			waitWrites(t, w, 30)
 			for _, r := range readers {
-				r.end()
+				r.stop()
 			}
 			all, _ := w.Gaps(from, time.Now())
 			mu.Lock()
@@ -176,7 +176,7 @@ func rollingRestart(t *testing.T, bin string) {
 			mu.Unlock()
 		}
 	}
-	endWriters(t, w)
+	stopWriters(t, w)
 	if n, texts := w.Refused(); n > 0 {
 		t.Errorf("%d writes were refused: %v", n, texts)
 	}

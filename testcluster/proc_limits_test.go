@@ -52,7 +52,7 @@ func descriptorsRunOut(t *testing.T, bin string) {
 	}
 	p.WaitReady()
 	waitWrites(t, w, 50)
-	endWriters(t, w)
+	stopWriters(t, w)
 	if !strings.Contains(p.LogText(0), "few file descriptors") {
 		t.Error("node 0 did not say that it has few descriptors")
 	}

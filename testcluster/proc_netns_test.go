@@ -164,7 +164,7 @@ func netns(t *testing.T, bin string) {
 		heal()
 		p.WaitReady()
 		waitWrites(t, w, 30)
-		endWriters(t, w)
+		stopWriters(t, w)
 		refused, _ := w.Refused()
 		t.Logf("%s: no write for %s; %d requests refused, %d given up by their clients", c.name, gap.Round(time.Millisecond), refused, w.Lost())
 	}

@@ -19,8 +19,8 @@ func uploads(key string) testcluster.WritersOptions {
 	return testcluster.WritersOptions{N: 4, Size: 1 << 10, Large: 300 << 10, Key: key}
 }
 
-// endWriters stops writers once all their uploads are acknowledged.
-func endWriters(t *testing.T, w *testcluster.Writers) {
+// stopWriters stops writers once all their uploads are acknowledged.
+func stopWriters(t *testing.T, w *testcluster.Writers) {
 	t.Helper()
 	if err := w.End(); err != nil {
 		t.Error(err)
@@ -61,14 +61,14 @@ func leaderProcessIsKilled(t *testing.T, bin string) {
 	p.Kill(leader)
 	waitWrites(t, w, 100)
 	for _, r := range readers {
-		r.end()
+		r.stop()
 	}
 	if now := p.WaitLeader(); now == leader {
 		t.Errorf("node %d leads and is dead", leader)
 	}
 	p.Start(leader)
 	waitWrites(t, w, 50)
-	endWriters(t, w)
+	stopWriters(t, w)
 	noLongGap(t, w, began)
 	p.Check()
 	stopProcesses(p)
@@ -90,7 +90,7 @@ func allProcessesAreKilled(t *testing.T, bin string) {
 		}
 	}
 	waitWrites(t, w, 50)
-	endWriters(t, w)
+	stopWriters(t, w)
 	noLongGap(t, w, began)
 	p.Check()
 	stopProcesses(p)

@@ -37,9 +37,9 @@ func startTraffic(t *testing.T, c *testcluster.Cluster, key string, known []stor
 	}
 	return func() {
 		t.Helper()
-		endWriters(t, w)
+		stopWriters(t, w)
 		for _, r := range readers {
-			r.end()
+			r.stop()
 		}
 	}
 }

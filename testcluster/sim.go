@@ -47,16 +47,16 @@ func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 		defer sims.Delete(t)
 		t.Cleanup(func() { // runs after all other cleanups
 			report = s.report()
-			time.Sleep(simEnding)
+			time.Sleep(simDrainTime)
 		})
 		test(t)
 	})
 	return report
 }
 
-// simEnding is how much virtual time a test sleeps at its end, so that goroutines that wait for a
+// simDrainTime is how much virtual time a test sleeps at its end, so that goroutines that wait for a
 // timeout can exit. They could not do so later, because virtual time stops when the test returns.
-const simEnding = 5 * time.Minute
+const simDrainTime = 5 * time.Minute
 
 // SimReport summarizes a simulation.
 type SimReport struct {
@@ -276,7 +276,7 @@ func exists(path string) bool {
 
 // down crashes node i. It copies the node's disk at this moment, and the node restarts from that
 // copy. So anything that the old instance writes later is lost, even what it writes while closing.
-func (s *Sim) down(i int, how ending) {
+func (s *Sim) down(i int, how stopMode) {
 	m := s.machine(i)
 	kept := 100
 	switch how {
@@ -291,7 +291,7 @@ func (s *Sim) down(i int, how ending) {
 	s.mu.Lock()
 	rng := rand.New(rand.NewPCG(s.rng.Uint64(), 3))
 	s.mu.Unlock()
-	m.host.End(how == powerLost)
+	m.host.Disconnect(how == powerLost)
 	m.mem = m.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: rng})
 	m.slow.Store(0)
 	m.full.Store(false)
@@ -357,7 +357,7 @@ func (m *machine) disk() vfs.FS {
 // is lost, and its peers get no TCP reset. Outside a simulation it is the same as Kill.
 func (c *Cluster) PowerLoss(i int) {
 	c.tb.Helper()
-	c.end(i, powerLost)
+	c.crash(i, powerLost)
 }
 
 // Sim returns the simulation that the cluster runs in, or nil.
@@ -366,8 +366,8 @@ func (c *Cluster) Sim() *Sim {
 	return s
 }
 
-// endedContext returns a cancelled context. A node that closes with it does not wait for open requests.
-func endedContext() context.Context {
+// cancelledContext returns a cancelled context. A node that closes with it does not wait for open requests.
+func cancelledContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx

@@ -207,10 +207,10 @@ func (k bucketKey) lockedVersion(t *testing.T, c *testcluster.Cluster, bucket st
 	return "/" + bucket + "/locked?versionId=" + id
 }
 
-// TestWrongClockEndsNoLock sets the clock of each node, also of the leader, a year ahead for longer than the cluster
+// TestWrongClockExpiresNoLock sets the clock of each node, also of the leader, a year ahead for longer than the cluster
 // needs to believe a date. No node may then delete a version that is locked for a month. Once all
 // clocks say that the month is over, the version can be deleted.
-func TestWrongClockEndsNoLock(t *testing.T) {
+func TestWrongClockExpiresNoLock(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	const year, proof = 365 * 24 * time.Hour, time.Second

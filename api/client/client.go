@@ -172,7 +172,7 @@ type Request struct {
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
-	defer limit.end() // the timeout does not cover reading the answer's body
+	defer limit.stop() // the timeout does not cover reading the answer's body
 	idem := ""
 	if r.Write {
 		idem = rand.Text()
@@ -281,15 +281,15 @@ var ErrTimeout = errors.New("gave up after the timeout")
 
 // waitLimit is an idle timeout. It calls a function unless renew is called at least once per duration `most`.
 type waitLimit struct {
-	most  time.Duration
-	timer *time.Timer
-	ended atomic.Bool
+	most    time.Duration
+	timer   *time.Timer
+	stopped atomic.Bool
 }
 
 func newWaitLimit(most time.Duration, giveUp func()) *waitLimit {
 	p := &waitLimit{most: most}
 	p.timer = time.AfterFunc(most, func() {
-		if !p.ended.Load() {
+		if !p.stopped.Load() {
 			giveUp()
 		}
 	})
@@ -303,8 +303,8 @@ func (p *waitLimit) renew() {
 	}
 }
 
-func (p *waitLimit) end() {
-	p.ended.Store(true) // in case a concurrent renew restarts the timer
+func (p *waitLimit) stop() {
+	p.stopped.Store(true) // in case a concurrent renew restarts the timer
 	p.timer.Stop()
 }
 

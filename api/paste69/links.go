@@ -50,13 +50,13 @@ func (c *call) shorten() error {
 }
 
 // ShortenFor makes a short link from a form on a page, for the user who is logged in. The argument
-// `ending` is a custom id for the link. It may be empty, and so may expiresIn.
-func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, title, ending, expiresIn string) (l meta.Link, err error) {
+// `customID` is a custom id for the link. It may be empty, and so may expiresIn.
+func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, title, customID, expiresIn string) (l meta.Link, err error) {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.admit(limits.RateWrites); err != nil {
 		return l, err
 	}
-	in := shortenForm{Title: naming.Title(title), Ending: ending}
+	in := shortenForm{Title: naming.Title(title), Ending: customID}
 	if in.URL, err = weburl.Read(target); err != nil {
 		return l, err
 	}

@@ -110,13 +110,13 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 
 // visit is one request for a page.
 type visit struct {
-	d      *Dialect
-	w      http.ResponseWriter
-	r      *http.Request
-	params httprouter.Params
-	at     site.Address
-	caller accounts.Caller // who is logged in; zero for nobody
-	ends   int64           // end of the operator's login in Unix milliseconds; 0: caller is no operator
+	d       *Dialect
+	w       http.ResponseWriter
+	r       *http.Request
+	params  httprouter.Params
+	at      site.Address
+	caller  accounts.Caller // who is logged in; zero for nobody
+	expires int64           // end of the operator's login in Unix milliseconds; 0: caller is no operator
 }
 
 func (v *visit) service() *node.Service { return v.d.s }
@@ -137,8 +137,8 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 		return false, err
 	}
 	if need == adminRequired && !v.caller.Can(meta.TokenAdmin) && v.service().Settings().AdminAPI {
-		if c, ends := v.logins().Operator(v.r); c.Operator {
-			v.caller, v.ends = c, ends
+		if c, expires := v.logins().Operator(v.r); c.Operator {
+			v.caller, v.expires = c, expires
 			return true, nil
 		}
 	}
@@ -178,8 +178,8 @@ func (v *visit) redirect(status int, route string) error {
 // siteData returns the data for the layout that all pages share, such as the header and footer.
 func (v *visit) siteData() site.Site {
 	shown := site.Site{Base: v.at.Base, Now: v.service().Now(), Reports: v.service().Abuse.Open(), Contact: v.service().Settings().Contact, Visitor: v.logins().Visitor(v.caller)}
-	if v.ends != 0 {
-		shown.Visitor = site.OperatorVisitor(shown.Now, v.ends)
+	if v.expires != 0 {
+		shown.Visitor = site.OperatorVisitor(shown.Now, v.expires)
 	}
 	return shown
 }

@@ -28,11 +28,11 @@ func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now t
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return refuse(storage.KindInvalid, codeVersion, "URLs with signatures of version 2 can only read: sign with version 4, for which the region must be set to ringbin")
 	}
-	end, err := strconv.ParseInt(q.Get("Expires"), 10, 64)
+	expires, err := strconv.ParseInt(q.Get("Expires"), 10, 64)
 	if err != nil {
 		return refuse(storage.KindInvalid, codeURLParameter, "Expires must be a time in Unix seconds")
 	}
-	if now.Unix() > end {
+	if now.Unix() > expires {
 		return refuse(storage.KindForbidden, codeExpired, "The URL has expired")
 	}
 	bucketPath := ""

@@ -136,16 +136,16 @@ func (l Logins) User(ctx context.Context, r *http.Request) (accounts.Caller, err
 
 // Operator checks the operator's login cookie. If it is valid, it returns the operator's Caller and the time
 // when the login expires, in Unix milliseconds. Otherwise it returns the zero Caller.
-func (l Logins) Operator(r *http.Request) (c accounts.Caller, ends int64) {
+func (l Logins) Operator(r *http.Request) (c accounts.Caller, expires int64) {
 	cookie := cookieOf(r, operatorCookie)
 	if cookie == "" {
 		return accounts.Caller{}, 0
 	}
-	c, ends, err := l.Accounts.OperatorLogin(cookie)
+	c, expires, err := l.Accounts.OperatorLogin(cookie)
 	if err != nil {
 		return accounts.Caller{}, 0
 	}
-	return c, ends
+	return c, expires
 }
 
 // Visitor is the logged-in person, as the page header shows them.
@@ -188,10 +188,10 @@ func (l Logins) Visitor(c accounts.Caller) Visitor {
 }
 
 // OperatorVisitor returns what the page header shows about the logged-in operator. The session expires at
-// `ends`. Both times are in Unix milliseconds.
-func OperatorVisitor(now, ends int64) Visitor {
+// `expires`. Both times are in Unix milliseconds.
+func OperatorVisitor(now, expires int64) Visitor {
 	return Visitor{
-		Name: "Operator", Note: span(ends-now, "ends now", "%s left"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
+		Name: "Operator", Note: span(expires-now, "ends now", "%s left"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
 	}
 }
 

@@ -160,7 +160,7 @@ func (p *pipes) dial() net.Conn {
 const hugeRequest = "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999999\r\n"
 
 // No client can keep a lingering connection for longer than the limits allow.
-func TestLingeringEnds(t *testing.T) {
+func TestLingeringStops(t *testing.T) {
 	t.Parallel()
 	trickle := func(conn net.Conn) {
 		for {

@@ -57,21 +57,21 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 	}
 	defer b.progress.hide()
 	var stop atomic.Bool
-	var first, ending error
+	var first, stopErr error
 	succeeded := 0
 	for o := range b.start(c, files, &stop) {
 		<-o.ready
 		if o.err == nil {
 			succeeded++
 			if err := b.done(o.file, o.result); err != nil {
-				ending = cmp.Or(ending, err)
+				stopErr = cmp.Or(stopErr, err)
 				stop.Store(true)
 			}
 			continue
 		}
 		err := fmt.Errorf("%s: %w", printable(o.file.label()), o.err)
-		if len(files) == 1 || endsBatch(b.cmd.Context(), err) {
-			ending = cmp.Or(ending, err)
+		if len(files) == 1 || stopsBatch(b.cmd.Context(), err) {
+			stopErr = cmp.Or(stopErr, err)
 			continue
 		}
 		first = cmp.Or(first, err)
@@ -79,10 +79,10 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 	}
 	left := len(files) - succeeded
 	switch {
-	case len(files) == 1 && ending != nil, left == 0:
-		return ending
-	case ending != nil:
-		return fmt.Errorf("%w. %d of %d files are not done", ending, left, len(files))
+	case len(files) == 1 && stopErr != nil, left == 0:
+		return stopErr
+	case stopErr != nil:
+		return fmt.Errorf("%w. %d of %d files are not done", stopErr, left, len(files))
 	case first != nil:
 		return exitcode.With(exitcode.Of(first), fmt.Errorf("%d of %d files failed, see above", left, len(files)))
 	}
@@ -123,7 +123,7 @@ func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-cha
 			outcomes <- o
 			workers.Go(func() {
 				own := <-clients
-				if o.result, o.err = b.work(own, f); o.err != nil && endsBatch(ctx, o.err) {
+				if o.result, o.err = b.work(own, f); o.err != nil && stopsBatch(ctx, o.err) {
 					stop.Store(true)
 				}
 				clients <- own
@@ -135,8 +135,8 @@ func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-cha
 	return outcomes
 }
 
-// endsBatch reports whether err should stop the batch, because the remaining files would fail the same way.
-func endsBatch(ctx context.Context, err error) bool {
+// stopsBatch reports whether err should stop the batch, because the remaining files would fail the same way.
+func stopsBatch(ctx context.Context, err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		if e.Code() == "content_unavailable" {
 			return ctx.Err() != nil

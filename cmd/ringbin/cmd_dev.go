@@ -235,7 +235,7 @@ func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error 
 		for _, i := range nodes {
 			switch p := d.nodes[i]; {
 			case p == nil:
-			case p.hasEnded():
+			case p.hasExited():
 				if gone, err := d.reap(i); !gone || err != nil {
 					return fmt.Errorf("%s: %w", nodeName(i), err)
 				}
@@ -591,21 +591,21 @@ Ctrl-C stops it; the next start goes on with the same data.
 // node exits for any reason, the others keep running.
 func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
 	for {
-		d.reportEnded()
+		d.reportExited()
 		select {
 		case <-ctx.Done():
 			return
 		case <-d.changed:
 		case o := <-orders:
-			d.reportEnded()
+			d.reportExited()
 			o.done <- d.carryOut(ctx, o)
 		}
 	}
 }
 
-func (d *devCluster) reportEnded() {
+func (d *devCluster) reportExited() {
 	for i, p := range d.nodes {
-		if p == nil || !p.hasEnded() {
+		if p == nil || !p.hasExited() {
 			continue
 		}
 		name := nodeName(i)

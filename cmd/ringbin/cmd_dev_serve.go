@@ -109,7 +109,7 @@ type devProcess struct {
 	input   io.Writer
 	stage   atomic.Int64
 	changed chan<- struct{} // signaled without blocking after each stage and on exit
-	ended   chan struct{}   // closed once the process has ended; err is set before
+	exited  chan struct{}   // closed once the process has ended; err is set before
 	err     error           // has the message and the exit code of the child
 }
 
@@ -119,7 +119,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	if err != nil {
 		return nil, err
 	}
-	p := &devProcess{changed: changed, ended: make(chan struct{})}
+	p := &devProcess{changed: changed, exited: make(chan struct{})}
 	// Detach the child from ctx: only p.close and p.kill may end it.
 	p.cmd = exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "serve", c.Name) //nolint:gosec // this program itself
 	p.cmd.Stdout, p.cmd.SysProcAttr = p, childAttributes()
@@ -139,7 +139,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 			return
 		}
 		p.err = p.wait(log, errOut)
-		close(p.ended)
+		close(p.exited)
 		p.notify()
 	}()
 	if err := <-started; err != nil {
@@ -185,9 +185,9 @@ func (p *devProcess) notify() {
 	}
 }
 
-func (p *devProcess) hasEnded() bool {
+func (p *devProcess) hasExited() bool {
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return true
 	default:
 		return false
@@ -197,17 +197,17 @@ func (p *devProcess) hasEnded() bool {
 // kill ends the process as a crash would, and waits for its end.
 func (p *devProcess) kill() {
 	_ = p.cmd.Process.Kill() // it may have ended already
-	<-p.ended
+	<-p.exited
 }
 
 // close asks the process to end, and kills it if it takes too long.
 func (p *devProcess) close() error {
-	if p.hasEnded() {
+	if p.hasExited() {
 		return nil
 	}
 	_, _ = fmt.Fprintln(p.input) // it may have ended just now
 	select {
-	case <-p.ended:
+	case <-p.exited:
 	case <-time.After(closeWithin):
 		p.kill()
 	}

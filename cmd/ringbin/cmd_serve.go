@@ -279,7 +279,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
 		case err := <-n.Failed():
 			if !errors.Is(err, node.ErrReopen) {
-				return ended(n, cfg.Logger, err)
+				return closeStopped(n, cfg.Logger, err)
 			}
 			if err := closeNode(n, closeWithin-closeRest); err != nil || ctx.Err() != nil {
 				return err
@@ -289,8 +289,8 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	}
 }
 
-// ended closes a node that has stopped for the reason err. It returns the error with which the process exits.
-func ended(n *node.Node, log *slog.Logger, err error) error {
+// closeStopped closes a node that has stopped for the reason err. It returns the error with which the process exits.
+func closeStopped(n *node.Node, log *slog.Logger, err error) error {
 	if errors.Is(err, node.ErrLeft) {
 		log.Info("left the cluster: this node's data directory can be wiped")
 		return closeNode(n, closeWithin-closeRest)

@@ -27,11 +27,11 @@ func localConfig(t *testing.T, name string, secret []byte) node.Config {
 	}
 }
 
-// TestServeEndsAfterADiskErrorInAPeersUpload causes a disk error while a node
+// TestServeExitsAfterADiskErrorInAPeersUpload causes a disk error while a node
 // stores a copy for its peer. The error occurs in an HTTP handler, whose panic
 // the server recovers. The process must end all the same, so that a supervisor
 // can restart it.
-func TestServeEndsAfterADiskErrorInAPeersUpload(t *testing.T) {
+func TestServeExitsAfterADiskErrorInAPeersUpload(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for _, tt := range []struct {

@@ -64,13 +64,13 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	if err := b.checkLocks(ctx, name, u); err != nil {
 		return err
 	}
-	held, end := context.WithCancelCause(ctx)
+	held, cancel := context.WithCancelCause(ctx)
 	// If the lock can't be renewed, cancel the work well before other processes consider the lock expired.
-	lost := time.AfterFunc(b.lease/2, func() { end(b.notRenewed()) })
+	lost := time.AfterFunc(b.lease/2, func() { cancel(b.notRenewed()) })
 	defer lost.Stop()
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
-	defer end(nil)
+	defer cancel(nil)
 	renewing.Go(func() {
 		for {
 			select {

@@ -23,19 +23,19 @@ const certificateWarning = 14 * 24 * time.Hour
 // CertificateReasons returns health reasons for the TLS certificates of public ports. It reports
 // those that have expired or expire soon, and those that could not be reloaded.
 func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) []Reason {
-	var ending, unread []string
+	var expiring, unread []string
 	for _, st := range statuses {
 		if st.CertificateEnds == 0 {
 			continue
 		}
 		file := cmp.Or(st.CertificateFile, "its certificate") // older versions do not report the file name
-		ends, verb := time.UnixMilli(st.CertificateEnds), "ends at"
-		if !ends.After(now) {
+		expires, verb := time.UnixMilli(st.CertificateEnds), "ends at"
+		if !expires.After(now) {
 			verb = "expired at"
 		}
-		until := ends.UTC().Format(time.RFC3339)
-		if ends.Sub(now) < certificateWarning {
-			ending = append(ending, fmt.Sprintf("%s: %s %s %s", st.Name, file, verb, until))
+		until := expires.UTC().Format(time.RFC3339)
+		if expires.Sub(now) < certificateWarning {
+			expiring = append(expiring, fmt.Sprintf("%s: %s %s %s", st.Name, file, verb, until))
 		}
 		if st.CertificateFault != "" {
 			unread = append(unread, fmt.Sprintf("%s: %s can't be used (%s), and the old certificate is valid until %s", st.Name, file, st.CertificateFault, until))
@@ -45,7 +45,7 @@ func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) 
 	for _, r := range []struct {
 		code  string
 		named []string
-	}{{CodeCertificate, ending}, {CodeCertFiles, unread}} {
+	}{{CodeCertificate, expiring}, {CodeCertFiles, unread}} {
 		if len(r.named) > 0 {
 			slices.Sort(r.named)
 			reasons = append(reasons, Reason{Code: r.code, Count: int64(len(r.named)), Text: strings.Join(r.named, "; ")})

@@ -76,8 +76,8 @@ func (c *Certificate) Fault() string {
 	return ""
 }
 
-// Ends returns when the certificate in use expires, in Unix milliseconds.
-func (c *Certificate) Ends() int64 { return c.current.Load().Leaf.NotAfter.UnixMilli() }
+// Expires returns when the certificate in use expires, in Unix milliseconds.
+func (c *Certificate) Expires() int64 { return c.current.Load().Leaf.NotAfter.UnixMilli() }
 
 // Get returns the certificate in use, for tls.Config.
 func (c *Certificate) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {

@@ -47,7 +47,7 @@ const (
 var keyTrailer = [trailerBytes]byte{1}
 
 // value reserves room in the write buffer for a value of n bytes and its checksum. The caller fills
-// tableValue.bytes, then calls tableValue.end.
+// tableValue.bytes, then calls tableValue.finish.
 func (t *blobTable) value(key []byte, n int) (tableValue, error) {
 	room, err := t.out.Reserve(valueOverhead + n)
 	if err != nil {
@@ -80,16 +80,16 @@ type tableValue struct {
 	bytes []byte // the value, which the caller fills in
 }
 
-// end finishes a value that the caller has filled in: it appends the checksums of the value and of
+// finish finishes a value that the caller has filled in: it appends the checksums of the value and of
 // its block. The argument `sum` is the CRC of v.bytes.
-func (v *tableValue) end(sum uint32) {
+func (v *tableValue) finish(sum uint32) {
 	t := v.t
 	n := len(v.bytes) + checksumBytes
 	block := v.head[:len(v.head)+len(v.bytes)] // head and bytes are adjacent
 	block = binary.LittleEndian.AppendUint32(block, storage.JoinCRC(crc32.Checksum(v.key, crcTable), sum, len(v.bytes)))
 	block = append(block, 0, 0, 0, 0, 1, 0, 0, 0)
 	begun := storage.JoinCRC(crc32.Checksum(v.head, crcTable), sum, len(v.bytes))
-	block = endBlock(block, begun, len(v.head)+len(v.bytes))
+	block = finishBlock(block, begun, len(v.head)+len(v.bytes))
 	t.index.add(append(bytes.Clone(v.key), keyTrailer[:]...), t.handle(len(block)))
 	t.out.Advance(len(block))
 	t.values, t.keyed, t.valued = t.values+1, t.keyed+uint64(len(v.key)+trailerBytes), t.valued+uint64(n)
@@ -102,7 +102,7 @@ func (t *blobTable) set(key, value []byte) error {
 		return err
 	}
 	copy(v.bytes, value)
-	v.end(crc32.Checksum(value, crcTable))
+	v.finish(crc32.Checksum(value, crcTable))
 	return nil
 }
 
@@ -116,19 +116,19 @@ func (t *blobTable) handle(n int) []byte {
 }
 
 // appendBlockEnd appends the compression byte and the checksum that follow each block.
-func appendBlockEnd(b []byte) []byte { return endBlock(b, 0, 0) }
+func appendBlockEnd(b []byte) []byte { return finishBlock(b, 0, 0) }
 
-// endBlock is like appendBlockEnd, but continues from `begun`, the CRC of the block's first n
+// finishBlock is like appendBlockEnd, but continues from `begun`, the CRC of the block's first n
 // bytes. That saves a second pass over a large value.
-func endBlock(b []byte, begun uint32, n int) []byte {
+func finishBlock(b []byte, begun uint32, n int) []byte {
 	b = append(b, noCompress)
 	crc := crc32.Update(begun, crcTable, b[n:])
 	return binary.LittleEndian.AppendUint32(b, (crc>>15|crc<<17)+0xa282ead8) // Pebble's mask
 }
 
-// end writes the index and everything after it, and returns after the fsync. It closes the file even
+// finish writes the index and everything after it, and returns after the fsync. It closes the file even
 // if it fails.
-func (t *blobTable) end() error {
+func (t *blobTable) finish() error {
 	data := t.off
 	index := t.index.block()
 	indexAt := t.handle(len(index))

@@ -29,7 +29,7 @@ func writeBlobTable(t *testing.T, s *Store, path string, values [][]byte) {
 			t.Fatal(err)
 		}
 	}
-	if err := table.end(); err != nil {
+	if err := table.finish(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -96,7 +96,7 @@ func TestFullDiskAtTheEndOfATable(t *testing.T) {
 	if err := table.set([]byte("key"), make([]byte, buffered)); err != nil {
 		t.Fatal(err)
 	}
-	if err := table.end(); !errors.Is(err, syscall.ENOSPC) || fs.open != 0 {
+	if err := table.finish(); !errors.Is(err, syscall.ENOSPC) || fs.open != 0 {
 		t.Errorf("%d files are open after %v", fs.open, err)
 	}
 }
@@ -168,7 +168,7 @@ func TestTableWithoutLead(t *testing.T) {
 	if err := table.set(s.header(cid, Mark{Generation: 1, Time: 1})); err != nil {
 		t.Fatal(err)
 	}
-	if err := table.end(); err != nil {
+	if err := table.finish(); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.db.Ingest(t.Context(), []string{s.fs.PathJoin(s.staging, "old.sst")}); err != nil {

@@ -211,7 +211,7 @@ func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark
 		_ = f.Close() // the file is discarded
 		return err
 	}
-	if err := t.end(); err != nil {
+	if err := t.finish(); err != nil {
 		return DiskError("storage.Put", err)
 	}
 	return nil
@@ -240,7 +240,7 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Ma
 		}
 		sum := v.sum(value.bytes)
 		fresh.add(value.bytes, sum)
-		value.end(sum)
+		value.finish(sum)
 	}
 	if _, err := v.fill(ctx, nil); err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 // the corrupt table for ever, and every list would fail at it. So the store creates an empty
 // database beside it, and asks to be opened again. From then on the new database takes all writes.
 // The old one is only read, for blobs that the new one lacks. The node copies what it needs with
-// Adopt, and fetches the rest from its peers. When nothing is missing, EndRebuild removes the old
+// Adopt, and fetches the rest from its peers. When nothing is missing, FinishRebuild removes the old
 // database.
 //
 // Stat, List and Confirm see only the new database. So the node never gives a receipt (its
@@ -34,7 +34,7 @@ func (s *Store) awaitDamage(ctx context.Context) {
 		}
 		if old, done := s.useOld(); old != nil {
 			done()
-			continue // EndRebuild checks again whether the current database must be replaced
+			continue // FinishRebuild checks again whether the current database must be replaced
 		}
 		if err := s.makeDatabase(s.number + 1); err != nil {
 			s.logger.Error("a corrupt database can't be replaced", "path", s.path, "err", err)
@@ -72,7 +72,7 @@ func (s *Store) openOld(numbers []int) error {
 // caller must call done when it does not use the store any more.
 func (s *Store) useOld() (old *Store, done func()) {
 	if !s.oldUse.TryRLock() {
-		return nil, nil // EndRebuild is removing it, since nobody needs it any more
+		return nil, nil // FinishRebuild is removing it, since nobody needs it any more
 	}
 	if s.old == nil {
 		s.oldUse.RUnlock()
@@ -109,10 +109,10 @@ func (s *Store) Adopt(ctx context.Context, cid storage.CID) error {
 	return err
 }
 
-// EndRebuild removes the corrupt database that was replaced, and any database that SetAside has renamed. The
+// FinishRebuild removes the corrupt database that was replaced, and any database that SetAside has renamed. The
 // caller must have made sure that the current database has every copy that is still needed. While somebody
-// still reads from the old database, EndRebuild does nothing, and Rebuilding stays true.
-func (s *Store) EndRebuild() error {
+// still reads from the old database, FinishRebuild does nothing, and Rebuilding stays true.
+func (s *Store) FinishRebuild() error {
 	if !s.oldUse.TryLock() {
 		return nil
 	}
@@ -162,7 +162,7 @@ func HasStore(fs vfs.FS, dir string) (bool, error) {
 }
 
 // SetAside renames a database that can't be opened, so that the next Open creates an empty
-// one. [Store.EndRebuild] removes the renamed database. A database that was set aside earlier is
+// one. [Store.FinishRebuild] removes the renamed database. A database that was set aside earlier is
 // removed at once.
 //
 // The caller must first increment the node's incarnation number. That invalidates the node's earlier

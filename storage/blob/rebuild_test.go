@@ -119,7 +119,7 @@ func TestRottenDatabaseIsReplaced(t *testing.T) {
 	if good == 0 || bad == 0 {
 		t.Fatalf("%d good, %d bad: want some of each", good, bad)
 	}
-	if err := s.EndRebuild(); err != nil {
+	if err := s.FinishRebuild(); err != nil {
 		t.Fatal(err)
 	}
 	if s.Rebuilding() {
@@ -136,7 +136,7 @@ func TestRottenDatabaseIsReplaced(t *testing.T) {
 }
 
 // TestOldDatabaseOutlivesItsReaders: while somebody reads from the old database, or it can't be
-// renamed, EndRebuild leaves it in place. A later call removes it.
+// renamed, FinishRebuild leaves it in place. A later call removes it.
 func TestOldDatabaseOutlivesItsReaders(t *testing.T) {
 	t.Parallel()
 	var failing atomic.Bool
@@ -155,7 +155,7 @@ func TestOldDatabaseOutlivesItsReaders(t *testing.T) {
 	if err := s.Adopt(t.Context(), storage.SumCID(b)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.EndRebuild(); err != nil || !s.Rebuilding() {
+	if err := s.FinishRebuild(); err != nil || !s.Rebuilding() {
 		t.Errorf("with a reader: replacing %t, %v", s.Rebuilding(), err)
 	}
 	var got bytes.Buffer
@@ -166,11 +166,11 @@ func TestOldDatabaseOutlivesItsReaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	failing.Store(true)
-	if err := s.EndRebuild(); !errors.Is(err, errorfs.ErrInjected) || !s.Rebuilding() {
+	if err := s.FinishRebuild(); !errors.Is(err, errorfs.ErrInjected) || !s.Rebuilding() {
 		t.Errorf("without a rename: replacing %t, %v", s.Rebuilding(), err)
 	}
 	failing.Store(false)
-	if err := s.EndRebuild(); err != nil || s.Rebuilding() {
+	if err := s.FinishRebuild(); err != nil || s.Rebuilding() {
 		t.Errorf("replacing %t, %v", s.Rebuilding(), err)
 	}
 	mustBeOne(t, mem, dbName(2))
@@ -260,7 +260,7 @@ func TestPowerLossWhileReplacing(t *testing.T) {
 	c.close(s)
 	s = c.open()
 	c.put(s, tiny[1], 5)
-	if err := s.EndRebuild(); err != nil {
+	if err := s.FinishRebuild(); err != nil {
 		t.Fatal(err)
 	}
 	c.erase(s, large[1])
@@ -372,7 +372,7 @@ func opensWhole(t *testing.T, fs vfs.FS, contents [][]byte, what string) bool {
 	for _, b := range contents {
 		put(t, s, b, Mark{Generation: 2})
 	}
-	if err := s.EndRebuild(); err != nil {
+	if err := s.FinishRebuild(); err != nil {
 		t.Error(err)
 	}
 	mustBeOne(t, fs, dbName(1))

@@ -47,7 +47,7 @@ func newVerifier(cid storage.CID, body io.Reader) *verifier {
 func (v *verifier) fill(ctx context.Context, p []byte) (int, error) {
 	left := v.cid.Size() - v.read
 	if left == 0 || len(p) == 0 {
-		return 0, v.end(ctx)
+		return 0, v.checkEOF(ctx)
 	}
 	p = p[:min(int64(len(p)), left)]
 	n := 0
@@ -81,8 +81,8 @@ func (v *verifier) sum(p []byte) uint32 {
 	return crc32.Checksum(p, crcTable)
 }
 
-// end checks that the body has ended.
-func (v *verifier) end(ctx context.Context) error {
+// checkEOF checks that the body has ended.
+func (v *verifier) checkEOF(ctx context.Context) error {
 	var one [1]byte
 	for !v.done {
 		if err := ctx.Err(); err != nil {

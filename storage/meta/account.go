@@ -140,7 +140,7 @@ var keys = declare(records[Key]{
 		},
 	},
 	count:   func(c *Counts) *int64 { return &c.Keys },
-	removed: func(t *tx, k Key) { t.endSessions(k.ID) },
+	removed: func(t *tx, k Key) { t.removeSessions(k.ID) },
 	looked:  func(c *check, k Key) { c.owner(k.Account, "key "+k.ID) },
 })
 
@@ -215,7 +215,7 @@ func (t *tx) revoke(k Key) Key {
 	if k.API == APIS3 {
 		k.Sealed = nil // nobody needs the secret any more
 	}
-	t.endSessions(k.ID)
+	t.removeSessions(k.ID)
 	keys.put(t, k)
 	return k
 }

@@ -165,7 +165,7 @@ func (t *tx) setIdentityRole(k Key, admin bool) Key {
 func (t *tx) barIdentity(_ Header, c BarIdentity) none {
 	if k, known := t.identityKey(c.Issuer, c.Subject); known {
 		t.setIdentityRole(k, false)
-		t.endSessions(k.ID)
+		t.removeSessions(k.ID)
 	}
 	return none{}
 }

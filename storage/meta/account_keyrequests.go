@@ -69,8 +69,8 @@ var keyRequests = declare(records[KeyRequest]{
 		Rows:    func(r KeyRequest) []table.Row { return []table.Row{{Key: pendingOf(r.Email), Value: r.Token[:]}} },
 		Indexes: map[byte]string{tablePendingOf: "key requests by address"},
 	},
-	count: func(c *Counts) *int64 { return &c.KeyRequests },
-	end:   endOfKeyRequest, ends: func(r KeyRequest) int64 { return r.Expires },
+	count:   func(c *Counts) *int64 { return &c.KeyRequests },
+	removal: dueKeyRequest, expiry: func(r KeyRequest) int64 { return r.Expires },
 })
 
 func (t *tx) requestKey(_ Header, c RequestKey) none {

@@ -140,10 +140,10 @@ func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents
 	return was, now
 }
 
-// endDeleted stops charging deleted content to an account's quota. It is called when the content is referenced again,
+// releaseDeletedQuota stops charging deleted content to an account's quota. It is called when the content is referenced again,
 // or when all nodes may erase it. `a` is nil, or an account that the caller will store later. If `a` is the charged
-// account, endDeleted updates it in memory only.
-func (t *tx) endDeleted(cid storage.CID, b *blobRecord, a *Account) {
+// account, releaseDeletedQuota updates it in memory only.
+func (t *tx) releaseDeletedQuota(cid storage.CID, b *blobRecord, a *Account) {
 	by := b.Deleted
 	b.Deleted = deletedBy{}
 	if by.Class == classNone {

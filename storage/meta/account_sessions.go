@@ -68,7 +68,7 @@ var sessions = declare(records[Session]{
 		Rows:    func(s Session) []table.Row { return []table.Row{{Key: sessionsOf(s.Key).raw(s.Hash[:])}} },
 		Indexes: map[byte]string{tableSessionsOf: "sessions by key"},
 	},
-	end: endOfSession, ends: func(s Session) int64 { return s.Expires },
+	removal: dueSession, expiry: func(s Session) int64 { return s.Expires },
 	looked: func(c *check, s Session) {
 		k, ok := table.Get[Key](c.r, keyKey(s.Key))
 		if !ok || k.Revoked != 0 || k.Account != s.Account {
@@ -103,8 +103,8 @@ func (t *tx) closeSession(_ Header, c CloseSession) none {
 	return none{}
 }
 
-// endSessions removes all sessions of a key.
-func (t *tx) endSessions(keyID string) {
+// removeSessions removes all sessions of a key.
+func (t *tx) removeSessions(keyID string) {
 	prefix := sessionsOf(keyID)
 	for _, row := range table.Keys(t, prefix, table.Past(prefix), sessionsMax) {
 		sessions.remove(t, string(row[len(prefix):]))

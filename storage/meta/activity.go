@@ -100,7 +100,7 @@ var activities = declare(records[Activity]{
 		Key:  func(id string) []byte { return key(tableActivities).str(id) },
 		Rows: func(Activity) []table.Row { return nil },
 	},
-	end: endOfActivity, ends: func(a Activity) int64 { return a.Date + ActivityKept.Milliseconds() },
+	removal: dueActivity, expiry: func(a Activity) int64 { return a.Date + ActivityKept.Milliseconds() },
 })
 
 // record adds an entry to the event log. It does nothing below the feature level LevelDates.
@@ -200,7 +200,7 @@ func (t *tx) recordSettings(was, now *Settings) {
 func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, more bool, err error) {
 	err = f.viewAtOnce("Activities", func(r table.Reader) {
 		table.Scan(r, []byte{tableActivities}, func(k, v []byte) bool {
-			if a := table.Decode[Activity](k, v); (before == 0 || a.Number < before) && activities.ends(a) > now {
+			if a := table.Decode[Activity](k, v); (before == 0 || a.Number < before) && activities.expiry(a) > now {
 				page = append(page, a)
 			}
 			return true

@@ -300,7 +300,7 @@ func (c *check) bin(b Bin) {
 		c.report("bin %s has not %d versions", b.ID, b.Versions)
 	}
 	_, there := collections.Get(c.r, b.Collection)
-	if b.Collection != "" && !there && !c.waits(endOfCollection, leavingID(b.Account, b.Collection)) {
+	if b.Collection != "" && !there && !c.waits(dueCollection, leavingID(b.Account, b.Collection)) {
 		c.report("bin %s is in collection %s, which is not there", b.ID, b.Collection)
 	}
 }

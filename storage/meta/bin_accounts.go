@@ -173,7 +173,7 @@ func (c *check) binAccounts() {
 			if there {
 				c.report("collection %s of account %s is there, and is noted as gone", collection, id)
 			}
-			if !c.waits(endOfCollection, leavingID(id, collection)) {
+			if !c.waits(dueCollection, leavingID(id, collection)) {
 				c.report("the move of the bins of collection %s of account %s, which was deleted, is not scheduled", collection, id)
 			}
 		}
@@ -192,6 +192,6 @@ func (c *check) queue() {
 	})
 }
 
-// waits reports whether a removal is scheduled for the record with this id. The argument `end` is
+// waits reports whether a removal is scheduled for the record with this id. The argument `kind` is
 // the kind of removal.
-func (c *check) waits(end byte, id []byte) bool { return c.waiting[string(end)+string(id)] }
+func (c *check) waits(kind byte, id []byte) bool { return c.waiting[string(kind)+string(id)] }

@@ -128,7 +128,7 @@ func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
 	if len(bins) > 0 {
 		refuseIf(len(has.Leaving) >= leavingMax, storage.KindUnavailable, "busy")
 		has.Leaving = append(has.Leaving, n.ID)
-		t.setEnd(t.now.Settled, endOfCollection, leavingID(n.Account, n.ID))
+		t.scheduleRemoval(t.now.Settled, dueCollection, leavingID(n.Account, n.ID))
 	}
 	has.Collections--
 	t.putBinAccount(n.Account, has)
@@ -141,11 +141,11 @@ func leavingID(account, collection string) []byte {
 	return keyBuilder(nil).str(account).raw([]byte(collection))
 }
 
-// endCollection moves up to `limit` bins of a deleted collection to the list of bins that are in no
+// dissolveCollection moves up to `limit` bins of a deleted collection to the list of bins that are in no
 // collection. It returns the number of changed records. Readers do not wait for the move: they see
 // the bins in that list as soon as the collection is deleted. After the last bin, it deletes `row`,
 // the key in tableDue that scheduled this move.
-func (t *tx) endCollection(row, id []byte, limit int) int {
+func (t *tx) dissolveCollection(row, id []byte, limit int) int {
 	account, collection, ok := strings.Cut(string(id), "\x00")
 	if !ok {
 		table.Damaged("collection %x", id)

@@ -144,7 +144,7 @@ func (t *tx) leaveVersions(b Bin) {
 	if b.Versions == 0 {
 		return
 	}
-	t.setEnd(t.now.Settled, endOfVersions, clearedID(b.ID, b.Clearings))
+	t.scheduleRemoval(t.now.Settled, dueVersions, clearedID(b.ID, b.Clearings))
 }
 
 // clearedID returns the id of the scheduled job (a row of tableDue) that removes a bin's deleted versions. `clearing`
@@ -158,15 +158,15 @@ func splitClearedID(id []byte) (bin string, clearing uint64) {
 	return string(id[:len(id)-9]), binary.BigEndian.Uint64(id[len(id)-8:])
 }
 
-// endVersions removes up to `limit` versions that no longer belong to their bin, and returns the
+// removeDetachedVersions removes up to `limit` versions that no longer belong to their bin, and returns the
 // number of removed records. After the last version it also deletes `row`, the key in tableDue that
 // scheduled the removal.
-func (t *tx) endVersions(row, id []byte, limit int) int {
+func (t *tx) removeDetachedVersions(row, id []byte, limit int) int {
 	bin, clearing := splitClearedID(id)
 	prefix := versionsOf(bin, clearing)
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)
 	for _, k := range keys {
-		t.endVersion(k)
+		t.removeDetachedVersion(k)
 	}
 	if len(keys) == limit {
 		return limit // there may be more
@@ -175,7 +175,7 @@ func (t *tx) endVersions(row, id []byte, limit int) int {
 	return len(keys) + 1
 }
 
-func (t *tx) endVersion(k []byte) {
+func (t *tx) removeDetachedVersion(k []byte) {
 	v := splitVersionKey(k)
 	r, ok := table.Get[versionRecord](t, k)
 	damagedIf(!ok, "version that is not there")
@@ -245,7 +245,7 @@ func (c *check) versions() {
 			c.mustRef(id, nil, "the reference of %q to %s", id.holder, id.cid)
 		}
 		b, ok := bins.Get(c.r, v.bin)
-		if ok && b.Clearings == v.clearing && v.n >= 1 && v.n <= b.Versions || c.waits(endOfVersions, clearedID(v.bin, v.clearing)) {
+		if ok && b.Clearings == v.clearing && v.n >= 1 && v.n <= b.Versions || c.waits(dueVersions, clearedID(v.bin, v.clearing)) {
 			return
 		}
 		c.report("version %d of bin %s does not belong to the bin, and its removal is not scheduled", v.n, v.bin)

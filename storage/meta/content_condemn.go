@@ -129,7 +129,7 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 			res.More = true
 			continue
 		}
-		t.endDeleted(cid, &b, nil)
+		t.releaseDeletedQuota(cid, &b, nil)
 		b.Unreferenced, b.Condemned = 0, t.index
 		if !b.Blocked {
 			b.CondemnedAt = t.now.Running

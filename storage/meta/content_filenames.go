@@ -42,8 +42,8 @@ func filenameKey(account, name string) []byte { return key(tableFilenames).str(a
 
 func filenameSet(set uint64) keyBuilder { return key(tableFilenameSets).u64(set) }
 
-// endedSet returns the id of the scheduled job (a row of tableDue) that removes the filenames of a deleted upload.
-func endedSet(set uint64, account string) []byte {
+// filenameRemovalID returns the id of the scheduled job (a row of tableDue) that removes the filenames of a deleted upload.
+func filenameRemovalID(set uint64, account string) []byte {
 	return keyBuilder(nil).u64(set).raw([]byte(account))
 }
 
@@ -141,7 +141,7 @@ func (t *tx) takeFilename(account, name string, set uint64) (others bool) {
 func (t *tx) dropFilenames(account string, set uint64) {
 	names := filenamesIn(t, set, filenamesAtOnce+1)
 	if len(names) > filenamesAtOnce {
-		t.setEnd(t.now.Settled, endOfFilenames, endedSet(set, account))
+		t.scheduleRemoval(t.now.Settled, dueFilenames, filenameRemovalID(set, account))
 		return
 	}
 	for _, name := range names {
@@ -149,9 +149,9 @@ func (t *tx) dropFilenames(account string, set uint64) {
 	}
 }
 
-// endFilenames removes up to limit filenames of a set. After the last one it also removes `row`,
+// removeFilenameSet removes up to limit filenames of a set. After the last one it also removes `row`,
 // the row of tableDue that scheduled the removal.
-func (t *tx) endFilenames(row, id []byte, limit int) int {
+func (t *tx) removeFilenameSet(row, id []byte, limit int) int {
 	damagedIf(len(id) <= 8, "removal of filenames without their account")
 	names := filenamesIn(t, binary.BigEndian.Uint64(id), limit)
 	for _, name := range names {
@@ -212,7 +212,7 @@ func (c *check) filenames() {
 		c.must(filenameSet(f.Set).str(name), nil, "the row of a filename of %s in its set", f.CID)
 		b, _ := blobIn(c.r, f.CID)
 		ref, _ := b.reference(c.r, uploadRef(f.CID, account))
-		if ref.Filenames != f.Set && !c.waits(endOfFilenames, endedSet(f.Set, account)) {
+		if ref.Filenames != f.Set && !c.waits(dueFilenames, filenameRemovalID(f.Set, account)) {
 			c.report("account %s has a filename for %s, but no such upload", account, f.CID)
 		}
 	})

@@ -74,8 +74,8 @@ func TestFilenames(t *testing.T) {
 	w.sound(t)
 }
 
-// TestFilenamesEndWithTheirUpload uploads the same content again before any sweep has run.
-func TestFilenamesEndWithTheirUpload(t *testing.T) {
+// TestFilenamesAreRemovedWithTheirUpload uploads the same content again before any sweep has run.
+func TestFilenamesAreRemovedWithTheirUpload(t *testing.T) {
 	t.Parallel()
 	cid := sized(0, 0)
 	for name, end := range map[string]func(*world){

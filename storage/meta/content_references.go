@@ -207,7 +207,7 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 	}
 	was, now := t.classify(id, b, old != nil, next.Class, e.AmountCents)
 	next.Class = now
-	t.endDeleted(id.cid, &b, a)
+	t.releaseDeletedQuota(id.cid, &b, a)
 	t.putRef(&b, id, next, old)
 	if old == nil {
 		t.counts.References++

@@ -12,57 +12,57 @@ import (
 // references, tableExpiry is the schedule; for all other records it is tableDue. Each
 // row of tableDue has a time, one of these kinds, and the id of the record.
 const (
-	endOfLink       byte = 'l' // a short link expires
-	endOfClicks     byte = 'c' // the counters of a deleted short link are removed
-	endOfKeyRequest byte = 'k' // a key request expires
-	endOfDay        byte = 'd' // a day's hashes of link visitors, and their salt, are erased
-	endOfVersions   byte = 'v' // deleted versions of a bin are removed
-	endOfCollection byte = 'b' // the bins of a deleted collection move to the list of bins without one
-	endOfNote       byte = 'n' // the record of an expired note is removed
-	endOfSession    byte = 's' // a session expires
-	endOfUpload     byte = 'u' // the parts of an ended multipart upload are removed
-	endOfBucket     byte = 'm' // the unfinished uploads of a deleted bucket end
-	endOfCall       byte = 'r' // the answer that was stored for retries of an S3 request is dropped
-	endOfEvents     byte = 'e' // the events of a removed event target are removed
-	endOfActivity   byte = 'a' // an entry of the cluster's activity log is removed
-	endOfFilenames  byte = 'f' // the filenames of an upload that is gone are removed
+	dueLink       byte = 'l' // a short link expires
+	dueClicks     byte = 'c' // the counters of a deleted short link are removed
+	dueKeyRequest byte = 'k' // a key request expires
+	dueDay        byte = 'd' // a day's hashes of link visitors, and their salt, are erased
+	dueVersions   byte = 'v' // deleted versions of a bin are removed
+	dueCollection byte = 'b' // the bins of a deleted collection move to the list of bins without one
+	dueNote       byte = 'n' // the record of an expired note is removed
+	dueSession    byte = 's' // a session expires
+	dueUpload     byte = 'u' // the parts of an ended multipart upload are removed
+	dueBucket     byte = 'm' // the unfinished uploads of a deleted bucket end
+	dueCall       byte = 'r' // the answer that was stored for retries of an S3 request is dropped
+	dueEvents     byte = 'e' // the events of a removed event target are removed
+	dueActivity   byte = 'a' // an entry of the cluster's activity log is removed
+	dueFilenames  byte = 'f' // the filenames of an upload that is gone are removed
 )
 
 // sweepMax is the largest number of records that one Sweep removes.
 const sweepMax = 2000
 
-func dueKey(at int64, end byte, id []byte) []byte { return key(tableDue).time(at).byte(end).raw(id) }
+func dueKey(at int64, kind byte, id []byte) []byte { return key(tableDue).time(at).byte(kind).raw(id) }
 
-// setEnd schedules the removal of a record, and clearEnd cancels it. Time 0 means
+// scheduleRemoval schedules the removal of a record, and cancelRemoval cancels it. Time 0 means
 // never.
-func (t *tx) setEnd(at int64, end byte, id []byte) {
+func (t *tx) scheduleRemoval(at int64, kind byte, id []byte) {
 	if at == 0 {
 		return
 	}
-	t.Set(dueKey(at, end, id), nil)
+	t.Set(dueKey(at, kind, id), nil)
 }
 
-func (t *tx) clearEnd(at int64, end byte, id []byte) {
+func (t *tx) cancelRemoval(at int64, kind byte, id []byte) {
 	if at == 0 {
 		return
 	}
-	t.Del(dueKey(at, end, id))
+	t.Del(dueKey(at, kind, id))
 }
 
-// endMax is the last second of the year 9999, the latest time that API answers can
+// expiryMax is the last second of the year 9999, the latest time that API answers can
 // show.
-const endMax = 253_402_300_799_000
+const expiryMax = 253_402_300_799_000
 
-// endAhead refuses an expiry that is not in the future, or after endMax. 0 means
+// requireFutureExpiry refuses an expiry that is not in the future, or after expiryMax. 0 means
 // never and is allowed.
-func (t *tx) endAhead(at int64) {
-	if at != 0 && (at <= t.now.Date || at > endMax) {
+func (t *tx) requireFutureExpiry(at int64) {
+	if at != 0 && (at <= t.now.Date || at > expiryMax) {
 		table.Ensure(&storage.Error{Kind: storage.KindInvalid, Code: "expiry_not_future", Field: "expires"})
 	}
 }
 
 // splitDueKey splits a key of tableDue.
-func splitDueKey(k []byte) (at int64, end byte, id []byte) {
+func splitDueKey(k []byte) (at int64, kind byte, id []byte) {
 	if len(k) <= 1+8+1 {
 		table.Damaged("key %x", k)
 	}
@@ -101,42 +101,42 @@ func (t *tx) sweepOthers(limit int) (removed int) {
 		if removed >= limit {
 			break
 		}
-		n := t.end(k, limit-removed)
+		n := t.removeDue(k, limit-removed)
 		removed += n
 	}
 	return removed
 }
 
-// end carries out the removal that a row of tableDue has scheduled. It removes up to
+// removeDue carries out the removal that a row of tableDue has scheduled. It removes up to
 // limit records and returns their number. After the last record it also removes the row
 // itself.
-func (t *tx) end(row []byte, limit int) int {
-	_, end, id := splitDueKey(row)
-	if d := endingWith(end); d != nil {
+func (t *tx) removeDue(row []byte, limit int) int {
+	_, kind, id := splitDueKey(row)
+	if d := recordsOfDueKind(kind); d != nil {
 		d.remove(t, string(id))
 		return 1
 	}
-	switch end {
-	case endOfClicks:
-		return t.endRows(row, limit, key(tableClicks).str(string(id)))
-	case endOfDay:
-		return t.endRows(row, limit, key(tableSalts).raw(id), key(tableVisitors).raw(id))
-	case endOfVersions:
-		return t.endVersions(row, id, limit)
-	case endOfCollection:
-		return t.endCollection(row, id, limit)
-	case endOfFilenames:
-		return t.endFilenames(row, id, limit)
-	case endOfNote:
-		t.endNote(row, string(id))
+	switch kind {
+	case dueClicks:
+		return t.removeRows(row, limit, key(tableClicks).str(string(id)))
+	case dueDay:
+		return t.removeRows(row, limit, key(tableSalts).raw(id), key(tableVisitors).raw(id))
+	case dueVersions:
+		return t.removeDetachedVersions(row, id, limit)
+	case dueCollection:
+		return t.dissolveCollection(row, id, limit)
+	case dueFilenames:
+		return t.removeFilenameSet(row, id, limit)
+	case dueNote:
+		t.removeExpiredNote(row, string(id))
 		return 1
-	case endOfUpload:
-		return t.endUpload(row, string(id), limit)
-	case endOfBucket:
-		return t.endBucket(row, id, limit)
-	case endOfEvents:
-		return t.endRows(row, limit, key(tableEvents).raw(id))
-	case endOfCall:
+	case dueUpload:
+		return t.removeUploadParts(row, string(id), limit)
+	case dueBucket:
+		return t.abortBucketUploads(row, id, limit)
+	case dueEvents:
+		return t.removeRows(row, limit, key(tableEvents).raw(id))
+	case dueCall:
 		t.Del(key(tableCalls).raw(id))
 		t.Del(row)
 		return 1
@@ -145,9 +145,9 @@ func (t *tx) end(row []byte, limit int) int {
 	return 0
 }
 
-// endRows removes up to limit rows under the prefixes. After the last one it also removes `row`,
+// removeRows removes up to limit rows under the prefixes. After the last one it also removes `row`,
 // the row of tableDue that scheduled the removal.
-func (t *tx) endRows(row []byte, limit int, prefixes ...[]byte) int {
+func (t *tx) removeRows(row []byte, limit int, prefixes ...[]byte) int {
 	n := 0
 	for _, p := range prefixes {
 		keys := table.Keys(t, p, table.Past(p), limit-n)
@@ -179,52 +179,52 @@ func (f *FSM) SweepDue(now int64) bool {
 	return err == nil && due
 }
 
-// mustEnd reports a problem if the removal of a record is not scheduled in tableDue.
-func (c *check) mustEnd(at int64, end byte, id []byte, what string) {
+// requireRemoval reports a problem if the removal of a record is not scheduled in tableDue.
+func (c *check) requireRemoval(at int64, kind byte, id []byte, what string) {
 	if at == 0 {
 		return
 	}
-	c.must(dueKey(at, end, id), nil, "the end of %s", what)
+	c.must(dueKey(at, kind, id), nil, "the end of %s", what)
 }
 
-// ends checks that each removal in tableDue is for an existing record. For the counters
+// checkRemovals checks that each removal in tableDue is for an existing record. For the counters
 // of a deleted short link, it checks that the link is gone.
-func (c *check) ends() {
+func (c *check) checkRemovals() {
 	c.scan(tableDue, func(k, _ []byte) {
-		if at, end, id := splitDueKey(k); !c.endsAt(at, end, id) {
+		if at, kind, id := splitDueKey(k); !c.expiresAt(at, kind, id) {
 			c.report("key %x schedules the removal of a record that does not exist", k)
 		}
 	})
 }
 
-// endsAt reports whether a removal in tableDue is valid: the record that it names must exist, and
+// expiresAt reports whether a removal in tableDue is valid: the record that it names must exist, and
 // must be due for removal at the time `at`.
-func (c *check) endsAt(at int64, end byte, id []byte) bool {
-	if d := endingWith(end); d != nil {
-		return d.endsAt(c.r, at, string(id))
+func (c *check) expiresAt(at int64, kind byte, id []byte) bool {
+	if d := recordsOfDueKind(kind); d != nil {
+		return d.expiresAt(c.r, at, string(id))
 	}
-	switch end {
-	case endOfClicks:
+	switch kind {
+	case dueClicks:
 		return !table.Has(c.r, linkKey(string(id)))
-	case endOfDay:
+	case dueDay:
 		return len(id) == 4 && at == eraseAt(int32(binary.BigEndian.Uint32(id)))
-	case endOfVersions:
+	case dueVersions:
 		return c.cleared(id)
-	case endOfCollection:
+	case dueCollection:
 		return c.leaving(id)
-	case endOfNote:
+	case dueNote:
 		n, ok := table.Get[Note](c.r, noteKey(string(id)))
 		return ok && n.Ends == at
-	case endOfUpload:
+	case dueUpload:
 		u, ok := table.Get[Upload](c.r, uploadKey(string(id)))
 		return ok && u.Ends == at
-	case endOfFilenames:
+	case dueFilenames:
 		return len(id) > 8
-	case endOfBucket, endOfEvents:
+	case dueBucket, dueEvents:
 		return len(id) == 8
-	case endOfCall:
+	case dueCall:
 		r, ok := table.Get[callRecord](c.r, key(tableCalls).raw(id))
-		return ok && r.Ends == at
+		return ok && r.Expires == at
 	}
 	return false
 }

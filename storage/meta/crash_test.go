@@ -122,8 +122,8 @@ type chronicle struct {
 	hashes [][32]byte // by index
 }
 
-// end returns the state hash after the whole log.
-func (h *chronicle) end() [32]byte { return h.hashes[len(h.hashes)-1] }
+// finalHash returns the state hash after the whole log.
+func (h *chronicle) finalHash() [32]byte { return h.hashes[len(h.hashes)-1] }
 
 // madeUp returns a log of random commands that affect each other, applied
 // without a crash.
@@ -151,7 +151,7 @@ func madeUp(t *testing.T, entries int) *chronicle {
 		f.Apply(l)
 		h.hashes = append(h.hashes, stateHash(t, f))
 	}
-	if h.end() != stateHash(t, w.f) || h.end() == h.hashes[len(h.hashes)/2] {
+	if h.finalHash() != stateHash(t, w.f) || h.finalHash() == h.hashes[len(h.hashes)/2] {
 		t.Fatal("the log is no good one for this test")
 	}
 	return h
@@ -185,7 +185,7 @@ func (h *chronicle) replay(t *testing.T, disk *crashDisk, least uint64) {
 		t.Error(err)
 	}
 	applyInBatches(f, h.log[index:], func(n int) int { return int(index) % n })
-	if stateHash(t, f) != h.end() {
+	if stateHash(t, f) != h.finalHash() {
 		t.Errorf("replay from index %d ends in another state", index)
 	}
 	if err := f.Close(); err != nil {
@@ -426,7 +426,7 @@ func TestDamagedSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.ApplyBatch(h.log[50:])
-	equal(t, "state hash at the end", stateHash(t, f), h.end())
+	equal(t, "state hash at the end", stateHash(t, f), h.finalHash())
 	if again := snapshotOf(t, f); bytes.Equal(again, good) {
 		t.Error("a later snapshot is the same")
 	}

@@ -15,8 +15,8 @@ type modelActivities struct {
 }
 
 type modelActivity struct {
-	what string
-	ends int64
+	what    string
+	expires int64
 }
 
 // happens adds an entry to the record.
@@ -25,9 +25,9 @@ func (m *model) happens(kind string, amount int64) {
 		return
 	}
 	m.happened[kind]++
-	ends := m.time + ActivityKept.Milliseconds()
-	m.record = append(m.record, modelActivity{fmt.Sprint(kind, " ", amount), ends})
-	m.await(ends, endOfActivity, fmt.Sprintf("%s-%d", kind, m.happened[kind]), 1)
+	expires := m.time + ActivityKept.Milliseconds()
+	m.record = append(m.record, modelActivity{fmt.Sprint(kind, " ", amount), expires})
+	m.await(expires, dueActivity, fmt.Sprintf("%s-%d", kind, m.happened[kind]), 1)
 }
 
 func (m *model) compareActivities(rt *rapid.T, w *world) {
@@ -40,7 +40,7 @@ func (m *model) compareActivities(rt *rapid.T, w *world) {
 		got = append(got, fmt.Sprint(a.Kind, " ", a.Amount))
 	}
 	for _, a := range m.record {
-		if a.ends > m.time {
+		if a.expires > m.time {
 			want = append(want, a.what)
 		}
 	}

@@ -45,8 +45,8 @@ func (b *bucketInModel) invites(h Header) bool {
 	return b.guest.Acts != 0 && (b.guest.Account == "" || b.guest.Account == h.Actor.Account)
 }
 
-// end predicts the midnight at which something expires, or returns 0.
-func (b *bucketInModel) end(key string, since int64, days func(ExpiryRule) int64) int64 {
+// expiry predicts the midnight at which something expires, or returns 0.
+func (b *bucketInModel) expiry(key string, since int64, days func(ExpiryRule) int64) int64 {
 	first := int64(0)
 	for _, r := range b.rules {
 		if r.Disabled || days(r) == 0 || !strings.HasPrefix(key, r.Prefix) {
@@ -61,7 +61,7 @@ func (b *bucketInModel) end(key string, since int64, days func(ExpiryRule) int64
 }
 
 func (b *bucketInModel) expired(o *objectInModel, now int64) bool {
-	end := b.end(o.Key, o.Modified, func(r ExpiryRule) int64 { return r.Days })
+	end := b.expiry(o.Key, o.Modified, func(r ExpiryRule) int64 { return r.Days })
 	return end != 0 && end <= now
 }
 
@@ -89,7 +89,7 @@ type uploadInModel struct {
 
 	references int64 // that it counts while it is unfinished
 	begun      int64
-	ends       int64 // 0: it was completed
+	expires    int64 // 0: it was completed
 	rev        uint64
 }
 
@@ -125,7 +125,7 @@ func (m *objectModel) useKey(h Header, name, key string) (*bucketInModel, string
 // open returns an upload that has not ended, or the code of a refusal.
 func (m *objectModel) open(h Header, id string) (*uploadInModel, string) {
 	u := m.uploads[id]
-	if u == nil || u.ends != 0 && u.ends <= m.time || u.ends == 0 && m.users(u) == 0 {
+	if u == nil || u.expires != 0 && u.expires <= m.time || u.expires == 0 && m.users(u) == 0 {
 		return nil, "no_such_upload"
 	}
 	if m.buckets[u.name] != u.bucket {
@@ -218,7 +218,7 @@ func (m *objectModel) do(h Header, c Command) (any, string) {
 	case BeginUpload:
 		b, code := m.useKey(h, c.Bucket, c.Key)
 		if code == "" {
-			u := &uploadInModel{bucket: b, name: c.Bucket, key: c.Key, header: c.Header, parts: map[int64]*Part{}, begun: m.time, ends: m.time + 7*dayMillis}
+			u := &uploadInModel{bucket: b, name: c.Bucket, key: c.Key, header: c.Header, parts: map[int64]*Part{}, begun: m.time, expires: m.time + 7*dayMillis}
 			if m.dates {
 				u.by, u.references = h.Actor.Key, 1+m.further(Object{Key: c.Key, Header: c.Header})
 			}
@@ -250,7 +250,7 @@ func (m *objectModel) do(h Header, c Command) (any, string) {
 	case AbortUpload:
 		u, code := m.unfinished(h, c.Upload)
 		if code == "" {
-			u.ends = m.time
+			u.expires = m.time
 		}
 		return nil, code
 	}
@@ -259,7 +259,7 @@ func (m *objectModel) do(h Header, c Command) (any, string) {
 
 func (m *objectModel) unfinished(h Header, id string) (*uploadInModel, string) {
 	u, code := m.open(h, id)
-	if code == "" && u.ends == 0 {
+	if code == "" && u.expires == 0 {
 		code = "no_such_upload"
 	}
 	return u, code
@@ -380,7 +380,7 @@ func (m *objectModel) complete(h Header, c CompleteUpload) (any, string) {
 		return nil, code
 	}
 	old := m.object(u.bucket, u.key)
-	if u.ends == 0 {
+	if u.expires == 0 {
 		if old == nil || old.upload != u || old.ETag != c.ETag {
 			return nil, "no_such_upload"
 		}
@@ -398,7 +398,7 @@ func (m *objectModel) complete(h Header, c CompleteUpload) (any, string) {
 	for _, n := range c.Drop {
 		delete(u.parts, n)
 	}
-	u.ends, u.by = 0, ""
+	u.expires, u.by = 0, ""
 	o := Object{Key: u.key, Size: c.Size, ETag: c.ETag, Modified: m.time, Upload: c.Upload, Parts: c.Parts, Header: u.header}
 	o.References = m.further(o)
 	return m.write(u.bucket, &objectInModel{Object: o, upload: u}, Call{})
@@ -569,9 +569,9 @@ func (s *objectScript) expire() {
 		maps.DeleteFunc(b.objects, func(_ string, o *objectInModel) bool { return b.expired(o, s.m.time) })
 	}
 	for _, u := range s.m.uploads {
-		end := u.bucket.end(u.key, u.begun, func(r ExpiryRule) int64 { return r.UploadDays })
-		if s.m.buckets[u.name] == u.bucket && u.ends > s.m.time && end != 0 && end <= s.m.time {
-			u.ends = s.m.time
+		end := u.bucket.expiry(u.key, u.begun, func(r ExpiryRule) int64 { return r.UploadDays })
+		if s.m.buckets[u.name] == u.bucket && u.expires > s.m.time && end != 0 && end <= s.m.time {
+			u.expires = s.m.time
 		}
 	}
 }
@@ -711,7 +711,7 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 	}
 	for id, u := range m.uploads {
 		users := m.users(u)
-		alive := u.ends == 0 && users > 0 || u.ends > m.time && m.buckets[u.name] == u.bucket
+		alive := u.expires == 0 && users > 0 || u.expires > m.time && m.buckets[u.name] == u.bucket
 		got, err := w.f.Upload(id, 0, PartsMax)
 		if err != nil || got.Found != alive || alive && len(got.Parts) != len(u.parts) {
 			rt.Errorf("upload %s: %+v, %v; want found %t with %d parts", id, got, err, alive, len(u.parts))
@@ -719,7 +719,7 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 		if !alive {
 			continue
 		}
-		if u.ends != 0 && u.references > 0 {
+		if u.expires != 0 && u.references > 0 {
 			references[u.bucket.account] += u.references
 			uploads[u.bucket.account]++
 		}

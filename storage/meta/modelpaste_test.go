@@ -20,7 +20,7 @@ type modelPastes struct {
 	salts   map[int32]Salt
 	pending map[[32]byte]RequestKey // by token
 
-	ends map[modelEnd]int // what waits for its end -> number of rows that go with it
+	removals map[modelRemoval]int // what waits for its end -> number of rows that go with it
 }
 
 type modelDay struct {
@@ -33,18 +33,18 @@ type modelVisitor struct {
 	hash [8]byte
 }
 
-// modelEnd identifies something that ends. Its id is a day, the first byte of a
+// modelRemoval identifies something that ends. Its id is a day, the first byte of a
 // token, or the id of a link.
-type modelEnd struct {
-	at  int64
-	end byte
-	id  string
+type modelRemoval struct {
+	at   int64
+	kind byte
+	id   string
 }
 
 func newModelPastes() modelPastes {
 	return modelPastes{
 		pastes: map[string]*Paste{}, links: map[string]*Link{}, issued: map[string]bool{}, days: map[modelDay]*LinkDay{},
-		visited: map[modelVisitor]bool{}, salts: map[int32]Salt{}, pending: map[[32]byte]RequestKey{}, ends: map[modelEnd]int{},
+		visited: map[modelVisitor]bool{}, salts: map[int32]Salt{}, pending: map[[32]byte]RequestKey{}, removals: map[modelRemoval]int{},
 	}
 }
 
@@ -87,9 +87,9 @@ func (m *model) carryOutPaste(c Command) modelAnswer {
 		case !m.ahead(c.Expires):
 			return modelAnswer{code: "expiry_not_future"}
 		}
-		delete(m.ends, modelEnd{l.Expires, endOfLink, l.ID})
+		delete(m.removals, modelRemoval{l.Expires, dueLink, l.ID})
 		l.Expires = c.Expires
-		m.await(l.Expires, endOfLink, l.ID, 1)
+		m.await(l.Expires, dueLink, l.ID, 1)
 		return modelAnswer{value: *l}
 	case UpdateLink:
 		l, item := m.liveLink(c.ID), Item{Kind: ItemLink, ID: c.ID}
@@ -128,9 +128,9 @@ func (m *model) carryOutPaste(c Command) modelAnswer {
 
 func (m *model) ahead(expires int64) bool { return expires == 0 || expires > m.time }
 
-func (m *model) await(at int64, end byte, id string, rows int) {
+func (m *model) await(at int64, kind byte, id string, rows int) {
 	if at != 0 {
-		m.ends[modelEnd{at, end, id}] = rows
+		m.removals[modelRemoval{at, kind, id}] = rows
 	}
 }
 
@@ -211,14 +211,14 @@ func (m *model) createLink(c CreateLink) modelAnswer {
 	a.links++
 	l := &Link{ID: c.ID, Target: c.Target, Title: c.Title, References: references, Account: c.Account, Created: c.Created, Expires: c.Expires, Index: m.made()}
 	m.links[c.ID] = l
-	m.await(l.Expires, endOfLink, l.ID, 1)
+	m.await(l.Expires, dueLink, l.ID, 1)
 	return modelAnswer{value: *l}
 }
 
 func (m *model) dropLink(l *Link) {
 	m.accounts[l.Account].links--
 	delete(m.links, l.ID)
-	delete(m.ends, modelEnd{l.Expires, endOfLink, l.ID})
+	delete(m.removals, modelRemoval{l.Expires, dueLink, l.ID})
 	rows := 0
 	for k, d := range m.days {
 		if k.link == l.ID {
@@ -227,7 +227,7 @@ func (m *model) dropLink(l *Link) {
 		}
 	}
 	if rows > 0 {
-		m.await(m.time, endOfClicks, l.ID, rows)
+		m.await(m.time, dueClicks, l.ID, rows)
 	}
 }
 
@@ -271,8 +271,8 @@ func (m *model) addCounts(c AddCounts) {
 
 // erasable adds a row to those that are erased with a day.
 func (m *model) erasable(day int32) {
-	end := modelEnd{(int64(day) + 2) * dayMillis, endOfDay, fmt.Sprintf("%09d", day)}
-	m.ends[end]++
+	end := modelRemoval{(int64(day) + 2) * dayMillis, dueDay, fmt.Sprintf("%09d", day)}
+	m.removals[end]++
 }
 
 func (m *model) setSalt(c SetSalt) modelAnswer {
@@ -301,12 +301,12 @@ func (m *model) requestKey(c RequestKey) modelAnswer {
 		}
 	}
 	m.pending[c.Token] = c
-	m.await(c.Expires, endOfKeyRequest, string(c.Token[:]), 1)
+	m.await(c.Expires, dueKeyRequest, string(c.Token[:]), 1)
 	return modelAnswer{value: none{}}
 }
 
 func (m *model) dropRequest(token [32]byte) {
-	delete(m.ends, modelEnd{m.pending[token].Expires, endOfKeyRequest, string(token[:])})
+	delete(m.removals, modelRemoval{m.pending[token].Expires, dueKeyRequest, string(token[:])})
 	delete(m.pending, token)
 }
 
@@ -332,14 +332,14 @@ func (m *model) redeem(c RedeemToken) modelAnswer {
 }
 
 // due returns what has ended, the oldest first.
-func (m *model) due() (due []modelEnd) {
-	for e := range m.ends {
+func (m *model) due() (due []modelRemoval) {
+	for e := range m.removals {
 		if e.at <= m.time {
 			due = append(due, e)
 		}
 	}
-	slices.SortFunc(due, func(a, b modelEnd) int {
-		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.end, b.end), cmp.Compare(a.id, b.id))
+	slices.SortFunc(due, func(a, b modelRemoval) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.kind, b.kind), cmp.Compare(a.id, b.id))
 	})
 	return due
 }
@@ -351,23 +351,23 @@ func (m *model) sweepOthers(limit int) (removed int) {
 		if removed == limit {
 			break
 		}
-		switch e.end {
-		case endOfLink:
+		switch e.kind {
+		case dueLink:
 			m.dropLink(m.links[e.id])
 			removed++
 			continue
-		case endOfKeyRequest:
+		case dueKeyRequest:
 			m.dropRequest([32]byte([]byte(e.id)))
 			removed++
 			continue
-		case endOfActivity:
-			delete(m.ends, e)
+		case dueActivity:
+			delete(m.removals, e)
 			removed++
 			continue
 		}
-		n := min(m.ends[e], limit-removed)
-		if m.ends[e] -= n; removed+n < limit {
-			delete(m.ends, e)
+		n := min(m.removals[e], limit-removed)
+		if m.removals[e] -= n; removed+n < limit {
+			delete(m.removals, e)
 			n++
 		}
 		removed += n
@@ -493,11 +493,11 @@ func (m *model) comparePastes(rt *rapid.T, w *world) {
 	equal(rt, "counts", []int64{counts.Pastes, counts.Links, counts.KeyRequests}, []int64{int64(len(m.pastes)), int64(len(m.links)), int64(len(m.pending))})
 	equal(rt, "sweep due", w.f.SweepDue(now), len(m.due()) > 0 || m.expired())
 	rows := 0
-	for _, n := range m.ends {
+	for _, n := range m.removals {
 		rows += min(n, 0)
 	}
 	equal(rt, "rows below none", rows, 0)
-	equal(rt, "the queue of ends", w.rows(tableDue), len(m.ends))
+	equal(rt, "the queue of ends", w.rows(tableDue), len(m.removals))
 }
 
 // compareLists compares the lists of an account's pastes and short links.

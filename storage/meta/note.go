@@ -138,7 +138,7 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 	}
 	n.check()
 	t.noteIDsFree(n)
-	t.endAhead(n.Expires)
+	t.requireFutureExpiry(n.Expires)
 	a, ok := t.account(n.Account)
 	missingIf(!ok)
 	b, known := t.admitContent(n.CID, c.Receipts)
@@ -205,7 +205,7 @@ func (t *tx) deleteNote(h Header, c DeleteNote) Note {
 // removeNote removes the record of a note whose content was removed before.
 func (t *tx) removeNote(n Note) {
 	t.counts.Notes--
-	t.clearEnd(n.Ends, endOfNote, []byte(n.Hash))
+	t.cancelRemoval(n.Ends, dueNote, []byte(n.Hash))
 	t.Del(noteCodeKey(n.Code))
 	t.Del(noteKey(n.Hash))
 }

@@ -10,7 +10,7 @@ import (
 func (c *check) notes() {
 	each(c, tableNotes, func(_ []byte, n Note) {
 		c.content(n)
-		c.ended(n)
+		c.checkNoteState(n)
 		c.must(noteCodeKey(n.Code), []byte(n.Hash), "the code of note %s", n.Hash)
 		c.must(key(tableIssued).str(n.Hash), nil, "the hash of note %s among those issued", n.Hash)
 		c.must(key(tableIssued).str(n.Code), nil, "the code of note %s among those issued", n.Hash)
@@ -27,8 +27,8 @@ func (c *check) content(n Note) {
 	}
 }
 
-// ended checks that a note's fields are consistent with its state: live, burned or expired.
-func (c *check) ended(n Note) {
+// checkNoteState checks that a note's fields are consistent with its state: live, burned or expired.
+func (c *check) checkNoteState(n Note) {
 	switch {
 	case n.Burned != 0 && (!n.Burn || n.HasContent() || len(n.Sealed) > 0 || n.Title != "" || n.Password != "" || n.Ends != 0):
 		c.report("note %s was burned, and not all of it is gone", n.Hash)
@@ -40,7 +40,7 @@ func (c *check) ended(n Note) {
 		c.report("note %s has no content, and neither was burned nor has expired", n.Hash)
 		return
 	}
-	c.mustEnd(n.Ends, endOfNote, []byte(n.Hash), "note "+n.Hash)
+	c.requireRemoval(n.Ends, dueNote, []byte(n.Hash), "note "+n.Hash)
 }
 
 // noteHolderOf checks that the note which holds the reference `id` exists and has the referenced content.

@@ -95,10 +95,10 @@ func TestCheckFindsWrongNotes(t *testing.T) {
 			plantRef(x, n.ref(), n.record())
 		}, "note open has a reference, and not its content"},
 		"a code of nothing": {func(x *tx) { x.Set(noteCodeKey("x"), []byte("open")) }, "the index of notes by code has 5 rows, want 4"},
-		"an end of nothing": {func(x *tx) { x.setEnd(1, endOfNote, []byte("open")) }, "schedules the removal of a record that does not exist"},
+		"an end of nothing": {func(x *tx) { x.scheduleRemoval(1, dueNote, []byte("open")) }, "schedules the removal of a record that does not exist"},
 		"a session's other end": {func(x *tx) {
 			h := secret(3)
-			x.setEnd(1, endOfSession, h[:])
+			x.scheduleRemoval(1, dueSession, h[:])
 		}, "schedules the removal of a record that does not exist"},
 		"notes counted": {func(x *tx) {
 			a, _ := x.account("ann")
@@ -108,7 +108,7 @@ func TestCheckFindsWrongNotes(t *testing.T) {
 		"all notes counted": {func(x *tx) {
 			x.counts.Notes--
 			table.Put(x, single(singleCounts), x.counts)
-			x.endEntry()
+			x.finishEntry()
 		}, "3 notes are counted and 4 there"},
 		"a number not given yet": {func(x *tx) { table.Put(x, single(singleTokenNumber), int64(1)) }, "token token2 has number 2, the last one given is 1"},
 		"an account's number not given yet": {

@@ -53,7 +53,7 @@ func (t *tx) editNote(h Header, c EditNote) Note {
 	n := c.edit(t, was)
 	n.check()
 	if n.Expires != was.Expires {
-		t.endAhead(n.Expires)
+		t.requireFutureExpiry(n.Expires)
 	}
 	if n.CID == was.CID && n.Expires == was.Expires {
 		table.Put(t, noteKey(n.Hash), n)

@@ -29,20 +29,20 @@ func (t *tx) noteExpired(hash string) {
 		return
 	}
 	n.CID, n.Sealed = storage.CID{}, nil
-	t.waitForEnd(n)
+	t.storeExpiredNote(n)
 }
 
-// waitForEnd writes the record of an expired note, and schedules its removal.
-func (t *tx) waitForEnd(n Note) {
+// storeExpiredNote writes the record of an expired note, and schedules its removal.
+func (t *tx) storeExpiredNote(n Note) {
 	n.Ends = n.keptUntil(t.cache.settings.PasteWizard.ExpiredKeepDays)
-	t.setEnd(n.Ends, endOfNote, []byte(n.Hash))
+	t.scheduleRemoval(n.Ends, dueNote, []byte(n.Hash))
 	table.Put(t, noteKey(n.Hash), n)
 }
 
-// endNote removes the record of an expired note. If the setting
+// removeExpiredNote removes the record of an expired note. If the setting
 // [PasteWizardSettings].ExpiredKeepDays was raised since the note expired, the record
 // waits longer.
-func (t *tx) endNote(row []byte, hash string) {
+func (t *tx) removeExpiredNote(row []byte, hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
 	damagedIf(!ok, "end of a note that is not there")
 	if n.Forgotten(t.now.Settled, t.cache.settings.PasteWizard.ExpiredKeepDays) {
@@ -50,7 +50,7 @@ func (t *tx) endNote(row []byte, hash string) {
 		return
 	}
 	t.Del(row)
-	t.waitForEnd(n)
+	t.storeExpiredNote(n)
 }
 
 // removeTakenDown removes a note whose content was taken down for good. The

@@ -230,7 +230,7 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	b := t.bucket(h, c.Name)
 	refuseIf(b.Objects+b.Versions > 0, storage.KindConflict, "bucket_not_empty")
 	if b.Uploads > 0 {
-		t.setEnd(t.now.Settled, endOfBucket, bucketID(b.Number))
+		t.scheduleRemoval(t.now.Settled, dueBucket, bucketID(b.Number))
 	}
 	buckets.remove(t, b.Name)
 	b.Search = 0
@@ -240,15 +240,15 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 // bucketID returns the id of the scheduled job (a row of tableDue) that cleans up after a bucket is deleted.
 func bucketID(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }
 
-// endBucket aborts up to limit unfinished uploads of a deleted bucket, and returns the number of records handled. After
+// abortBucketUploads aborts up to limit unfinished uploads of a deleted bucket, and returns the number of records handled. After
 // the last upload it also removes `row`, the row of tableDue that scheduled this cleanup.
-func (t *tx) endBucket(row, id []byte, limit int) int {
+func (t *tx) abortBucketUploads(row, id []byte, limit int) int {
 	prefix := key(tableUploadsOf).raw(id)
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)
 	for _, k := range keys {
 		u, ok := table.Get[Upload](t, uploadKey(uploadOfRow(k)))
 		damagedIf(!ok, "list of an upload that is not there")
-		t.endUploadNow(u)
+		t.abortUploadNow(u)
 	}
 	if len(keys) == limit {
 		return limit // there may be more

@@ -13,7 +13,7 @@ type Call [32]byte
 // callRecord is the answer to an S3 request, stored for the client's retries.
 type callRecord struct {
 	Written ObjectWritten `cbor:"1,keyasint"`
-	Ends    int64         `cbor:"2,keyasint"`
+	Expires int64         `cbor:"2,keyasint"`
 }
 
 func callKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
@@ -24,7 +24,7 @@ func (t *tx) answeredCall(c Call) (w ObjectWritten, found bool) {
 		return w, false
 	}
 	r, ok := table.Get[callRecord](t, callKey(c))
-	return r.Written, ok && r.Ends > t.now.Settled
+	return r.Written, ok && r.Expires > t.now.Settled
 }
 
 // rememberCall stores the answer to an S3 request, so that a retry of the request gets the same answer.
@@ -33,9 +33,9 @@ func (t *tx) rememberCall(c Call, w ObjectWritten) {
 		return
 	}
 	old, _ := table.Get[callRecord](t, callKey(c))
-	r := callRecord{Written: w, Ends: t.now.Settled + callKept}
-	t.clearEnd(old.Ends, endOfCall, c[:])
-	t.setEnd(r.Ends, endOfCall, c[:])
+	r := callRecord{Written: w, Expires: t.now.Settled + callKept}
+	t.cancelRemoval(old.Expires, dueCall, c[:])
+	t.scheduleRemoval(r.Expires, dueCall, c[:])
 	table.Put(t, callKey(c), r)
 }
 
@@ -46,7 +46,7 @@ func (f *FSM) AnsweredCall(c Call) (found bool, err error) {
 	}
 	err = f.view("AnsweredCall", func(r table.Reader) {
 		rec, ok := table.Get[callRecord](r, callKey(c))
-		found = ok && rec.Ends > f.Times().Settled
+		found = ok && rec.Expires > f.Times().Settled
 	})
 	return found, err
 }

@@ -44,7 +44,7 @@ func (c *check) objectsOf() {
 		id := k[1 : 1+8]
 		if b := c.objects.buckets[int64(binary.BigEndian.Uint64(id))]; b != nil {
 			b.uploads++
-		} else if !c.waits(endOfBucket, id) {
+		} else if !c.waits(dueBucket, id) {
 			c.report("the removal of upload %s of a deleted bucket is not scheduled", uploadOfRow(k))
 			return true
 		}
@@ -125,7 +125,7 @@ func (c *check) uploads() {
 		if u.Ends > now.Settled {
 			c.must(u.listKey(), nil, "upload %s in the list of its bucket", u.ID)
 		}
-		c.mustEnd(u.Ends, endOfUpload, []byte(u.ID), "upload "+u.ID)
+		c.requireRemoval(u.Ends, dueUpload, []byte(u.ID), "upload "+u.ID)
 	})
 	for id := range c.objects.users {
 		c.report("an object has the parts of upload %s, which is not there", id)
@@ -144,7 +144,7 @@ func (c *check) uploads() {
 
 // calls checks that each answer stored for retries of an S3 request is scheduled for removal.
 func (c *check) calls() {
-	each(c, tableCalls, func(k []byte, r callRecord) { c.mustEnd(r.Ends, endOfCall, k[1:], "an answer to a call") })
+	each(c, tableCalls, func(k []byte, r callRecord) { c.requireRemoval(r.Expires, dueCall, k[1:], "an answer to a call") })
 }
 
 // objectHolderOf reports a problem if the object or part to which a reference belongs

@@ -177,7 +177,7 @@ func (t *tx) removeEventTarget(_ Header, c RemoveEventTarget) none {
 	v, ok := eventTargets.Get(t, c.Name)
 	missingIf(!ok)
 	if v.Waiting > 0 {
-		t.setEnd(t.now.Settled, endOfEvents, bucketID(v.Number))
+		t.scheduleRemoval(t.now.Settled, dueEvents, bucketID(v.Number))
 	}
 	eventTargets.remove(t, c.Name)
 	return none{}
@@ -316,7 +316,7 @@ func (c *check) events() {
 		delete(waiting, v.Number)
 	})
 	for number, n := range waiting {
-		if !c.waits(endOfEvents, bucketID(number)) {
+		if !c.waits(dueEvents, bucketID(number)) {
 			c.report("the removal of %d events of target number %d, which is gone, is not scheduled", n, number)
 		}
 	}

@@ -93,8 +93,8 @@ func (b Bucket) expiry(key string, since int64, days func(ExpiryRule) int64) (at
 		if r.Disabled || n == 0 || !strings.HasPrefix(key, r.Prefix) {
 			continue
 		}
-		if end := midnightAfter(since + n*dayMillis); at == 0 || end < at {
-			at, rule = end, r.ID
+		if expires := midnightAfter(since + n*dayMillis); at == 0 || expires < at {
+			at, rule = expires, r.ID
 		}
 	}
 	return at, rule
@@ -234,7 +234,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 		u, ok := table.Get[Upload](t, uploadKey(id))
 		if ok && u.Number == b.Number && u.Ends > t.now.Settled && b.uploadExpired(u, t.now.Settled) {
 			b.Uploads--
-			t.endUploadNow(u)
+			t.abortUploadNow(u)
 		}
 	}
 	if c.Search != 0 && c.Search == b.Search {

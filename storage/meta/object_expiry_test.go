@@ -123,8 +123,8 @@ func TestSearchInPages(t *testing.T) {
 	w.sound(t)
 }
 
-// TestRuleEndsUploads checks that a rule ends unfinished uploads before the setting does.
-func TestRuleEndsUploads(t *testing.T) {
+// TestRuleAbortsUploads checks that a rule ends unfinished uploads before the setting does.
+func TestRuleAbortsUploads(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)
 	w.must(BeginUpload{ID: "old", Bucket: "one", Key: "x"})

@@ -111,9 +111,9 @@ func TestDeletedBucketHasNothingLeft(t *testing.T) {
 	w.sound(t)
 }
 
-// TestUploadsEnd checks that an upload that is not completed ends after the days that the
+// TestUploadsExpire checks that an upload that is not completed ends after the days that the
 // setting allows, and that its parts are removed.
-func TestUploadsEnd(t *testing.T) {
+func TestUploadsExpire(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)
 	w.must(BeginUpload{ID: "seven", Bucket: "one", Key: "x"})

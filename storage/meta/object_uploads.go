@@ -216,7 +216,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	b.Uploads++
 	t.putBucket(b)
 	t.Set(u.listKey(), nil)
-	t.setEnd(u.Ends, endOfUpload, []byte(u.ID))
+	t.scheduleRemoval(u.Ends, dueUpload, []byte(u.ID))
 	t.putUpload(u)
 	return u
 }
@@ -312,7 +312,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	for _, n := range c.Drop {
 		t.dropPart(u, n)
 	}
-	t.clearEnd(u.Ends, endOfUpload, []byte(u.ID))
+	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
 	t.unlist(&u)
 	b.Uploads--
 	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectTraits{}, c.Size, 1, ""
@@ -331,21 +331,21 @@ func (t *tx) abortUpload(h Header, c AbortUpload) none {
 	u, b := t.unfinished(h, c.Upload, ActAbort)
 	b.Uploads--
 	t.putBucket(b)
-	t.endUploadNow(u)
+	t.abortUploadNow(u)
 	return none{}
 }
 
-// endUploadNow aborts an unfinished upload and removes it from its bucket's list of uploads. Later [Sweep] commands
+// abortUploadNow aborts an unfinished upload and removes it from its bucket's list of uploads. Later [Sweep] commands
 // remove its parts. The caller must update the bucket.
-func (t *tx) endUploadNow(u Upload) {
+func (t *tx) abortUploadNow(u Upload) {
 	t.unlist(&u)
 	if u.Ends <= t.now.Settled { // it has expired, and waits for the sweep already
 		t.putUpload(u)
 		return
 	}
-	t.clearEnd(u.Ends, endOfUpload, []byte(u.ID))
+	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
 	u.Ends = t.now.Settled
-	t.setEnd(u.Ends, endOfUpload, []byte(u.ID))
+	t.scheduleRemoval(u.Ends, dueUpload, []byte(u.ID))
 	t.putUpload(u)
 }
 
@@ -387,14 +387,14 @@ func (t *tx) leaveUpload(id string) {
 		return
 	}
 	u.Objects, u.Ends = 0, t.now.Settled
-	t.setEnd(u.Ends, endOfUpload, []byte(id))
+	t.scheduleRemoval(u.Ends, dueUpload, []byte(id))
 	t.putUpload(u)
 }
 
-// endUpload removes up to limit parts of an upload that has ended, and returns the number of
+// removeUploadParts removes up to limit parts of an upload that has ended, and returns the number of
 // removed records. After the last part it also removes the upload and `row`, the row of tableDue
 // that scheduled the removal.
-func (t *tx) endUpload(row []byte, id string, limit int) int {
+func (t *tx) removeUploadParts(row []byte, id string, limit int) int {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	damagedIf(!ok, "end of an upload that is not there")
 	prefix := partsOf(id)

@@ -147,7 +147,7 @@ func (t *tx) addVisitors(d *dayRecord, c ClickCount) {
 		d.Visitors++
 		t.Set(k, nil)
 	}
-	t.setEnd(eraseAt(c.Day), endOfDay, dayID(c.Day))
+	t.scheduleRemoval(eraseAt(c.Day), dueDay, dayID(c.Day))
 }
 
 // addNames adds the clicks in c to the day's counters for each referrer, country and browser. It counts at most
@@ -180,7 +180,7 @@ func (t *tx) setSalt(_ Header, c SetSalt) Salt {
 	}
 	s = Salt(c)
 	table.Put(t, saltKey(c.Day), s)
-	t.setEnd(eraseAt(c.Day), endOfDay, dayID(c.Day))
+	t.scheduleRemoval(eraseAt(c.Day), dueDay, dayID(c.Day))
 	return s
 }
 

@@ -19,9 +19,9 @@ func (c *check) clicks() {
 	})
 	// Also count the rows of deleted links, whose removal is scheduled.
 	table.Scan(c.r, []byte{tableDue}, func(k, _ []byte) bool {
-		_, end, id := splitDueKey(k)
-		if end != endOfClicks {
-			return true // not a removal of clicks; check.ends checks the row
+		_, kind, id := splitDueKey(k)
+		if kind != dueClicks {
+			return true // not a removal of clicks; check.checkRemovals checks the row
 		}
 		n := c.below(key(tableClicks).str(string(id)))
 		rows += n
@@ -87,7 +87,7 @@ func (c *check) visitors() {
 		}
 		last = append(last[:0], k[:1+4+n+1]...)
 		day, link := int32(binary.BigEndian.Uint32(k[1:])), string(k[1+4:1+4+n])
-		c.mustEnd(eraseAt(day), endOfDay, dayID(day), "a day with visitors")
+		c.requireRemoval(eraseAt(day), dueDay, dayID(day), "a day with visitors")
 		if _, there := links.Get(c.r, link); there {
 			c.must(dayKey(link, day), nil, "day %d of short link %s, which has visitors", day, link)
 		}
@@ -98,6 +98,6 @@ func (c *check) visitors() {
 // salts checks that each daily salt, which is used to hash the visitors of short links, is scheduled for erasure.
 func (c *check) salts() {
 	each(c, tableSalts, func(_ []byte, s Salt) {
-		c.mustEnd(eraseAt(s.Day), endOfDay, dayID(s.Day), "a day with a salt")
+		c.requireRemoval(eraseAt(s.Day), dueDay, dayID(s.Day), "a day with a salt")
 	})
 }

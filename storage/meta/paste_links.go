@@ -67,13 +67,13 @@ var links = declare(records[Link]{
 		},
 		Indexes: map[byte]string{tableLinksOf: "short links by account"},
 	},
-	count: func(c *Counts) *int64 { return &c.Links },
-	end:   endOfLink, ends: func(l Link) int64 { return l.Expires },
+	count:   func(c *Counts) *int64 { return &c.Links },
+	removal: dueLink, expiry: func(l Link) int64 { return l.Expires },
 	removed: func(t *tx, l Link) {
 		t.countLink(l, -1)
 		// The click counters can have too many rows for one command, so [Sweep] commands remove them later.
 		if l.Clicks != 0 {
-			t.setEnd(t.now.Settled, endOfClicks, []byte(l.ID))
+			t.scheduleRemoval(t.now.Settled, dueClicks, []byte(l.ID))
 		}
 	},
 	looked: func(c *check, l Link) {
@@ -97,7 +97,7 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	ownAccount(h, c.Account)
 	checkImporter(h, c.Account, c.Imported)
 	t.idFree(c.ID)
-	t.endAhead(c.Expires)
+	t.requireFutureExpiry(c.Expires)
 	a, ok := t.account(c.Account)
 	missingIf(!ok)
 	refuseIf(targetBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
@@ -158,7 +158,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
 	l, ok := t.link(c.ID)
 	missingIf(!ok || targetBlocked(t, l.Target))
-	t.endAhead(c.Expires)
+	t.requireFutureExpiry(c.Expires)
 	l.Expires = c.Expires
 	links.put(t, l)
 	return l

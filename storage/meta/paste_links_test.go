@@ -55,7 +55,7 @@ func TestLinks(t *testing.T) {
 		"no id":      {none, func(c *CreateLink) { c.ID = "" }, storage.KindInvalid, "invalid_parameter"},
 		"id taken":   {none, func(c *CreateLink) { c.ID = "l3" }, storage.KindConflict, "id_taken"},
 		"expired":    {none, func(c *CreateLink) { c.Expires = testStart }, storage.KindInvalid, "expiry_not_future"},
-		"year 10000": {none, func(c *CreateLink) { c.Expires = endMax + 1 }, storage.KindInvalid, "expiry_not_future"},
+		"year 10000": {none, func(c *CreateLink) { c.Expires = expiryMax + 1 }, storage.KindInvalid, "expiry_not_future"},
 	} {
 		l := w.link("new", "ann")
 		c.change(&l)

@@ -119,7 +119,7 @@ func TestCreatePasteRefuses(t *testing.T) {
 		"id taken":           {none, func(c *CreatePaste) { c.ID = "taken" }, storage.KindConflict, "id_taken"},
 		"id of a link":       {none, func(c *CreatePaste) { c.ID = "link" }, storage.KindConflict, "id_taken"},
 		"expired":            {none, func(c *CreatePaste) { c.Expires = testStart }, storage.KindInvalid, "expiry_not_future"},
-		"year 10000":         {none, func(c *CreatePaste) { c.Expires = endMax + 1 }, storage.KindInvalid, "expiry_not_future"},
+		"year 10000":         {none, func(c *CreatePaste) { c.Expires = expiryMax + 1 }, storage.KindInvalid, "expiry_not_future"},
 		"taken down":         {none, func(c *CreatePaste) { c.CID = blocked }, storage.KindForbidden, "content_blocked"},
 		"no receipts":        {none, func(c *CreatePaste) { c.Receipts = nil }, storage.KindUnavailable, "not_enough_replicas"},
 		"one receipt":        {none, func(c *CreatePaste) { c.Receipts = c.Receipts[:1] }, storage.KindUnavailable, "not_enough_replicas"},
@@ -263,7 +263,7 @@ func TestPasteExpiry(t *testing.T) {
 	none := Header{}
 	w.refused(none, SetPasteExpiry{ID: "p9"}, storage.KindNotFound, "not_found")
 	w.refused(none, SetPasteExpiry{ID: "p1", Expires: testStart}, storage.KindInvalid, "expiry_not_future")
-	w.refused(none, SetPasteExpiry{ID: "p1", Expires: endMax + 1}, storage.KindInvalid, "expiry_not_future")
+	w.refused(none, SetPasteExpiry{ID: "p1", Expires: expiryMax + 1}, storage.KindInvalid, "expiry_not_future")
 	p, ok := w.must(SetPasteExpiry{ID: "p1", Expires: testStart + minute}).(Paste)
 	if !ok || p.Expires != testStart+minute {
 		t.Errorf("value %+v", p)

@@ -63,7 +63,7 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 		t.Del(nodeKey(id))
 		table.Put(t, key(tableRemoved).str(string(id)), t.now.Date)
 	}
-	t.endRingChanges()
+	t.pruneRingChanges()
 	table.Put(t, nodeKey(c.Node.ID), c.Node)
 	table.Put(t, single(singleRing), c.Ring)
 	was, _ := table.Get[Epoch](t, single(singleEpoch))
@@ -79,9 +79,9 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	return e
 }
 
-// endRingChanges removes the records of ring changes, and of former members that were
+// pruneRingChanges removes the records of ring changes, and of former members that were
 // leaving or being replaced.
-func (t *tx) endRingChanges() {
+func (t *tx) pruneRingChanges() {
 	var gone [][]byte
 	for _, letter := range []byte{tableSynced, tableDraining, tableReplacing} {
 		table.Scan(t, []byte{letter}, func(k, _ []byte) bool {

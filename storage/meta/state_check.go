@@ -58,7 +58,7 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 		c := &check{r: r, problem: problem, refs: map[storage.CID]int64{}}
 		for _, step := range []func(){
 			c.hashes, c.queue, c.accounts, c.references, c.blobs, c.entries, c.remembered, c.members, c.counts,
-			c.pastes, c.lists, c.clicks, c.ends, c.objectsOf, c.declared, c.versions, c.binAccounts,
+			c.pastes, c.lists, c.clicks, c.checkRemovals, c.objectsOf, c.declared, c.versions, c.binAccounts,
 			c.notes, c.tokens, c.numbers, c.reports, c.uploads, c.calls, c.events, c.filenames,
 		} {
 			table.Ensure(ctx.Err())

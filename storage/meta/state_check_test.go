@@ -114,7 +114,7 @@ func TestCheckFindsWhatDisagrees(t *testing.T) {
 		},
 		"the index of pastes by account has 2 rows, want 1":      func(x *tx) { x.Set(key(tablePastesOf).str("ann").timeDesc(1).str("x"), nil) },
 		"the index of short links by account has 2 rows, want 1": func(x *tx) { x.Set(key(tableLinksOf).str("ann").timeDesc(1).str("x"), nil) },
-		"the end of short link link is missing":                  func(x *tx) { x.clearEnd(testStart+dayMillis, endOfLink, []byte("link")) },
+		"the end of short link link is missing":                  func(x *tx) { x.cancelRemoval(testStart+dayMillis, dueLink, []byte("link")) },
 		"short link link counts 3 clicks, its days 2": func(x *tx) {
 			l, _ := x.link("link")
 			l.Clicks++
@@ -126,7 +126,7 @@ func TestCheckFindsWhatDisagrees(t *testing.T) {
 		"day 19676 of short link link, which has visitors is missing": func(x *tx) {
 			x.Set(key(tableVisitors).day(today+1).str("link").raw(v[:]), nil)
 		},
-		"the end of a day with visitors is missing": func(x *tx) { x.clearEnd(eraseAt(today), endOfDay, dayID(today)) },
+		"the end of a day with visitors is missing": func(x *tx) { x.cancelRemoval(eraseAt(today), dueDay, dayID(today)) },
 		"the end of a day with a salt is missing":   func(x *tx) { table.Put(x, saltKey(today+1), Salt{Day: today + 1}) },
 		"counts 2 names of sort b and has 3": func(x *tx) {
 			table.Put(x, dayKey("link", today).byte(nameBrowser).raw([]byte("w3m")), int64(1))
@@ -135,14 +135,14 @@ func TestCheckFindsWhatDisagrees(t *testing.T) {
 		"the table of clicks has 7 rows, want 6": func(x *tx) { table.Put(x, dayKey("never", today), dayRecord{}) },
 		"the end of key request 01": func(x *tx) {
 			token := [32]byte{1}
-			x.clearEnd(testStart+dayMillis, endOfKeyRequest, token[:])
+			x.cancelRemoval(testStart+dayMillis, dueKeyRequest, token[:])
 		},
 		"the index of key requests by address has 2 rows":       func(x *tx) { x.Set(pendingOf("x"), nil) },
-		"schedules the removal of a record that does not exist": func(x *tx) { x.setEnd(testStart, endOfLink, []byte("link")) },
+		"schedules the removal of a record that does not exist": func(x *tx) { x.scheduleRemoval(testStart, dueLink, []byte("link")) },
 		"0 pastes are counted and 1 there": func(x *tx) {
 			x.counts.Pastes--
 			table.Put(x, single(singleCounts), x.counts)
-			x.endEntry()
+			x.finishEntry()
 		},
 		"account ann counts 2 pastes and 1 short links, and has 1 and 1": func(x *tx) {
 			a, _ := x.account("ann")

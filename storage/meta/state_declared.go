@@ -10,13 +10,13 @@ import (
 
 // records describes how the records of one type are stored, counted and expired. To add a type, define its table byte
 // in state_tables.go, declare a records value, and list that value in declaredRecords. If the records expire, also add
-// an endOf constant. If they are counted, add a field to [Counts].
+// an due constant. If they are counted, add a field to [Counts].
 type records[T any] struct {
 	table.Table[T]
 
-	count func(*Counts) *int64 // nil: they are not counted
-	end   byte                 // kind of their removal in tableDue; 0: they do not expire
-	ends  func(T) int64        // when a record expires; 0: never
+	count   func(*Counts) *int64 // nil: they are not counted
+	removal byte                 // kind of their removal in tableDue; 0: they do not expire
+	expiry  func(T) int64        // when a record expires; 0: never
 
 	removed func(*tx, T)    // cleans up after a record was removed; may be nil
 	looked  func(*check, T) // runs further checks on a record; may be nil
@@ -25,20 +25,20 @@ type records[T any] struct {
 // declared is the non-generic interface of records[T]. It lets expiry and consistency checks
 // treat all record types alike.
 type declared interface {
-	ending() byte
+	dueKind() byte
 	remove(t *tx, id string)
-	endsAt(r table.Reader, at int64, id string) bool
+	expiresAt(r table.Reader, at int64, id string) bool
 	check(c *check)
 }
 
 // declaredRecords lists every record type that is described by a records[T] value.
 var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, eventTargets, activities}
 
-// endingWith returns the record type whose scheduled removals are of the kind `end`, an endOf constant. It
+// recordsOfDueKind returns the record type whose scheduled removals are of the kind `kind`, an due constant. It
 // returns nil if there is none.
-func endingWith(end byte) declared {
+func recordsOfDueKind(kind byte) declared {
 	for _, d := range declaredRecords {
-		if d.ending() == end {
+		if d.dueKind() == kind {
 			return d
 		}
 	}
@@ -46,10 +46,10 @@ func endingWith(end byte) declared {
 }
 
 func declare[T any](d records[T]) *records[T] {
-	if rows := d.Rows; d.end != 0 {
+	if rows := d.Rows; d.removal != 0 {
 		d.Rows = func(v T) []table.Row {
-			if at := d.ends(v); at != 0 {
-				return append(rows(v), table.Row{Key: dueKey(at, d.end, []byte(d.ID(v)))})
+			if at := d.expiry(v); at != 0 {
+				return append(rows(v), table.Row{Key: dueKey(at, d.removal, []byte(d.ID(v)))})
 			}
 			return rows(v)
 		}
@@ -57,7 +57,7 @@ func declare[T any](d records[T]) *records[T] {
 	return &d
 }
 
-func (d *records[T]) ending() byte { return d.end }
+func (d *records[T]) dueKind() byte { return d.removal }
 
 // put stores a record, replacing any record with the same id.
 func (d *records[T]) put(t *tx, v T) {
@@ -77,10 +77,10 @@ func (d *records[T]) remove(t *tx, id string) {
 	}
 }
 
-// endsAt reports whether the record with this id exists and expires exactly at the time `at`.
-func (d *records[T]) endsAt(r table.Reader, at int64, id string) bool {
+// expiresAt reports whether the record with this id exists and expires exactly at the time `at`.
+func (d *records[T]) expiresAt(r table.Reader, at int64, id string) bool {
 	v, ok := d.Get(r, id)
-	return ok && d.ends(v) == at
+	return ok && d.expiry(v) == at
 }
 
 // check verifies the index rows and scheduled removal of each record, and the number of records in [Counts].

@@ -211,7 +211,7 @@ func (p *put) verdict() error {
 		return err
 	}
 	for _, s := range p.sends {
-		s.end = p.framer.End() // confirms to the owners that the hash matched
+		s.trailer = p.framer.Trailer() // confirms to the owners that the hash matched
 		close(s.pieces)
 	}
 	return nil
@@ -413,7 +413,7 @@ func (p *put) await(ctx context.Context, places chan struct{}, stop context.Canc
 type send struct {
 	to      storage.NodeID
 	pieces  chan *storage.Piece
-	end     []byte      // trailer of the framed stream; set before the channel `pieces` is closed
+	trailer []byte      // trailer of the framed stream; set before the channel `pieces` is closed
 	begun   atomic.Bool // the owner has accepted a piece
 	dropped chan struct{}
 	why     error // set before dropped is closed
@@ -477,7 +477,7 @@ func (b *sendBody) next() ([]byte, error) {
 		return b.view(piece)
 	case errors.Is(err, io.EOF) && b.ends:
 		b.ends = false
-		return b.s.end, nil
+		return b.s.trailer, nil
 	}
 	return nil, err
 }

@@ -486,8 +486,8 @@ func TestPutGivenUp(t *testing.T) {
 	}
 }
 
-// TestCloseEndsLateCopies: Close ends the sending of late copies.
-func TestCloseEndsLateCopies(t *testing.T) {
+// TestCloseStopsLateCopies: Close ends the sending of late copies.
+func TestCloseStopsLateCopies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)

@@ -16,10 +16,10 @@ const rebuildKeep = 16 * time.Minute
 // Rebuilding reports whether this node is replacing a corrupt blob database.
 func (r *Replicator) Rebuilding() bool { return r.o.Owner.store.Rebuilding() }
 
-// endsRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
+// finishesRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
 // pass that begins now may remove it, unless copies are still missing. The time is counted from this process's
 // first pass. That is safe, because the node has confirmed no blob in the old database since then.
-func (r *Replicator) endsRebuild() bool {
+func (r *Replicator) finishesRebuild() bool {
 	keep := cmp.Or(r.o.RebuildKeep, rebuildKeep)
 	now := r.o.Owner.vouch().Time
 	r.mu.Lock()

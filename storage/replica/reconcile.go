@@ -132,7 +132,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
 	r.awaitErasing() // else an erasure based on older metadata could remove a copy that this pass finds
 	pass := &pass{r: r, ctx: ctx, cur: cur, places: make(chan struct{}, pullsMax)}
-	endsRebuild := r.endsRebuild()
+	finishesRebuild := r.finishesRebuild()
 	r.progress(func(g *Progress) { *g = Progress{} })
 	err := pass.run()
 	pass.wg.Wait()
@@ -149,8 +149,8 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	r.mu.Unlock()
 	if err == nil && st.Missing == 0 && cur != nil {
 		r.synced.Store(cur.Version)
-		if endsRebuild && st.Lost == 0 {
-			err = r.o.Owner.store.EndRebuild()
+		if finishesRebuild && st.Lost == 0 {
+			err = r.o.Owner.store.FinishRebuild()
 		}
 	}
 	return st, err

@@ -146,7 +146,7 @@ func (s *scrubber) page(ctx context.Context) {
 		return
 	}
 	if len(infos) == 0 {
-		s.endRound(ctx)
+		s.finishRound(ctx)
 		return
 	}
 	for _, info := range infos {
@@ -201,8 +201,8 @@ func (s *scrubber) due(cid storage.CID) time.Duration {
 	return time.Until(s.at.Started.Add(time.Duration(share * float64(planned))))
 }
 
-// endRound ends this round and begins the next one.
-func (s *scrubber) endRound(ctx context.Context) {
+// finishRound ends this round and begins the next one.
+func (s *scrubber) finishRound(ctx context.Context) {
 	if s.at.Done == 0 {
 		rest(ctx, min(s.every/100*scrubAheadPercent, scrubRestMax))
 		if ctx.Err() != nil {

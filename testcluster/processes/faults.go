@@ -47,13 +47,13 @@ func (p *Cluster) signal(i int, sig os.Signal) {
 
 // EndedWithin waits up to d for a node's process to end by itself. It reports
 // whether it ended, and its exit error. The process can then be started again.
-func (p *Cluster) EndedWithin(i int, d time.Duration) (ended bool, err error) {
+func (p *Cluster) EndedWithin(i int, d time.Duration) (exited bool, err error) {
 	proc := p.procs[i]
 	if proc.cmd == nil {
 		return true, nil
 	}
 	select {
-	case <-proc.ended:
+	case <-proc.exited:
 		proc.cmd = nil
 		return true, proc.err
 	case <-time.After(d):
@@ -74,7 +74,7 @@ func (p *Cluster) Supervise(i int, every time.Duration) (stop func() (restarts i
 				return
 			case <-time.After(every):
 			}
-			if ended, _ := p.EndedWithin(i, 0); ended {
+			if exited, _ := p.EndedWithin(i, 0); exited {
 				p.Start(i)
 				restarts++
 			}

@@ -60,7 +60,7 @@ type process struct {
 	cmd    *exec.Cmd
 	log    string // path of the log file
 	frozen bool
-	ended  chan struct{} // closed once cmd has exited and err is set
+	exited chan struct{} // closed once cmd has exited and err is set
 	err    error
 }
 
@@ -218,11 +218,11 @@ func (p *Cluster) Start(i int) {
 	if err := cmd.Start(); err != nil {
 		p.tb.Fatal(err)
 	}
-	ended := make(chan struct{})
-	proc.cmd, proc.ended, proc.err = cmd, ended, nil
+	exited := make(chan struct{})
+	proc.cmd, proc.exited, proc.err = cmd, exited, nil
 	go func() {
 		proc.err = cmd.Wait()
-		close(ended)
+		close(exited)
 	}()
 }
 
@@ -245,7 +245,7 @@ func (p *Cluster) KillAll(nodes ...int) {
 	}
 	for _, i := range nodes {
 		if p.procs[i].cmd != nil {
-			<-p.procs[i].ended
+			<-p.procs[i].exited
 			p.procs[i].cmd, p.procs[i].frozen = nil, false
 		}
 	}
@@ -262,7 +262,7 @@ func (p *Cluster) Stop(i int) {
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		p.tb.Errorf("stop node %d: %v", i, err)
 	}
-	<-p.procs[i].ended
+	<-p.procs[i].exited
 	if err := p.procs[i].err; err != nil {
 		p.tb.Errorf("node %d was told to stop: %v", i, err)
 	}

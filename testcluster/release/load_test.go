@@ -112,8 +112,8 @@ func (l *load) more() {
 	})
 }
 
-// end stops the clients after their current writes are answered.
-func (l *load) end() error {
+// finish stops the clients after their current writes are answered.
+func (l *load) finish() error {
 	close(l.stop)
 	return l.group.Wait()
 }

@@ -79,7 +79,7 @@ func nodeByNode(t *testing.T, old, now string) {
 	p.WaitFor("the newest cluster level", func() bool { return level(p, first) == uint64(meta.LevelNewest) })
 	took := time.Since(began)
 	l.more()
-	if err := l.end(); err != nil {
+	if err := l.finish(); err != nil {
 		t.Error(err)
 	}
 	if err := l.replaceObjects(); err != nil {
@@ -135,7 +135,7 @@ func joinReleased(t *testing.T, old, now string) {
 	p := testcluster.StartProcesses(t, old, 1)
 	l := startLoad(p)
 	l.more()
-	if err := l.end(); err != nil {
+	if err := l.finish(); err != nil {
 		t.Error(err)
 	}
 	for _, bin := range []string{now, old} {

@@ -88,7 +88,7 @@ type owner struct {
 	bucket    *Bucket
 	permanent []item
 	items     []item // the oldest first
-	ended     atomic.Int64
+	expired   atomic.Int64
 }
 
 // turn creates an item, reads a random one, and retires the oldest ones.
@@ -151,7 +151,7 @@ func (o *owner) retire(limit int) error {
 			return fmt.Errorf("I14: %s ended at %v, and at %v node %d answers: %w %d %.200s", it.path, it.expires, o.w.now(), i, err, a.Status, a.Body)
 		}
 		o.items = o.items[1:]
-		o.ended.Add(1)
+		o.expired.Add(1)
 	}
 	return nil
 }

@@ -49,13 +49,13 @@ func StartSteady(tb testing.TB, nodes Nodes, factory *client.Factory, now func()
 	return s
 }
 
-// Ended returns, by kind, how many items the clients have seen disappear at the end of their lifetime.
-func (s *Steady) Ended() map[string]int {
-	ended := map[string]int{}
+// Expired returns, by kind, how many items the clients have seen disappear at the end of their lifetime.
+func (s *Steady) Expired() map[string]int {
+	expired := map[string]int{}
 	for _, o := range s.owners {
-		ended[o.kind.name] = int(o.ended.Load())
+		expired[o.kind.name] = int(o.expired.Load())
 	}
-	return ended
+	return expired
 }
 
 // Retire deletes or checks the items whose lifetime is over, as running clients do. It returns the number

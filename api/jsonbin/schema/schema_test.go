@@ -232,7 +232,7 @@ func (l *looks) Err() error {
 
 // A validation ends, also where a schema refers to itself or doubles the work
 // with each definition.
-func TestValidationEnds(t *testing.T) {
+func TestValidationTerminates(t *testing.T) {
 	t.Parallel()
 	if got := judge(t, `{"allOf":[{"$ref":"#"}],"anyOf":[{"$ref":"#/definitions/a"}],"definitions":{"a":{"$ref":"#/definitions/a"}}}`, `[1]`); got != "" {
 		t.Error(got)

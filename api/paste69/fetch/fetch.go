@@ -134,19 +134,19 @@ func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*h
 		cancel()
 		return nil, err
 	}
-	end := func() { cancel(); release() }
+	done := func() { cancel(); release() }
 	rules := f.o.Rules()
 	own, err := f.ownAddresses(ctx, rules.Nodes)
 	if err != nil {
-		end()
+		done()
 		return nil, err
 	}
 	resp, err := f.follow(ctx, u, &hop{f: f, rules: rules, own: own})
 	if err != nil {
-		end()
+		done()
 		return nil, err
 	}
-	resp.Body = &endingBody{ReadCloser: resp.Body, end: end}
+	resp.Body = &releasingBody{ReadCloser: resp.Body, release: done}
 	return resp, nil
 }
 
@@ -156,18 +156,18 @@ func (f *Fetcher) enter(ctx context.Context) (release func(), err error) {
 	return f.slots.Take(ctx, "paste69.fetch", 1, totalMax)
 }
 
-// endingBody calls end when it is closed for the first time.
-type endingBody struct {
+// releasingBody calls end when it is closed for the first time.
+type releasingBody struct {
 	io.ReadCloser
 
-	end func()
+	release func()
 }
 
-func (b *endingBody) Close() error {
+func (b *releasingBody) Close() error {
 	err := b.ReadCloser.Close()
-	if b.end != nil {
-		b.end()
-		b.end = nil
+	if b.release != nil {
+		b.release()
+		b.release = nil
 	}
 	return err
 }

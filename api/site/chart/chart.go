@@ -68,9 +68,9 @@ func (c *canvas) begin(name, class, title, description string, scale []float64) 
 	}
 }
 
-// end finishes the chart and returns its HTML. The argument `below` has the labels of the x axis. They are
+// finish finishes the chart and returns its HTML. The argument `below` has the labels of the x axis. They are
 // spaced evenly, with the first and the last at the edges.
-func (c *canvas) end(class string, below []string, caption string) template.HTML {
+func (c *canvas) finish(class string, below []string, caption string) template.HTML {
 	fmt.Fprintf(&c.out, `</svg><div class="x %s" aria-hidden="true">`, class)
 	for _, words := range below {
 		fmt.Fprintf(&c.out, "<span>%s</span>", template.HTMLEscapeString(words))
@@ -125,7 +125,7 @@ func Lifetimes(r Retention) template.HTML {
 	for i := range int64(4) {
 		below = append(below, site.Size(r.Reference*(i+1)/4))
 	}
-	return c.end("even", append(below, ""), fmt.Sprintf(
+	return c.finish("even", append(below, ""), fmt.Sprintf(
 		`<figcaption class="legend"><span class="keyed">with a key: %d to %d days</span> <span class="anonymous">without: %d to %d days</span></figcaption>`,
 		r.KeyMaxDays, r.KeyMinDays, r.AnonymousMaxDays, r.AnonymousMinDays))
 }
@@ -201,7 +201,7 @@ func Clicks(r Range, low bool) template.HTML {
 		}
 		c.out.WriteString("</g>")
 	}
-	return c.end("ends", []string{DayText(r.From), DayText(r.To)}, "")
+	return c.finish("ends", []string{DayText(r.From), DayText(r.To)}, "")
 }
 
 // Spark draws the clicks of each day as a sparkline for a table row, without labels.

@@ -33,7 +33,7 @@ type services struct {
 type APIs struct {
 	// CreatePaste makes a paste from the form for new pastes, and answers the request.
 	CreatePaste func(w http.ResponseWriter, r *http.Request, c accounts.Caller) error
-	Shorten     func(r *http.Request, c accounts.Caller, target, title, ending, expiresIn string) (meta.Link, error)
+	Shorten     func(r *http.Request, c accounts.Caller, target, title, customID, expiresIn string) (meta.Link, error)
 	// Redirect changes the target of a short link.
 	Redirect func(r *http.Request, c accounts.Caller, id, target, title string) error
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
@@ -109,7 +109,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/keys", Show: d.keys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
 		{Pattern: site.DashboardPath + "/keys/:id", Show: d.key, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.replaceKey, "revoke": d.revokeKey}},
 		{Pattern: site.DashboardPath + "/money", Show: d.money},
-		{Pattern: site.DashboardPath + "/account", Show: d.account, Do: map[string]func(*forms.Visit) error{"end": d.endLogins}},
+		{Pattern: site.DashboardPath + "/account", Show: d.account, Do: map[string]func(*forms.Visit) error{"end": d.revokeLogins}},
 	})
 	return d
 }

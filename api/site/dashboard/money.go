@@ -96,22 +96,22 @@ func (d *Dashboard) account(v *forms.Visit) error {
 	return v.Show("account", "Account", page)
 }
 
-// endLogins ends one login, or all of them.
-func (d *Dashboard) endLogins(v *forms.Visit) error {
-	ended := v.Fields("login")
+// revokeLogins ends one login, or all of them.
+func (d *Dashboard) revokeLogins(v *forms.Visit) error {
+	revoked := v.Fields("login")
 	if v.Field("all") != "" {
 		all, err := d.credentials(v)
 		if err != nil {
 			return err
 		}
-		ended = nil
+		revoked = nil
 		for _, c := range all {
 			if isLogin(c) {
-				ended = append(ended, c.ID)
+				revoked = append(revoked, c.ID)
 			}
 		}
 	}
-	for _, id := range ended {
+	for _, id := range revoked {
 		if _, err := d.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Caller.Account, id, false); err != nil {
 			return err
 		}

@@ -13,38 +13,38 @@ import (
 )
 
 const (
-	latestMax = 6
-	endingMax = 5
-	// endingCounted is how many pastes, notes and links (each) the overview reads to count those that expire soon.
-	endingCounted = 100
-	dayMillis     = 24 * 60 * 60 * 1000
-	weekMillis    = 7 * dayMillis
-	clickDays     = 30
+	latestMax   = 6
+	expiringMax = 5
+	// expiringCounted is how many pastes, notes and links (each) the overview reads to count those that expire soon.
+	expiringCounted = 100
+	dayMillis       = 24 * 60 * 60 * 1000
+	weekMillis      = 7 * dayMillis
+	clickDays       = 30
 	// clickedMax is how many short links the overview's click chart includes. It takes the most clicked ones.
 	clickedMax = 100
 	keysShown  = 5
 )
 
 type overviewPage struct {
-	Money       bool // the visitor may see the balance
-	Balance     int64
-	Spent       int64 // this month
-	SpentMore   bool  // Spent covers only some of the month's ledger entries
-	Stored      int64
-	Old         int64 // bytes of Stored that are old versions of files in buckets
-	Quota       int64 // 0: none
-	Count       int64
-	CountMore   bool   // Count is too low, because not all uploads were read
-	Kept        string // the number of items of each kind, such as "3 pastes, 1 link"
-	Latest      []thing
-	Ending      []thing
-	EndingTotal int
-	EndingMore  bool // EndingTotal may be too low: more items may expire soon
-	Clicks      chart.Range
-	ClickSum    int64
-	Links       int
-	Keys        []accounts.Credential
-	ManagesKeys bool
+	Money         bool // the visitor may see the balance
+	Balance       int64
+	Spent         int64 // this month
+	SpentMore     bool  // Spent covers only some of the month's ledger entries
+	Stored        int64
+	Old           int64 // bytes of Stored that are old versions of files in buckets
+	Quota         int64 // 0: none
+	Count         int64
+	CountMore     bool   // Count is too low, because not all uploads were read
+	Kept          string // the number of items of each kind, such as "3 pastes, 1 link"
+	Latest        []thing
+	Expiring      []thing
+	ExpiringTotal int
+	ExpiringMore  bool // ExpiringTotal may be too low: more items may expire soon
+	Clicks        chart.Range
+	ClickSum      int64
+	Links         int
+	Keys          []accounts.Credential
+	ManagesKeys   bool
 }
 
 func (d *Dashboard) overview(v *forms.Visit) error {
@@ -62,7 +62,7 @@ func (d *Dashboard) overview(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	soon, err := d.gather(v, lists.Order{Limit: endingCounted, Sort: "expires_at"})
+	soon, err := d.gather(v, lists.Order{Limit: expiringCounted, Sort: "expires_at"})
 	if err != nil {
 		return err
 	}
@@ -80,16 +80,16 @@ func (d *Dashboard) overview(v *forms.Visit) error {
 		fresh.things, fresh.totals[kindBin] = append(fresh.things, found...), len(found)
 	}
 	page.Latest = newest(fresh.things, latestMax)
-	page.Ending = ending(soon.things, v.Now+weekMillis)
-	page.EndingTotal, page.CountMore, page.EndingMore = len(page.Ending), more, more
+	page.Expiring = expiring(soon.things, v.Now+weekMillis)
+	page.ExpiringTotal, page.CountMore, page.ExpiringMore = len(page.Expiring), more, more
 	byKind := map[string]int{}
-	for _, t := range page.Ending {
+	for _, t := range page.Expiring {
 		byKind[t.Kind]++
 	}
 	for kind, n := range byKind {
-		page.EndingMore = page.EndingMore || n == endingCounted && soon.totals[kind] > n
+		page.ExpiringMore = page.ExpiringMore || n == expiringCounted && soon.totals[kind] > n
 	}
-	page.Ending = page.Ending[:min(endingMax, len(page.Ending))]
+	page.Expiring = page.Expiring[:min(expiringMax, len(page.Expiring))]
 	page.Count, page.Kept, page.Links = counted(fresh.totals)
 	if page.Money {
 		page.Balance = a.BalanceCents

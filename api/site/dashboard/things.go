@@ -187,8 +187,8 @@ func newest(all []thing, n int) []thing {
 	return sorted[:min(n, len(sorted))]
 }
 
-// ending returns the items that expire at or before the time `until`, the earliest first.
-func ending(all []thing, until int64) []thing {
+// expiring returns the items that expire at or before the time `until`, the earliest first.
+func expiring(all []thing, until int64) []thing {
 	soon := slices.DeleteFunc(slices.Clone(all), func(t thing) bool { return t.Expires == 0 || t.Expires > until })
 	slices.SortFunc(soon, func(a, b thing) int { return cmp.Compare(a.Expires, b.Expires) })
 	return soon

@@ -56,8 +56,8 @@ var pagesFor = map[string][2]string{
 
 // certificate describes the public TLS certificate that expires first among the nodes.
 type certificate struct {
-	Ends int64  // Unix milliseconds; 0: no node has a certificate
-	Node string // name of the node that has it
+	Expires int64  // Unix milliseconds; 0: no node has a certificate
+	Node    string // name of the node that has it
 }
 
 // These methods return int64, because the template functions take that type.
@@ -78,7 +78,7 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 			continue
 		}
 		page.Up++
-		if at := m.CertificateEnds; at != nil && (page.Certificate.Ends == 0 || at.UnixMilli() < page.Certificate.Ends) {
+		if at := m.CertificateEnds; at != nil && (page.Certificate.Expires == 0 || at.UnixMilli() < page.Certificate.Expires) {
 			page.Certificate = certificate{at.UnixMilli(), m.Name}
 		}
 		if m.Voter {

@@ -70,7 +70,7 @@ func (p *Pages) enter(v *forms.Visit) (login string, err error) {
 	if !p.s.Settings().AdminAPI {
 		return "", &storage.Error{Op: "operator.enter", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 	}
-	c, ends := p.logins.Operator(v.R)
+	c, expires := p.logins.Operator(v.R)
 	if !c.Operator {
 		if v.Visitor = p.logins.Visitor(accounts.Caller{}); v.R.URL.Path == loginPath {
 			return "", nil
@@ -78,7 +78,7 @@ func (p *Pages) enter(v *forms.Visit) (login string, err error) {
 		return loginPath + "?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
 	}
 	h := p.s.Health()
-	v.Caller, v.Visitor, v.Waiting = c, site.OperatorVisitor(v.Now, ends), int64(len(h.Waiting()))
+	v.Caller, v.Visitor, v.Waiting = c, site.OperatorVisitor(v.Now, expires), int64(len(h.Waiting()))
 	v.Tabs, v.Numbers = site.OperatorTabs(h)
 	return "", nil
 }

@@ -87,7 +87,7 @@ func (c *Reader) Read(p []byte) (int, error) {
 		}
 		switch c.err = err; {
 		case errors.Is(err, io.EOF):
-			c.err = c.end(err)
+			c.err = c.eofError(err)
 		case errors.Is(err, encoding.ErrInvalidUTF8):
 			c.err = fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
@@ -98,9 +98,9 @@ func (c *Reader) Read(p []byte) (int, error) {
 	return 0, c.err
 }
 
-// end returns the error for Read to report when the input ends: the argument `eof` if the JSON is complete, and
+// eofError returns the error for Read to report when the input ends: the argument `eof` if the JSON is complete, and
 // ErrBlank or ErrInvalid otherwise.
-func (c *Reader) end(eof error) error {
+func (c *Reader) eofError(eof error) error {
 	switch c.next {
 	case afterText:
 		return eof

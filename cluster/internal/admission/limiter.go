@@ -63,7 +63,7 @@ type Conn struct {
 	since   time.Time
 
 	ctx          context.Context // ends when the connection loses its slot
-	end          context.CancelCauseFunc
+	cancel       context.CancelCauseFunc
 	keepOpen     func() bool // after this call, the end of ctx does not close the connection any more
 	silent, slow *time.Timer
 	received     bool
@@ -81,14 +81,14 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 		bits = 64 // the owner of one address usually has the whole network
 	}
 	c.origin, _ = ip.Prefix(bits) // connections without an IP address share one origin
-	c.ctx, c.end = context.WithCancelCause(ctx)
-	c.silent = time.AfterFunc(FirstByteTimeout, func() { c.end(errSilent) })
-	c.slow = time.AfterFunc(Timeout, func() { c.end(errSlow) })
+	c.ctx, c.cancel = context.WithCancelCause(ctx)
+	c.silent = time.AfterFunc(FirstByteTimeout, func() { c.cancel(errSilent) })
+	c.slow = time.AfterFunc(Timeout, func() { c.cancel(errSlow) })
 	l.mu.Lock()
 	displaced := c.places.add(c)
 	l.mu.Unlock()
 	if displaced != nil {
-		displaced.end(errDisplaced)
+		displaced.cancel(errDisplaced)
 	}
 	c.keepOpen = context.AfterFunc(c.ctx, func() {
 		c.leave()
@@ -123,7 +123,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 func (c *Conn) Release() {
 	c.keepOpen()
 	c.leave()
-	c.end(nil)
+	c.cancel(nil)
 }
 
 func (c *Conn) leave() {

@@ -213,7 +213,7 @@ func (b *Ballast) write() error {
 	}
 	err = f.Preallocate(0, b.bytes)
 	if err == nil {
-		err = b.end(f, ballastReserved)
+		err = b.finish(f, ballastReserved)
 	}
 	if err == nil {
 		var st vfs.FileInfo
@@ -225,12 +225,12 @@ func (b *Ballast) write() error {
 		return errors.Join(err, f.Close()) // a quota: the free space of the volume does not show it
 	}
 	if err = b.fill(f); err == nil {
-		err = b.end(f, ballastFilled)
+		err = b.finish(f, ballastFilled)
 	}
 	return errors.Join(err, f.Close())
 }
 
-func (b *Ballast) end(f vfs.File, how byte) error {
+func (b *Ballast) finish(f vfs.File, how byte) error {
 	if _, err := f.WriteAt([]byte{how}, b.bytes-1); err != nil {
 		return err
 	}

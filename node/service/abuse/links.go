@@ -55,7 +55,7 @@ func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
 	case "p", "raw", "download", "delete", "content":
 		return itemsAt(parts[1:min(2, len(parts))], issued)
 	case "u", "url":
-		if pastes.IsEnding(next) {
+		if pastes.IsCustomID(next) {
 			return []meta.Item{{Kind: meta.ItemLink, ID: next}}
 		}
 		return nil

@@ -106,7 +106,7 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	key, since := id, int64(0)
 	var err error
 	if hash, ok := meta.LoginHash(id); ok {
-		key, since, err = s.endLogin(ctx, account, hash)
+		key, since, err = s.revokeLogin(ctx, account, hash)
 	} else {
 		_, err = s.RevokeKey(ctx, c, account, id)
 	}
@@ -142,10 +142,10 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	return res, err
 }
 
-// endLogin ends a login session of an account. It returns the key that the user logged in with, and a
+// revokeLogin ends a login session of an account. It returns the key that the user logged in with, and a
 // time in Unix milliseconds just before the session began. Callers use both to find the keys that were
 // created in the session. Ending a session that has already ended is no error.
-func (s *Service) endLogin(ctx context.Context, account string, hash [32]byte) (key string, since int64, err error) {
+func (s *Service) revokeLogin(ctx context.Context, account string, hash [32]byte) (key string, since int64, err error) {
 	login, found, err := state.LookUp(ctx, s.state, func() (meta.Session, bool, error) { return s.state.Applied.Session(hash) })
 	if err != nil || !found {
 		return "", 0, err

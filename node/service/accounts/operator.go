@@ -175,21 +175,21 @@ func signed(key, text []byte) []byte {
 // OperatorLogin checks the cookie of an operator's login. It returns the operator as a Caller,
 // and the login's expiry in Unix milliseconds. It returns KindUnauthenticated
 // (session_invalid) if the cookie is not valid or the login is over.
-func (s *Service) OperatorLogin(cookie string) (c Caller, ends int64, err error) {
+func (s *Service) OperatorLogin(cookie string) (c Caller, expires int64, err error) {
 	invalid := Unauthenticated("node.OperatorLogin", "session_invalid")
-	const endBytes = 8
+	const expiryBytes = 8
 	raw, malformed := base64.RawURLEncoding.DecodeString(cookie)
-	if malformed != nil || len(raw) != endBytes+sha256.Size {
+	if malformed != nil || len(raw) != expiryBytes+sha256.Size {
 		return Caller{}, 0, invalid
 	}
 	keys, err := s.trust.SealKeys("", operatorLogins)
 	if err != nil {
 		return Caller{}, 0, err
 	}
-	ends = int64(binary.BigEndian.Uint64(raw))
+	expires = int64(binary.BigEndian.Uint64(raw))
 	for _, key := range keys {
-		if hmac.Equal(raw[endBytes:], signed(key.Key, raw[:endBytes])) && s.lasts(ends, OperatorLife) {
-			return Caller{Operator: true}, ends, nil
+		if hmac.Equal(raw[expiryBytes:], signed(key.Key, raw[:expiryBytes])) && s.lasts(expires, OperatorLife) {
+			return Caller{Operator: true}, expires, nil
 		}
 	}
 	return Caller{}, 0, invalid

@@ -43,11 +43,11 @@ func (s *Service) openSessionAs(ctx context.Context, c Caller) (meta.Session, st
 	return made, cookie, nil
 }
 
-// lasts reports whether a login that expires at `ends` (Unix milliseconds) is valid now. `life` is the
+// lasts reports whether a login that expires at `expires` (Unix milliseconds) is valid now. `life` is the
 // lifetime of a new login. A login that expires more than life+clock.SkewMax from now is invalid,
 // because it must have been issued by a clock that was ahead.
-func (s *Service) lasts(ends int64, life time.Duration) bool {
-	left := time.Duration(ends-s.state.Now()) * time.Millisecond
+func (s *Service) lasts(expires int64, life time.Duration) bool {
+	left := time.Duration(expires-s.state.Now()) * time.Millisecond
 	return 0 < left && left <= life+clock.SkewMax
 }
 

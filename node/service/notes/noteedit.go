@@ -71,7 +71,7 @@ func (s *Service) editNote(ctx context.Context, op string, c accounts.Caller, n 
 	}
 	timed := func() meta.EditNote {
 		if e.Expiry.Never || e.Expiry.Span != 0 {
-			cmd.Expires = new(e.Expiry.end(state.Second(s.state.Now())))
+			cmd.Expires = new(e.Expiry.expiresAt(state.Second(s.state.Now())))
 		}
 		return cmd
 	}

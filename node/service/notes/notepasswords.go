@@ -92,7 +92,7 @@ func (p *passwords) check(ctx context.Context, note string, reader fairshare.Cus
 		if err := tried.begin(ctx); err != nil {
 			return err
 		}
-		defer func() { tried.end(right) }()
+		defer func() { tried.finish(right) }()
 	}
 	release, err := p.turn(ctx)
 	if err != nil {
@@ -160,7 +160,7 @@ func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err
 	return false, a.checked, nil
 }
 
-func (a *attempts) end(right bool) {
+func (a *attempts) finish(right bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.checking--

@@ -156,7 +156,7 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 		}
 		return content.CommitContent[meta.Note](ctx, s.content, c, content.Claim{Account: c.Account}, prepared.content, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			cmd.CID, cmd.Receipts, cmd.Created = cid, r, state.Second(s.state.Now())
-			cmd.Expires = n.Expiry.end(cmd.Created)
+			cmd.Expires = n.Expiry.expiresAt(cmd.Created)
 			return cmd
 		})
 	})
@@ -184,9 +184,9 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, o lists.Order) (p
 		})
 }
 
-// end returns the expiry time of a note whose lifetime begins at `now`, or 0 if it never expires.
+// expiresAt returns the expiry time of a note whose lifetime begins at `now`, or 0 if it never expires.
 // Both times are in Unix milliseconds.
-func (e NoteExpiry) end(now int64) int64 {
+func (e NoteExpiry) expiresAt(now int64) int64 {
 	if e.Span == 0 {
 		return 0
 	}

@@ -19,13 +19,13 @@ const linkIDSymbols = 6
 
 // Length limits of an "ending", which is a custom id that the owner chose for a short link.
 const (
-	endingMin = 3
-	endingMax = 64
+	customIDMin = 3
+	customIDMax = 64
 )
 
-// IsEnding reports whether id is valid as the custom id of a short link, the last part of the link's URL.
-func IsEnding(id string) bool {
-	return len(id) >= endingMin && len(id) <= endingMax && ids.IsAlphanumeric(strings.NewReplacer("-", "", "_", "").Replace(id))
+// IsCustomID reports whether id is valid as the custom id of a short link, the last part of the link's URL.
+func IsCustomID(id string) bool {
+	return len(id) >= customIDMin && len(id) <= customIDMax && ids.IsAlphanumeric(strings.NewReplacer("-", "", "_", "").Replace(id))
 }
 
 // NewLink describes a short link to be made.
@@ -50,7 +50,7 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 		return meta.Link{}, "", err
 	}
 	now := state.Second(s.state.Now())
-	expires, err := linkEnd(l.Expiry, now)
+	expires, err := linkExpiry(l.Expiry, now)
 	if err != nil {
 		return meta.Link{}, "", err
 	}
@@ -77,7 +77,7 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 
 // chosen creates a link under the custom id in l.Ending.
 func chosen(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
-	if !IsEnding(l.Ending) {
+	if !IsCustomID(l.Ending) {
 		return made, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: "ending",
 			Text: "An ending has 3 to 64 letters, digits, hyphens and underscores",
@@ -102,7 +102,7 @@ func (s *Service) Link(ctx context.Context, id string) (meta.Link, error) {
 }
 
 func (s *Service) findLink(ctx context.Context, op, id string, allowed func(owned) error) (meta.Link, error) {
-	if !IsEnding(id) {
+	if !IsCustomID(id) {
 		return meta.Link{}, state.NotFound(op)
 	}
 	return find(ctx, s, op, id, s.state.Applied.Link, func(l meta.Link) error { return allowed(ofLink(l)) })
@@ -137,7 +137,7 @@ func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, dele
 	if !e.given() {
 		return meta.Link{}, expiryInvalid(op)
 	}
-	expires, err := linkEnd(e, state.Second(s.state.Now()))
+	expires, err := linkExpiry(e, state.Second(s.state.Now()))
 	if err != nil {
 		return meta.Link{}, err
 	}

@@ -113,7 +113,7 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 		return meta.Paste{}, "", err
 	}
 	now := state.Second(s.state.Now())
-	expires, err := pasteEnd(s.state.Settings().Paste69, c.Account != "", in.received.CID.Size(), p.Expiry, now)
+	expires, err := pasteExpiry(s.state.Settings().Paste69, c.Account != "", in.received.CID.Size(), p.Expiry, now)
 	if err != nil {
 		return meta.Paste{}, "", err
 	}
@@ -252,7 +252,7 @@ func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, del
 	if !e.given() {
 		return meta.Paste{}, expiryInvalid(op)
 	}
-	expires, err := pasteEnd(s.state.Settings().Paste69, p.Account != "", p.CID.Size(), e, state.Second(s.state.Now()))
+	expires, err := pasteExpiry(s.state.Settings().Paste69, p.Account != "", p.CID.Size(), e, state.Second(s.state.Now()))
 	if err != nil {
 		return meta.Paste{}, err
 	}

@@ -45,11 +45,11 @@ func (e Expiry) End(now int64) (int64, error) {
 	if e.Months < 0 || e.Months > yearMax*12 || e.Seconds < 0 || e.Seconds > secondsMax || e.Months+e.Seconds == 0 {
 		return 0, expiryInvalid(op)
 	}
-	end := addMonths(time.UnixMilli(now).UTC(), e.Months).Unix() + e.Seconds
-	if end > unixMax {
+	expires := addMonths(time.UnixMilli(now).UTC(), e.Months).Unix() + e.Seconds
+	if expires > unixMax {
 		return 0, expiryInvalid(op)
 	}
-	return end * 1000, nil
+	return expires * 1000, nil
 }
 
 // unixMax is the last second of the year 9999 in Unix seconds.
@@ -89,11 +89,11 @@ func retentionDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64
 	return p.AnonymousMinDays, p.AnonymousMaxDays
 }
 
-// pasteEnd returns when a paste expires, in Unix milliseconds; 0: never. If the client
+// pasteExpiry returns when a paste expires, in Unix milliseconds; 0: never. If the client
 // asked for no lifetime, the paste is kept for the full retention, counted from now.
-// pasteEnd returns KindInvalid (expiry_too_long; Details max_hours) if the client asked
+// pasteExpiry returns KindInvalid (expiry_too_long; Details max_hours) if the client asked
 // for a longer time.
-func pasteEnd(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now int64) (int64, error) {
+func pasteExpiry(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now int64) (int64, error) {
 	const op = "node.pasteEnd"
 	hours := retention(p, withKey, size)
 	switch {
@@ -102,16 +102,16 @@ func pasteEnd(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now in
 	case e.Never:
 		return 0, checkNever(op, p, withKey)
 	}
-	end, err := e.End(now)
+	expires, err := e.End(now)
 	if err != nil {
 		return 0, err
 	}
-	if end-now > hours*hourMillis {
+	if expires-now > hours*hourMillis {
 		return 0, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "expiry_too_long", Details: map[string]any{"max_hours": hours},
 		}
 	}
-	return end, nil
+	return expires, nil
 }
 
 // checkNever returns KindUnauthenticated (never_needs_key) unless the setting
@@ -123,9 +123,9 @@ func checkNever(op string, p meta.Paste69Settings, withKey bool) error {
 	return accounts.Unauthenticated(op, "never_needs_key")
 }
 
-// linkEnd returns when a short link expires, in Unix milliseconds. It is 0 (never)
+// linkExpiry returns when a short link expires, in Unix milliseconds. It is 0 (never)
 // unless the client asked for a lifetime.
-func linkEnd(e Expiry, now int64) (int64, error) {
+func linkExpiry(e Expiry, now int64) (int64, error) {
 	if !e.given() || e.Never {
 		return 0, nil
 	}

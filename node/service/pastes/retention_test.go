@@ -102,9 +102,9 @@ func TestExpiryEnds(t *testing.T) {
 	}
 }
 
-// TestPasteEnds checks that the default lifetime and the longest allowed one are the
+// TestPasteExpiry checks that the default lifetime and the longest allowed one are the
 // same number of hours, to the second.
-func TestPasteEnds(t *testing.T) {
+func TestPasteExpiry(t *testing.T) {
 	t.Parallel()
 	const now = int64(1_710_948_600_000)
 	hours := func(h int64) Expiry { return Expiry{Seconds: h * 3600} }
@@ -137,7 +137,7 @@ func TestPasteEnds(t *testing.T) {
 			if c.never != "" {
 				p.RetentionNever = c.never
 			}
-			end, err := pasteEnd(p, c.withKey, c.size, c.e, now)
+			end, err := pasteExpiry(p, c.withKey, c.size, c.e, now)
 			want := now + c.hours*hourMillis
 			if c.hours < 0 {
 				want = 0
@@ -155,7 +155,7 @@ func TestPasteEnds(t *testing.T) {
 	}
 }
 
-func TestLinkEnds(t *testing.T) {
+func TestLinkExpiry(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		e    Expiry
@@ -167,7 +167,7 @@ func TestLinkEnds(t *testing.T) {
 		{Expiry{Months: 12 * 1000}, "31556995205000"},
 		{Expiry{At: 4}, "expiry_not_future"},
 	} {
-		end, err := linkEnd(c.e, 5000)
+		end, err := linkExpiry(c.e, 5000)
 		got := fmt.Sprint(end)
 		if err != nil {
 			got = storage.CodeOf(err)

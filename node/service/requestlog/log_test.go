@@ -30,12 +30,12 @@ type logFixture struct {
 	broken atomic.Bool // files of the log can't be synced
 	closed atomic.Bool // directories can't be opened
 	full   atomic.Bool // the volume has no room for the log
-	end    func()      // stops writing and returns when the queue is written
+	stop   func()      // stops writing and returns when the queue is written
 }
 
 func newLogFixture(t *testing.T) *logFixture {
 	t.Helper()
-	r := &logFixture{end: func() {}}
+	r := &logFixture{stop: func() {}}
 	r.fs = errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if r.broken.Load() && strings.HasSuffix(op.Path, ".log") && slices.Contains(syncKinds, op.Kind) || r.closed.Load() && op.Kind == errorfs.OpOpenDir {
 			return syscall.EIO
@@ -60,7 +60,7 @@ func (r *logFixture) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { r.Run(ctx) })
-	r.end = func() {
+	r.stop = func() {
 		cancel()
 		wg.Wait()
 	}
@@ -125,7 +125,7 @@ func TestRequestLogLeavesRoom(t *testing.T) {
 		if r.Failing() {
 			t.Error("failing, though there is room")
 		}
-		r.end()
+		r.stop()
 	})
 }
 
@@ -144,7 +144,7 @@ func TestRequestLogStored(t *testing.T) {
 		time.Sleep(900 * time.Millisecond)
 		r.has(t, 0, 5)
 		r.log(5, 4*apilog.AppendMax+7)
-		r.end()
+		r.stop()
 		r.has(t, 0, 5+4*apilog.AppendMax+7)
 		if r.Failing() || r.dropped.Load() != 0 || r.stored.Load() != int64(12+4*apilog.AppendMax) {
 			t.Errorf("failing %t, stored %d, dropped %d", r.Failing(), r.stored.Load(), r.dropped.Load())
@@ -175,7 +175,7 @@ func TestRequestLogFull(t *testing.T) {
 		if r.Failing() {
 			t.Error("still failing after a minute")
 		}
-		r.end()
+		r.stop()
 		r.has(t, 0, logQueueMax)
 	})
 }
@@ -206,7 +206,7 @@ func TestRequestLogDiskFails(t *testing.T) {
 		if r.Failing() || r.dropped.Load() != 30 {
 			t.Errorf("well again: failing %t, dropped %d", r.Failing(), r.dropped.Load())
 		}
-		r.end()
+		r.stop()
 		found, err := r.browse(t.Context(), apilog.Query{Limit: apilog.LimitMax})
 		lost := func(e apilog.Entry) bool { return len(e.Endpoint) == 4 } // they may or may not be on disk
 		kept := slices.DeleteFunc(found.Entries, lost)
@@ -234,7 +234,7 @@ func TestRequestLogOpensLater(t *testing.T) {
 		r.closed.Store(false)
 		time.Sleep(logOpenEvery)
 		r.log(3, 3)
-		r.end()
+		r.stop()
 		r.has(t, 3, 3)
 	})
 }
@@ -263,7 +263,7 @@ func TestCorruptRequestLog(t *testing.T) {
 		}
 		r.start()
 		r.log(0, 3)
-		r.end()
+		r.stop()
 		r.has(t, 0, 3)
 		if err := r.fs.RemoveAll("data/logs.bad-1"); err != nil {
 			t.Fatal(err)
@@ -298,7 +298,7 @@ func TestRequestLogRetention(t *testing.T) {
 		r.has(t, 10, 5)
 		cancel()
 		wg.Wait()
-		r.end()
+		r.stop()
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 // open. pebble.Open alone starts the compactions that are due after a crash and waits until they
 // end, which takes seconds with a large database.
 func Open(path string, o *pebble.Options) (*pebble.DB, error) {
-	c := &compactions{due: make(chan struct{}, 1), end: make(chan struct{})}
+	c := &compactions{due: make(chan struct{}, 1), stop: make(chan struct{})}
 	o.Experimental.CompactionScheduler = c
 	o.FS = tornFS{o.FS}
 	db, err := pebble.Open(path, o)
@@ -25,10 +25,10 @@ func Open(path string, o *pebble.Options) (*pebble.DB, error) {
 // Pebble's own scheduler polls for work ten times a second, so an idle node would never sleep. This
 // one looks for work only when something has changed.
 type compactions struct {
-	db  pebble.DBForCompaction // set by Register, before all other calls
-	due chan struct{}          // has an element if a compaction that was refused may be possible now
-	end chan struct{}
-	wg  sync.WaitGroup
+	db   pebble.DBForCompaction // set by Register, before all other calls
+	due  chan struct{}          // has an element if a compaction that was refused may be possible now
+	stop chan struct{}
+	wg   sync.WaitGroup
 
 	mu      sync.Mutex // protects the fields below; not held while calling methods of db that take Pebble's locks
 	opened  bool
@@ -44,7 +44,7 @@ func (c *compactions) begin() {
 	c.wg.Go(func() {
 		for {
 			select {
-			case <-c.end:
+			case <-c.stop:
 				return
 			case <-c.due:
 				c.startWaiting()
@@ -81,7 +81,7 @@ func (c *compactions) Register(_ int, db pebble.DBForCompaction) { c.db = db }
 
 // Unregister implements pebble.CompactionScheduler. Pebble calls it when the database closes.
 func (c *compactions) Unregister() {
-	close(c.end)
+	close(c.stop)
 	c.wg.Wait()
 }
 

@@ -19,9 +19,9 @@ var (
 	failed bool // after a failed test, remaining goroutines are not reported
 )
 
-// endingWait is how long goroutines get to exit after the last cluster has ended, which may take a while on a busy
+// exitWait is how long goroutines get to exit after the last cluster has ended, which may take a while on a busy
 // machine. It is shorter than the request timeouts (5 s or more), so a goroutine stuck in a request counts as a leak.
-const endingWait = 3 * time.Second
+const exitWait = 3 * time.Second
 
 // Watch checks for leaked goroutines. Tests call it before they start a cluster. The cluster must
 // be closed by a tb.Cleanup that is registered after this call. After the last cluster has ended,
@@ -34,10 +34,10 @@ func Watch(tb testing.TB) {
 		before = goleak.IgnoreCurrent()
 	}
 	inUse++
-	tb.Cleanup(func() { ended(tb) })
+	tb.Cleanup(func() { release(tb) })
 }
 
-func ended(tb testing.TB) {
+func release(tb testing.TB) {
 	tb.Helper()
 	mu.Lock()
 	defer mu.Unlock()
@@ -47,7 +47,7 @@ func ended(tb testing.TB) {
 		return
 	}
 	err := find()
-	for until := time.Now().Add(endingWait); err != nil && time.Now().Before(until); {
+	for until := time.Now().Add(exitWait); err != nil && time.Now().Before(until); {
 		err = find()
 	}
 	if err != nil {

@@ -210,7 +210,7 @@ func (s *stream) write(p []byte) (int, error) {
 // returns the number of bytes sent.
 func (s *stream) put(p []byte, delay time.Duration) (int, error) {
 	for {
-		dead, ended := s.to.endSeen()
+		dead, ended := s.to.downVisible()
 		s.mu.Lock()
 		switch {
 		case s.from.over() || s.finished:
@@ -236,7 +236,7 @@ func (s *stream) put(p []byte, delay time.Duration) (int, error) {
 
 func (s *stream) read(p []byte) (int, error) {
 	for {
-		dead, ended := s.from.endSeen()
+		dead, ended := s.from.downVisible()
 		cut, mended := s.net.Links.Blocked(s.from.machine, s.to.machine)
 		s.mu.Lock()
 		w := waiting{changed: s.changed, own: s.to.gone, peer: ended, until: s.readBy}

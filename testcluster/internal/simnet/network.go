@@ -95,15 +95,15 @@ func (n *Network) Start(machine int) *Host {
 	n.hosts[machine] = h
 	n.mu.Unlock()
 	if former != nil {
-		former.End(false)
+		former.Disconnect(false)
 		close(former.back)
 	}
 	return h
 }
 
-// End takes a machine off the network. If the argument `mute` is true, its peers notice nothing until the
+// Disconnect takes a machine off the network. If the argument `mute` is true, its peers notice nothing until the
 // machine runs again. Otherwise their connections break.
-func (h *Host) End(mute bool) {
+func (h *Host) Disconnect(mute bool) {
 	n := h.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -133,9 +133,9 @@ func (h *Host) over() bool {
 	}
 }
 
-// endSeen reports whether this host has gone down and its peers can detect that. After a power loss they can do so
+// downVisible reports whether this host has gone down and its peers can detect that. After a power loss they can do so
 // only once the machine has rebooted. If the result is false, the returned channel closes when it may have changed.
-func (h *Host) endSeen() (bool, <-chan struct{}) {
+func (h *Host) downVisible() (bool, <-chan struct{}) {
 	if !h.over() {
 		return false, h.gone
 	}

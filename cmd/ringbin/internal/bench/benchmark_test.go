@@ -109,7 +109,7 @@ func TestOpenLoopOmitsNothing(t *testing.T) {
 	})
 }
 
-func TestLoadEnds(t *testing.T) {
+func TestLoadStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		if r := run(t, slowly(load{concurrency: 4, duration: time.Hour, opsMax: 10}, time.Second)); r.ops != 10 || r.elapsed > 3*time.Second {

@@ -50,10 +50,10 @@ type ownCluster struct {
 
 // process is one node.
 type process struct {
-	cmd   *exec.Cmd
-	log   string        // path of the log file
-	ended chan struct{} // closed once cmd has exited and err is set
-	err   error
+	cmd    *exec.Cmd
+	log    string        // path of the log file
+	exited chan struct{} // closed once cmd has exited and err is set
+	err    error
 }
 
 // withOwnCluster starts a cluster in a new directory below o.Dir and calls measure. Then it
@@ -176,10 +176,10 @@ func startProcess(ctx context.Context, logFile, dir, program string, args []stri
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, log: logFile, ended: make(chan struct{})}
+	p := &process{cmd: cmd, log: logFile, exited: make(chan struct{})}
 	go func() {
 		p.err = cmd.Wait()
-		close(p.ended)
+		close(p.exited)
 	}()
 	return p, nil
 }
@@ -191,7 +191,7 @@ func (c *ownCluster) ready(ctx context.Context) error {
 	for i, u := range c.urls {
 		for !isReady(ready, u) {
 			select {
-			case <-c.procs[i].ended:
+			case <-c.procs[i].exited:
 				return fmt.Errorf("node %d ended", i+1)
 			default:
 			}
@@ -297,10 +297,10 @@ func (c *ownCluster) stop() error {
 	}
 	for _, p := range c.procs {
 		select {
-		case <-p.ended:
+		case <-p.exited:
 		case <-time.After(selfStop):
 			errs = append(errs, p.cmd.Process.Kill())
-			<-p.ended
+			<-p.exited
 		}
 		errs = append(errs, p.err)
 	}
