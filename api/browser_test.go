@@ -59,7 +59,7 @@ func TestOnlyOwnScriptsRun(t *testing.T) {
 		document.body.append(s);
 	})`
 	check("a foreign script in a page of the node", "/"+paste.ID, load)
-	// The answer of /livez has no policy, so nothing but the node keeps the worker out. The
+	// The response of /livez has no policy, so nothing but the node keeps the worker out. The
 	// script is in the browser's cache already.
 	check("a foreign script as a service worker", "/livez", `fetch("`+script+`").then((r) => r.text()).then(() =>
 		navigator.serviceWorker.register("`+script+`", {updateViaCache: "all"})

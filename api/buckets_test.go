@@ -41,7 +41,7 @@ func newBucketDesk(t *testing.T, edits ...func(*node.Config)) bucketDesk {
 }
 
 // fill sends a form, and expects a status.
-func (b bucketDesk) fill(want int, path string, fields ...string) answer {
+func (b bucketDesk) fill(want int, path string, fields ...string) response {
 	b.t.Helper()
 	form := url.Values{}
 	for i := 0; i < len(fields); i += 2 {

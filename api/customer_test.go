@@ -63,8 +63,8 @@ func (c *customer) set(settings string) {
 	c.ask(http.MethodPatch, "/api/admin/settings", settings, "", "X-Admin-Token", c.n.AdminToken())
 }
 
-// get returns the answer for a client at an address, without its body.
-func (c *customer) get(path, from string, header ...string) answer {
+// get returns the response for a client at an address, without its body.
+func (c *customer) get(path, from string, header ...string) response {
 	c.t.Helper()
 	return request(c.t, http.MethodHead, c.base+path, "", append(header, "X-Forwarded-For", from)...)
 }

@@ -129,8 +129,8 @@ func requestID(given string) string {
 	return rand.Text()
 }
 
-// trap turns a panic into an answer with status 500 if nothing was sent yet. It returns true if the
-// caller must cut the connection, because a part of the answer was sent already.
+// trap turns a panic into a response with status 500 if nothing was sent yet. It returns true if the
+// caller must cut the connection, because a part of the response was sent already.
 func (f *front) trap(panicked any, sent *web.Response, r *http.Request, rec *web.Record, id string) bool {
 	if panicked == nil {
 		return false

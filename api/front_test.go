@@ -197,13 +197,13 @@ func openNode(t *testing.T, edits ...func(*node.Config)) (*node.Node, *journal) 
 	return n, log
 }
 
-type answer struct {
+type response struct {
 	status int
 	header http.Header
 	body   string
 }
 
-func request(t *testing.T, method, url, body string, header ...string) answer {
+func request(t *testing.T, method, url, body string, header ...string) response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
@@ -222,7 +222,7 @@ func request(t *testing.T, method, url, body string, header ...string) answer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer{resp.StatusCode, resp.Header, string(b)}
+	return response{resp.StatusCode, resp.Header, string(b)}
 }
 
 // Whatever is sent, the log holds no key, no token, no query and no header.

@@ -53,7 +53,7 @@ func TestLargeHeaders(t *testing.T) {
 	if a := d.get("/dashboard", "a="+large+"; "+login+"; b=c"); a.status != http.StatusOK {
 		t.Errorf("with large cookies, the dashboard answers %d", a.status)
 	}
-	for name, a := range map[string]answer{
+	for name, a := range map[string]response{
 		"a large header":     d.send(http.MethodGet, "/dashboard", "", "", login, "X-Other", large),
 		"a large URL":        d.get("/dashboard?a="+large, login),
 		"a large own cookie": d.get("/dashboard", login+"; __Host-a="+large),

@@ -91,9 +91,9 @@ func filledIn(form *html.Node) url.Values {
 	return q
 }
 
-// TestEveryLinkAnswers follows every link of every page, from the pages that people open
+// TestEveryLinkResponds follows every link of every page, from the pages that people open
 // first and from a page of each kind that shows somebody's content.
-func TestEveryLinkAnswers(t *testing.T) {
+func TestEveryLinkResponds(t *testing.T) {
 	t.Parallel()
 	const pagesMax = 500
 	n, _ := openNode(t)

@@ -58,8 +58,8 @@ func (o office) patch(path, body string) {
 	}
 }
 
-// cookieIn returns the cookie with a name that an answer sets, as a browser sends it, or "".
-func cookieIn(a answer, name string) string {
+// cookieIn returns the cookie with a name that a response sets, as a browser sends it, or "".
+func cookieIn(a response, name string) string {
 	for _, line := range a.header.Values("Set-Cookie") {
 		if c, err := http.ParseSetCookie(line); err == nil && c.Name == name && c.Value != "" {
 			return name + "=" + c.Value
@@ -75,26 +75,26 @@ func (o office) begin(path string, g grant) (ticket string, query url.Values) {
 	return cookieIn(a, ticketCookie), o.p.authorize(o.t, a.header.Get("Location"), g)
 }
 
-func (o office) callback(cookies string, query url.Values) answer {
+func (o office) callback(cookies string, query url.Values) response {
 	return o.send(http.MethodGet, "/login/oidc/callback?"+query.Encode(), "", "", cookies, "Sec-Fetch-Site", "cross-site")
 }
 
-// through logs in as the person of an ID token, and returns the answer to the callback.
-func (o office) through(path string, token claims) answer {
+// through logs in as the person of an ID token, and returns the response to the callback.
+func (o office) through(path string, token claims) response {
 	o.t.Helper()
 	return o.callback(o.begin(path, grant{token: token}))
 }
 
 // connect sends the form of the account page in one login, and returns from the provider in another.
-func (o office) connect(first, then string, token claims) answer {
+func (o office) connect(first, then string, token claims) response {
 	o.t.Helper()
 	a := o.post("/login/oidc/connect", "", first)
 	location, _ := strings.CutPrefix(a.header.Get("Refresh"), "0; url=")
 	return o.callback(cookieIn(a, ticketCookie)+"; "+then, o.p.authorize(o.t, location, grant{token: token}))
 }
 
-// accountOf returns the account of the login that an answer has opened.
-func (o office) accountOf(a answer) meta.Account {
+// accountOf returns the account of the login that a response has opened.
+func (o office) accountOf(a response) meta.Account {
 	o.t.Helper()
 	var session struct{ User struct{ ID string } }
 	if err := json.Unmarshal([]byte(o.get("/api/auth/session", cookieIn(a, userCookie)).body), &session); err != nil || session.User.ID == "" {
@@ -107,8 +107,8 @@ func (o office) accountOf(a answer) meta.Account {
 	return account
 }
 
-// refused checks that an answer has a status and a message, and opens no login.
-func (o office) refused(what string, a answer, status int, message string) {
+// refused checks that a response has a status and a message, and opens no login.
+func (o office) refused(what string, a response, status int, message string) {
 	o.t.Helper()
 	if a.status != status || !strings.Contains(html.UnescapeString(a.body), message) || cookieIn(a, userCookie)+cookieIn(a, operatorCookie) != "" {
 		o.t.Errorf("%s: %d %v, want %d and %q in %s", what, a.status, a.header.Values("Set-Cookie"), status, message, a.body)
@@ -202,7 +202,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 	}
 }
 
-// logs waits until the node's log has a text. The line about a request follows its answer.
+// logs waits until the node's log has a text. The line about a request follows its response.
 func (o office) logs(text string) {
 	o.t.Helper()
 	wait.For(o.t, 30*time.Second, text+" in the log", func() bool { return strings.Contains(o.log.String(), text) })

@@ -15,7 +15,7 @@ import (
 )
 
 // pay sends the form for a paid upload. The fields come before the file, which is left out if it is empty.
-func (d *desk) pay(cookie, file string, fields ...string) answer {
+func (d *desk) pay(cookie, file string, fields ...string) response {
 	d.t.Helper()
 	var body bytes.Buffer
 	w := multipart.NewWriter(&body)

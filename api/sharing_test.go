@@ -62,7 +62,7 @@ func TestPreviewsForChats(t *testing.T) {
 	ann := d.login("hashbin")
 	const text, description = "first <line>\n\n  second", `<meta property="og:description" content="first &lt;line&gt; second">`
 	const slack = "Slackbot-LinkExpanding 1.0"
-	fetch := func(page, agent string) answer {
+	fetch := func(page, agent string) response {
 		return request(t, http.MethodGet, d.base+page, "", "Accept", "*/*", "User-Agent", agent)
 	}
 	open := d.paste(ann, "content", text, "filename", "plan.txt")

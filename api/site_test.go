@@ -52,7 +52,7 @@ func newDesk(t *testing.T, edits ...func(*node.Config)) *desk {
 	return d
 }
 
-// operator sends a request to the operator's API and returns the texts of the answer.
+// operator sends a request to the operator's API and returns the texts of the response.
 func (d *desk) operator(path, body string) map[string]string {
 	d.t.Helper()
 	a := request(d.t, http.MethodPost, d.base+path, body, "X-Admin-Token", d.n.AdminToken())
@@ -67,7 +67,7 @@ func (d *desk) operator(path, body string) map[string]string {
 }
 
 // send sends a request as a browser does, and follows no redirect.
-func (d *desk) send(method, path, contentType, body, cookie string, header ...string) answer {
+func (d *desk) send(method, path, contentType, body, cookie string, header ...string) response {
 	d.t.Helper()
 	r, err := http.NewRequestWithContext(d.t.Context(), method, d.base+path, strings.NewReader(body))
 	if err != nil {
@@ -93,12 +93,12 @@ func (d *desk) send(method, path, contentType, body, cookie string, header ...st
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	return answer{resp.StatusCode, resp.Header, string(text)}
+	return response{resp.StatusCode, resp.Header, string(text)}
 }
 
-func (d *desk) get(path, cookie string) answer { return d.send(http.MethodGet, path, "", "", cookie) }
+func (d *desk) get(path, cookie string) response { return d.send(http.MethodGet, path, "", "", cookie) }
 
-func (d *desk) post(path, form, cookie string) answer {
+func (d *desk) post(path, form, cookie string) response {
 	return d.send(http.MethodPost, path, "application/x-www-form-urlencoded", form, cookie)
 }
 
@@ -114,7 +114,7 @@ func (d *desk) login(key string) string {
 }
 
 // compose sends the form for new pastes. The fields have the order of the page.
-func (d *desk) compose(cookie string, fields ...string) answer {
+func (d *desk) compose(cookie string, fields ...string) response {
 	d.t.Helper()
 	var body bytes.Buffer
 	w := multipart.NewWriter(&body)
@@ -164,30 +164,32 @@ func TestLoginsHaveTheRightsOfTheirKeys(t *testing.T) {
 	only := func(keys ...string) rights { return but(everybody(refused), keys...) }
 	for _, act := range []struct {
 		name string
-		do   func(cookie string) answer
+		do   func(cookie string) response
 		may  rights
 	}{
-		{"ask who is logged in", func(c string) answer { return d.get("/api/auth/session", c) }, everybody(allowed)},
-		{"see the private paste", func(c string) answer { return d.get("/raw/"+private.ID, c) }, but(everybody(allowed), "writer")},
-		{"see its page", func(c string) answer { return d.get("/"+private.ID, c) }, but(everybody(allowed), "writer")},
-		{"see the clicks", func(c string) answer { return d.get("/u/"+short.ID+"/stats", c) }, but(everybody(allowed), "writer")},
-		{"list pastes", func(c string) answer { return d.get("/dashboard/files", c) }, but(everybody(allowed), "writer")},
-		{"make a paste", func(c string) answer { return d.compose(c, "content", "x") }, but(everybody(allowed), "reader")},
-		{"make a note", func(c string) answer { return d.compose(c, "content", "x", "password", "pw") }, but(everybody(allowed), "reader")},
-		{"change a paste", func(c string) answer {
+		{"ask who is logged in", func(c string) response { return d.get("/api/auth/session", c) }, everybody(allowed)},
+		{"see the private paste", func(c string) response { return d.get("/raw/"+private.ID, c) }, but(everybody(allowed), "writer")},
+		{"see its page", func(c string) response { return d.get("/"+private.ID, c) }, but(everybody(allowed), "writer")},
+		{"see the clicks", func(c string) response { return d.get("/u/"+short.ID+"/stats", c) }, but(everybody(allowed), "writer")},
+		{"list pastes", func(c string) response { return d.get("/dashboard/files", c) }, but(everybody(allowed), "writer")},
+		{"make a paste", func(c string) response { return d.compose(c, "content", "x") }, but(everybody(allowed), "reader")},
+		{"make a note", func(c string) response { return d.compose(c, "content", "x", "password", "pw") }, but(everybody(allowed), "reader")},
+		{"change a paste", func(c string) response {
 			return d.post("/dashboard/files/paste/"+private.ID, "do=keep&expires_in=7d&sooner=7d", c)
 		}, but(everybody(allowed), "reader")},
-		{"shorten a link", func(c string) answer { return d.post("/dashboard/links", "do=shorten&target=https://example.com/", c) }, but(everybody(allowed), "reader")},
-		{"list uploads", func(c string) answer { return d.get("/dashboard/files?kind=upload", c) }, only("hashbin")},
-		{"keep an upload longer", func(c string) answer { return d.post("/dashboard/files/upload/"+cid, "do=keep&days=30", c) }, only("hashbin")},
-		{"see the money", func(c string) answer { return d.get("/dashboard/money", c) }, only("hashbin")},
-		{"list bins", func(c string) answer { return d.get("/dashboard/bins", c) }, only("hashbin", "master")},
-		{"make a bin", func(c string) answer { return d.post("/dashboard/bins", `do=create&record={"a":1}`, c) }, only("hashbin", "master")},
-		{"list buckets", func(c string) answer { return d.get("/dashboard/buckets", c) }, only("hashbin")},
-		{"make a bucket", func(c string) answer { return d.post("/dashboard/buckets", "do=create&name=photos", c) }, only("hashbin")},
-		{"make a key", func(c string) answer { return d.post("/dashboard/keys", "do=create&api=paste69&name=n", c) }, only("hashbin")},
-		{"make a token", func(c string) answer { return d.post("/dashboard/keys", "do=create&api=pastewizard&name=n", c) }, only("hashbin", "paste69", "master")},
-		{"see the cluster", func(c string) answer { return d.get("/admin/accounts", c) }, only()},
+		{"shorten a link", func(c string) response {
+			return d.post("/dashboard/links", "do=shorten&target=https://example.com/", c)
+		}, but(everybody(allowed), "reader")},
+		{"list uploads", func(c string) response { return d.get("/dashboard/files?kind=upload", c) }, only("hashbin")},
+		{"keep an upload longer", func(c string) response { return d.post("/dashboard/files/upload/"+cid, "do=keep&days=30", c) }, only("hashbin")},
+		{"see the money", func(c string) response { return d.get("/dashboard/money", c) }, only("hashbin")},
+		{"list bins", func(c string) response { return d.get("/dashboard/bins", c) }, only("hashbin", "master")},
+		{"make a bin", func(c string) response { return d.post("/dashboard/bins", `do=create&record={"a":1}`, c) }, only("hashbin", "master")},
+		{"list buckets", func(c string) response { return d.get("/dashboard/buckets", c) }, only("hashbin")},
+		{"make a bucket", func(c string) response { return d.post("/dashboard/buckets", "do=create&name=photos", c) }, only("hashbin")},
+		{"make a key", func(c string) response { return d.post("/dashboard/keys", "do=create&api=paste69&name=n", c) }, only("hashbin")},
+		{"make a token", func(c string) response { return d.post("/dashboard/keys", "do=create&api=pastewizard&name=n", c) }, only("hashbin", "paste69", "master")},
+		{"see the cluster", func(c string) response { return d.get("/admin/accounts", c) }, only()},
 	} {
 		for key, may := range act.may {
 			a := act.do(d.login(key))

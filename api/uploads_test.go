@@ -14,7 +14,7 @@ import (
 )
 
 // upload sends the form for files as a browser without scripts does. Each file has its name as its text.
-func (b bucketDesk) upload(path string, replace bool, names ...string) answer {
+func (b bucketDesk) upload(path string, replace bool, names ...string) response {
 	b.t.Helper()
 	var body bytes.Buffer
 	w := multipart.NewWriter(&body)
@@ -88,7 +88,7 @@ func TestUploadsByScript(t *testing.T) {
 	}{
 		{http.MethodPut, at("a/b", ""), b.cookie, nil, http.StatusOK, ""},
 		{http.MethodPut, at("again", "&call=1"), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, ""},
-		{http.MethodPut, at("again", "&call=1"), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, ""}, // its answer was lost
+		{http.MethodPut, at("again", "&call=1"), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, ""}, // its response was lost
 		{http.MethodPut, at("old", "&call=2"), b.cookie, []string{"If-None-Match", "*"}, http.StatusPreconditionFailed, "There is a file of this name"},
 		{http.MethodPost, at("old", "&uploads="), b.cookie, []string{"If-None-Match", "*"}, http.StatusPreconditionFailed, "There is a file of this name"},
 		{http.MethodPost, at("new", "&uploads="), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, "<UploadId>"},

@@ -91,11 +91,11 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
+	type result struct {
 		from storage.NodeID
 		err  error
 	}
-	answers, asked := make(chan answer, len(voters)), 0
+	results, asked := make(chan result, len(voters)), 0
 	r.confirmations.quickestFirst(voters)
 	askUpTo := func(n int) {
 		for ; asked < n; asked++ {
@@ -105,7 +105,7 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 				if err == nil && in != term {
 					err = errNewerTerm
 				}
-				answers <- answer{id, err}
+				results <- result{id, err}
 			})
 		}
 	}
@@ -118,7 +118,7 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 		select {
 		case <-late.C:
 			askUpTo(len(voters))
-		case a := <-answers:
+		case a := <-results:
 			left--
 			if newer = newer || errors.Is(a.err, errNewerTerm); a.err != nil {
 				askUpTo(len(voters))

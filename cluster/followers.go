@@ -214,10 +214,10 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	for {
 		part.Entries = rest[:fitting(rest)]
 		err := f.retry(storage.NodeID(id), args.Term, func() error {
-			var answer raft.AppendEntriesResponse
-			err := f.entries.AppendEntries(id, target, &part, &answer)
+			var response raft.AppendEntriesResponse
+			err := f.entries.AppendEntries(id, target, &part, &response)
 			if err == nil {
-				*resp = answer
+				*resp = response
 			}
 			return err
 		})

@@ -139,8 +139,8 @@ func IDOf(founders []storage.NodeID) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(h.Sum(nil)[:15]))
 }
 
-// Answer returns this node's reply to another node that has introduced itself.
-func (f *Formation) Answer(HelloRequest) HelloReply {
+// Reply returns this node's reply to another node that has introduced itself.
+func (f *Formation) Reply(HelloRequest) HelloReply {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return HelloReply{
@@ -161,7 +161,7 @@ func (f *Formation) candidate() Candidate {
 	return f.self
 }
 
-// SetMember makes Answer report that this node is a member of a cluster.
+// SetMember makes Reply report that this node is a member of a cluster.
 func (f *Formation) SetMember(clusterID string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -329,28 +329,28 @@ func (f *Formation) makePromise(ids []storage.NodeID) error {
 
 // ask introduces this node to the nodes at all join addresses, and collects their replies.
 func (f *Formation) ask(ctx context.Context) roundResult {
-	type answer struct {
+	type result struct {
 		addr  string
 		reply HelloReply
 		err   error
 	}
 	self := f.candidate()
 	addrs := f.o.Join[:min(len(f.o.Join), candidatesMax)]
-	answers := make(chan answer, len(addrs))
+	results := make(chan result, len(addrs))
 	var wg sync.WaitGroup
 	for _, addr := range addrs {
 		wg.Go(func() {
 			r, err := f.o.Hello(ctx, addr, HelloRequest{From: self})
-			answers <- answer{addr: addr, reply: r, err: err}
+			results <- result{addr: addr, reply: r, err: err}
 		})
 	}
 	wg.Wait()
-	close(answers)
+	close(results)
 	m := roundResult{
-		replies: map[storage.NodeID]HelloReply{self.ID: f.Answer(HelloRequest{})},
+		replies: map[storage.NodeID]HelloReply{self.ID: f.Reply(HelloRequest{})},
 		known:   map[storage.NodeID]Candidate{self.ID: self},
 	}
-	for a := range answers {
+	for a := range results {
 		if a.err == nil {
 			m.known[a.reply.Self.ID] = a.reply.Self
 		}

@@ -82,7 +82,7 @@ func (w *formTest) hello(ctx context.Context, from, to string, q HelloRequest) (
 	if f == nil || cut {
 		return HelloReply{}, errors.New("unreachable")
 	}
-	r := f.Answer(q)
+	r := f.Reply(q)
 	return r, w.pause(ctx)
 }
 
@@ -334,7 +334,7 @@ func TestFormPromiseFails(t *testing.T) {
 		}
 		<-ctx.Done()
 		synctest.Wait()
-		if len(w.found) > 0 || bad.Answer(HelloRequest{}).Promise != nil {
+		if len(w.found) > 0 || bad.Reply(HelloRequest{}).Promise != nil {
 			t.Errorf("%v", w.found)
 		}
 	})

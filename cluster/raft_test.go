@@ -44,19 +44,19 @@ func (f *listFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0
 func (f *listFSM) ApplyBatch(logs []*raft.Log) []any {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	answers := make([]any, len(logs))
+	results := make([]any, len(logs))
 	for i, l := range logs {
 		if l.Type != raft.LogCommand || l.Index <= f.index {
 			continue
 		}
 		f.applied, f.index = append(f.applied, bytes.Clone(l.Data)), l.Index
 		if string(l.Data) == "halt" {
-			answers[i] = errors.New("halted")
+			results[i] = errors.New("halted")
 		}
 	}
 	close(f.changed)
 	f.changed = make(chan struct{})
-	return answers
+	return results
 }
 
 // Snapshot implements raft.FSM.

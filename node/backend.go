@@ -112,7 +112,7 @@ func (b backend) Hello(ctx context.Context, body []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	answer := b.n.former.Answer(q)
+	answer := b.n.former.Reply(q)
 	b.n.completeHello(ctx, q, &answer)
 	reply, err := cbor.Marshal(answer)
 	return reply, storage.Wrap(op, storage.KindInternal, err)

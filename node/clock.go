@@ -136,7 +136,7 @@ func (n *Node) votersAhead(ctx context.Context, r clockReading) []int64 {
 
 // askStatus asks nodes for their status. In each answer it replaces Status.Clock by an offset: the
 // number of milliseconds by which that node's clock is ahead of this node's.
-func (n *Node) askStatus(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.Answer[peer.Status] {
+func (n *Node) askStatus(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.NodeResult[peer.Status] {
 	return peer.FanOut(ctx, ids, len(ids), func(ctx context.Context, id storage.NodeID) (peer.Status, error) {
 		before := time.Now()
 		st, err := n.peers.Status(ctx, id)

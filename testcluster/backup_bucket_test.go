@@ -62,11 +62,11 @@ func rewriting(text string, change func(w http.ResponseWriter, body []byte)) med
 			next.ServeHTTP(w, r)
 			return
 		}
-		answer := httptest.NewRecorder()
-		next.ServeHTTP(answer, r)
-		maps.Copy(w.Header(), answer.Header())
-		w.WriteHeader(answer.Code)
-		change(w, answer.Body.Bytes())
+		response := httptest.NewRecorder()
+		next.ServeHTTP(response, r)
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		change(w, response.Body.Bytes())
 	}
 }
 

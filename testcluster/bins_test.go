@@ -45,15 +45,15 @@ func (l *binLoad) record(n int64) string {
 	return fmt.Sprintf(`{"n":%d,"padding":"%s"}`, n, strings.Repeat("x", int(n%3)*binPadding))
 }
 
-// binAnswer is the answer to one request. Revision and record are 0 if it has
+// binResponse is the answer to one request. Revision and record are 0 if it has
 // none.
-type binAnswer struct {
+type binResponse struct {
 	status   int
 	revision int64
 	record   int64
 }
 
-func (l *binLoad) do(client int, method, path, match, body string) (binAnswer, error) {
+func (l *binLoad) do(client int, method, path, match, body string) (binResponse, error) {
 	cl := l.c.Client(client%l.c.Len(), "")
 	cl.Patience = binPatience
 	header := map[string]string{"X-Master-Key": l.master, "Content-Type": "application/json"}
@@ -62,9 +62,9 @@ func (l *binLoad) do(client int, method, path, match, body string) (binAnswer, e
 	}
 	a, err := cl.Do(method, path, header, bytes.NewReader([]byte(body)))
 	if err != nil {
-		return binAnswer{}, err
+		return binResponse{}, err
 	}
-	got := binAnswer{status: a.Status}
+	got := binResponse{status: a.Status}
 	if a.Status != http.StatusOK && a.Status != http.StatusPreconditionFailed {
 		return got, nil
 	}

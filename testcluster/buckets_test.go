@@ -82,9 +82,9 @@ func TestOneConditionalWriteWins(t *testing.T) {
 			o.SetMatchETagExcept("*")
 			for node, end := i, time.Now().Add(time.Minute); time.Now().Before(end); node++ {
 				_, err := k.client(t, c, node%3, "call"+string(rune('a'+i))).Client.PutObject(t.Context(), "locks", "state", bytes.NewReader(text(i)), 200, o)
-				answer := minio.ToErrorResponse(err)
-				if err == nil || answer.StatusCode >= http.StatusBadRequest && answer.StatusCode < http.StatusInternalServerError {
-					codes[i] = answer.Code
+				response := minio.ToErrorResponse(err)
+				if err == nil || response.StatusCode >= http.StatusBadRequest && response.StatusCode < http.StatusInternalServerError {
+					codes[i] = response.Code
 					return nil
 				}
 				time.Sleep(wait.PollEvery)

@@ -1,5 +1,5 @@
 // Package client sends requests to HashBin's API through any node that answers. It hides the
-// retries, the idempotency keys and the format of error answers.
+// retries, the idempotency keys and the format of error responses.
 package client
 
 import (
@@ -27,18 +27,18 @@ import (
 
 // Times and limits of a request.
 const (
-	answerMax       = 4 << 20
+	responseMax     = 4 << 20
 	retryPauseLeast = 200 * time.Millisecond
 	retryPauseMost  = 5 * time.Second
 	connectWithin   = 5 * time.Second
-	answerWithin    = 20 * time.Second // from the end of a request to its answer
+	responseWithin  = 20 * time.Second // from the end of a request to its response
 	silentMost      = 2 * time.Second  // how long the client retries before it calls Client.Waiting
 )
 
 // Client sends requests to the nodes. It must not be used by several goroutines at the same time.
 type Client struct {
 	Key     string        // API key or operator token
-	Timeout time.Duration // for all attempts of a call, until the answer begins
+	Timeout time.Duration // for all attempts of a call, until the response begins
 	// Waiting, if not nil, reports that the client is still retrying. It is called at once if no node
 	// could be reached, and after two seconds if nodes answer with errors. It gets the last error and
 	// the time that is left. It is called at most once for each API call.
@@ -56,11 +56,11 @@ type Client struct {
 // New returns a client for the nodes at urls. The timeout covers a whole call, including its
 // retries. It restarts whenever sending the request body makes progress.
 func New(urls []string, key string, timeout time.Duration) (*Client, error) {
-	// Connecting and waiting for an answer have timeouts of their own, which are shorter than the
+	// Connecting and waiting for a response have timeouts of their own, which are shorter than the
 	// timeout of the whole call. So a node that hangs leaves time to try the next one.
 	dialer := &net.Dialer{Timeout: connectWithin}
 	c := &Client{Key: key, Timeout: timeout, http: &http.Client{Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, ResponseHeaderTimeout: answerWithin, ExpectContinueTimeout: time.Second,
+		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, ResponseHeaderTimeout: responseWithin, ExpectContinueTimeout: time.Second,
 		TLSHandshakeTimeout: connectWithin, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, DisableCompression: true,
 	}}}
 	for _, s := range urls {
@@ -103,7 +103,7 @@ func (c *Client) TrustCA(pem []byte) error {
 // CodeHTTPSOnly is the code of the error for a request in plain HTTP to a port that speaks HTTPS.
 const CodeHTTPSOnly = "https_only"
 
-// Error is an answer with a status of 300 or more, or a request that could not be sent.
+// Error is a response with a status of 300 or more, or a request that could not be sent.
 type Error struct {
 	Status  int    // 0: the client failed, and no answer came
 	Node    string // URL of the node that answered, as it was given to New
@@ -117,13 +117,13 @@ type Error struct {
 	err     error // the cause, if the client failed
 }
 
-// Code returns the error's code in the answer, or "".
+// Code returns the error's code in the response, or "".
 func (e *Error) Code() string { return e.code }
 
-// Detail returns a member of the answer's details, or nil. Numbers are of type float64.
+// Detail returns a member of the response's details, or nil. Numbers are of type float64.
 func (e *Error) Detail(name string) any { return e.details[name] }
 
-// Foreign reports whether the answer seems to come from a proxy instead of a node: it is an HTML page, or empty.
+// Foreign reports whether the response seems to come from a proxy instead of a node: it is an HTML page, or empty.
 func (e *Error) Foreign() bool { return e.foreign }
 
 // Unwrap returns the underlying error if the failure was on the client side, and nil otherwise.
@@ -172,7 +172,7 @@ type Request struct {
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
-	defer limit.stop() // the timeout does not cover reading the answer's body
+	defer limit.stop() // the timeout does not cover reading the response's body
 	idem := ""
 	if r.Write {
 		idem = rand.Text()
@@ -247,7 +247,7 @@ func (r Request) again(err error) (wait time.Duration, ok bool) {
 	if r.Once && !untouched(err) {
 		return 0, false
 	}
-	if ae, answered := errors.AsType[*Error](err); answered {
+	if ae, responded := errors.AsType[*Error](err); responded {
 		return ae.retry, ae.again()
 	}
 	return 0, true
@@ -272,8 +272,8 @@ func untouched(err error) bool {
 
 // Unclear reports whether a node may have carried out a request that failed.
 func Unclear(err error) bool {
-	e, answered := errors.AsType[*Error](err)
-	return err != nil && !untouched(err) && (!answered || e.Status >= http.StatusInternalServerError)
+	e, responded := errors.AsType[*Error](err)
+	return err != nil && !untouched(err) && (!responded || e.Status >= http.StatusInternalServerError)
 }
 
 // ErrTimeout means that no attempt succeeded within the client's timeout.
@@ -414,7 +414,7 @@ func (b *sentBody) Close() error {
 // httpsOnly are the error texts that Go's server and nginx return for plain HTTP on an HTTPS port.
 var httpsOnly = []string{"HTTP request to an HTTPS server", "HTTP request was sent to HTTPS port"}
 
-// ReadError turns an answer with a status of 300 or more into an Error. The caller must close the body.
+// ReadError turns a response with a status of 300 or more into an Error. The caller must close the body.
 func ReadError(resp *http.Response) *Error {
 	e := &Error{Status: resp.StatusCode, message: resp.Status}
 	var b struct {
@@ -423,7 +423,7 @@ func ReadError(resp *http.Response) *Error {
 		// Details may be any JSON value. In errors about invalid parameters it is an object.
 		Details any `json:"details"`
 	}
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, answerMax)) // a part of the body is better than none
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, responseMax)) // a part of the body is better than none
 	switch {
 	case json.Unmarshal(text, &b) == nil && b.Error != "":
 		e.message, e.code = b.Error, b.Code
@@ -453,7 +453,7 @@ func (c *Client) Replayed() bool { return c.replayed }
 // Skip makes the next call start with the next URL.
 func (c *Client) Skip() { c.next++ }
 
-// Call sends the argument `in` as JSON and decodes the answer into v. Either may be nil.
+// Call sends the argument `in` as JSON and decodes the response into v. Either may be nil.
 func (c *Client) Call(ctx context.Context, method, path string, in, v any) error {
 	return c.call(ctx, Request{Method: method, Path: path, Write: method != http.MethodGet}, in, v)
 }
@@ -479,7 +479,7 @@ func (c *Client) call(ctx context.Context, r Request, in, v any) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
+	b, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
 	if err != nil {
 		return err
 	}

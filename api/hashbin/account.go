@@ -74,7 +74,7 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	// The answer repeats some values under the names that the original HashBin service uses.
+	// The response repeats some values under the names that the original HashBin service uses.
 	return rest.Respond(w, http.StatusOK, struct {
 		rest.NewKeyJSON
 

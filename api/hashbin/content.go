@@ -100,7 +100,7 @@ func (d *dialect) exists(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 }
 
 func (d *dialect) list(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	return answerItems(w, r, d.references(r, c))
+	return respondWithItems(w, r, d.references(r, c))
 }
 
 // references returns the function that reads a page of the caller's uploads.

@@ -50,7 +50,7 @@ func TestErrorsAreRenderedAsDescribed(t *testing.T) {
 			rec.Err = tt.err
 			r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/api/content", http.NoBody)
 			hashbin.WriteError(web.Track(w, r), r, tt.err)
-			a := dialogue.Answer{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
+			a := dialogue.Response{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
 			if err := dialect.Check(t.Context(), dialogue.Request{Method: http.MethodPost, Target: "/api/content"}, a); err != nil {
 				t.Error(err)
 			}
@@ -102,7 +102,7 @@ func TestIdempotencyInProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	in := bufio.NewReader(conn)
-	if a, err := dialogue.ReadAnswer(in, first.Method); err != nil || a.Status != http.StatusContinue {
+	if a, err := dialogue.ReadResponse(in, first.Method); err != nil || a.Status != http.StatusContinue {
 		t.Fatal(a.Status, err)
 	}
 	// The node has asked for the body, so the key is in use.
@@ -113,11 +113,11 @@ func TestIdempotencyInProgress(t *testing.T) {
 	if _, err := io.WriteString(conn, wire); err != nil {
 		t.Fatal(err)
 	}
-	a, err := dialogue.ReadAnswer(in, first.Method)
+	a, err := dialogue.ReadResponse(in, first.Method)
 	if err != nil || a.Status != http.StatusOK {
 		t.Fatal(a.Status, err, string(a.Body))
 	}
-	r.CheckAnswer(t, first, a)
+	r.CheckResponse(t, first, a)
 	if again := r.Send(t, q); again.Status != http.StatusOK || again.Header.Get("Idempotency-Replayed") != "true" || string(again.Body) != string(a.Body) {
 		t.Errorf("%d %s, want %s replayed", again.Status, again.Body, a.Body)
 	}

@@ -56,8 +56,8 @@ type ownItemJSON struct {
 	More     bool   `json:"more_filenames,omitempty"`
 }
 
-// answerItems responds with one page of the list of the caller's uploads.
-func answerItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[meta.Reference], error)) error {
+// respondWithItems responds with one page of the list of the caller's uploads.
+func respondWithItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[meta.Reference], error)) error {
 	items, next, err := rest.ReadPage(r, read, func(ref meta.Reference) ownItemJSON {
 		return ownItemJSON{newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
 	})
@@ -76,7 +76,7 @@ func (d *dialect) files(w http.ResponseWriter, r *http.Request, _ httprouter.Par
 	if err != nil {
 		return err
 	}
-	return answerItems(w, r, func(limit int, cursor string) (state.Page[meta.Reference], error) {
+	return respondWithItems(w, r, func(limit int, cursor string) (state.Page[meta.Reference], error) {
 		return d.s.Content.Files(r.Context(), c, prefix, limit, cursor)
 	})
 }

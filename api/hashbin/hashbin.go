@@ -73,7 +73,7 @@ func (d *dialect) contentRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/:file", allowAnyOrigin(d.asPublic(d.readRoot)))
 }
 
-// allowAnyOrigin lets pages of any origin read the answers of h, errors included.
+// allowAnyOrigin lets pages of any origin read the responses of h, errors included.
 func allowAnyOrigin(h web.Handler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		setAnyOrigin(w.Header())
@@ -89,7 +89,7 @@ var (
 	byWorker  = []string{"Service-Worker"} // value of Vary: no cache may serve content as a service worker script
 )
 
-// setAnyOrigin lets pages of any origin read an answer. The Content-Security-Policy keeps browsers
+// setAnyOrigin lets pages of any origin read a response. The Content-Security-Policy keeps browsers
 // from running scripts in content that they display.
 func setAnyOrigin(h http.Header) {
 	h["Access-Control-Allow-Origin"] = anyOrigin

@@ -24,7 +24,7 @@ type quotaJSON struct {
 	UsedItems int64   `json:"used_items"`
 }
 
-// quota answers with the account's quotas and the price. A client uses them to check whether an import will fit.
+// quota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
 func (d *dialect) quota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	rooms, err := d.s.Moving.Rooms(r.Context(), c)
 	if err != nil {

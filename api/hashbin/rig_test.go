@@ -39,8 +39,8 @@ var dialect = &dialogue.Dialect{
 	},
 	Rules:     rules,
 	IsForeign: isForeign,
-	IsUnknown: func(a dialogue.Answer) bool { return code(a) == "endpoint_not_found" },
-	IsContent: func(operation string, a dialogue.Answer) bool {
+	IsUnknown: func(a dialogue.Response) bool { return code(a) == "endpoint_not_found" },
+	IsContent: func(operation string, a dialogue.Response) bool {
 		return a.Status < http.StatusBadRequest && (strings.HasSuffix(operation, "AtRoot") || operation == "getContent" || operation == "readItem")
 	},
 	Note: code,
@@ -52,7 +52,7 @@ func isForeign(q dialogue.Request) bool {
 }
 
 // code returns the code of an error, and "" for other answers.
-func code(a dialogue.Answer) string {
+func code(a dialogue.Response) string {
 	var e struct{ Code string }
 	if a.Status < http.StatusBadRequest || json.Unmarshal(a.Body, &e) != nil {
 		return ""
@@ -86,7 +86,7 @@ func holdings(t *testing.T, r *dialogue.Fixture, q dialogue.Request, vars map[st
 }
 
 // rules checks what all answers of HashBin have in common.
-func rules(_ dialogue.Request, a dialogue.Answer) error {
+func rules(_ dialogue.Request, a dialogue.Response) error {
 	h := a.Header
 	if h.Get("Content-Type") == "application/json" && h.Get("ETag") == "" && h.Get("Cache-Control") != "no-store" {
 		return fmt.Errorf("JSON that a cache may keep: %q", h.Get("Cache-Control"))

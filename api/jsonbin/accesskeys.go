@@ -52,7 +52,7 @@ func (c *call) listAccessKeys() error {
 	for i, k := range keys {
 		items[i] = accessKeyItem{permissionsOf(k.Rights), k.ID, k.Key, onlyName{k.Name}}
 	}
-	return c.reply(items, err)
+	return c.respond(items, err)
 }
 
 // keyName checks the name of an access key.
@@ -88,7 +88,7 @@ func (c *call) createAccessKey() error {
 		return err
 	}
 	k, err := c.s.Accounts.CreateAccessKey(c.r.Context(), c.caller, name, rights)
-	return c.reply(madeOf(k), err)
+	return c.respond(madeOf(k), err)
 }
 
 // ownAccessKey returns the access key whose id is in the URL path. The request must carry the owner's master key.
@@ -113,7 +113,7 @@ func (c *call) updateAccessKey() error {
 		return err
 	}
 	k, err = c.s.Accounts.UpdateAccessKey(c.r.Context(), c.caller, k.ID, rights, rename)
-	return c.reply(madeOf(k), err)
+	return c.respond(madeOf(k), err)
 }
 
 func (c *call) deleteAccessKey() error {
@@ -122,7 +122,7 @@ func (c *call) deleteAccessKey() error {
 		return err
 	}
 	k, err = c.s.Accounts.DeleteAccessKey(c.r.Context(), c.caller, k.ID)
-	return c.reply(gone{idAndName{k.ID, k.Name}, accessKeyDeleted}, err)
+	return c.respond(gone{idAndName{k.ID, k.Name}, accessKeyDeleted}, err)
 }
 
 type masterKey struct {
@@ -134,5 +134,5 @@ func (c *call) rotateMasterKey() error {
 		return err
 	}
 	secret, err := c.s.Accounts.RotateMasterKey(c.r.Context(), c.caller, "")
-	return c.reply(masterKey{secret}, err)
+	return c.respond(masterKey{secret}, err)
 }

@@ -25,7 +25,7 @@ type binCreated struct {
 	CollectionID string `json:"collectionId,omitempty"`
 }
 
-// binMeta is the metadata in the answer to a read.
+// binMeta is the metadata in the response to a read.
 type binMeta struct {
 	ID           string `json:"id"`
 	Private      bool   `json:"private"`
@@ -34,20 +34,20 @@ type binMeta struct {
 	Name         string `json:"name,omitempty"`
 }
 
-// binUpdated is the metadata in the answer to an update.
+// binUpdated is the metadata in the response to an update.
 type binUpdated struct {
 	ParentID string `json:"parentId"`
 	Private  bool   `json:"private"`
 	Version  int64  `json:"version,omitempty"`
 }
 
-// gone is the answer to a deletion.
+// gone is the response to a deletion.
 type gone struct {
 	Metadata any    `json:"metadata"`
 	Message  string `json:"message"`
 }
 
-// changed is the answer of routes that change one property of a bin or a collection.
+// changed is the response of routes that change one property of a bin or a collection.
 type changed struct {
 	Record   string `json:"record"`
 	Metadata any    `json:"metadata"`
@@ -66,7 +66,7 @@ type onlyPrivate struct {
 	Private bool `json:"private"`
 }
 
-// setCaching sets the cache headers of answers about bins. Clients may cache an answer, but must
+// setCaching sets the cache headers of answers about bins. Clients may cache a response, but must
 // revalidate it before each use. Answers depend on the headers in Vary.
 func (c *call) setCaching() {
 	h := c.w.Header()
@@ -159,7 +159,7 @@ func parseVersion(text string) (int64, error) {
 	return versionMax, nil
 }
 
-// read answers with one version of a bin.
+// read responds with one version of a bin.
 func (c *call) read(id string, version int64) error {
 	v, err := c.s.Bins.BinVersion(c.r.Context(), id, version)
 	if err != nil {
@@ -219,28 +219,28 @@ func (c *call) mayReadAsOwner(b meta.Bin) error {
 // pathTimeMax is how long the evaluation of one JSONPath may take.
 const pathTimeMax = time.Second
 
-// render answers with a record. If path is not nil, it answers with the list of JSONPath matches
+// render responds with a record. If path is not nil, it responds with the list of JSONPath matches
 // instead. It adds the bin's metadata unless the client declined it. With metadata, the list appears
 // twice, as "record" and as "records", because some clients read one name and some the other.
 func (c *call) render(b meta.Bin, record []byte, path *jsonpath.Path) error {
-	answer := asParts(record)
+	body := asParts(record)
 	if path != nil {
 		values, release, err := c.find(path, record)
 		defer release()
 		if err != nil {
 			return err
 		}
-		answer = asList(values)
+		body = asList(values)
 	}
 	if c.isBare() {
-		return c.replyParts(answer)
+		return c.respondParts(body)
 	}
-	parts := []iter.Seq[[]byte]{asParts([]byte(`{"record":`)), answer}
+	parts := []iter.Seq[[]byte]{asParts([]byte(`{"record":`)), body}
 	if path != nil {
-		parts = append(parts, asParts([]byte(`,"records":`)), answer)
+		parts = append(parts, asParts([]byte(`,"records":`)), body)
 	}
 	known := web.JSON(binMeta{b.ID, b.Private, date(b.Created), b.Collection, b.Name})
-	return c.replyParts(append(parts, asParts([]byte(`,"metadata":`), known, []byte("}")))...)
+	return c.respondParts(append(parts, asParts([]byte(`,"metadata":`), known, []byte("}")))...)
 }
 
 // find returns the matches of a path in a record. release frees the memory of the matches and is
@@ -361,7 +361,7 @@ func (c *call) deleteBin() error {
 		return c.notOwner()
 	}
 	b, err = c.s.Bins.DeleteBin(c.r.Context(), c.caller, id, c.ifMatch())
-	return c.reply(gone{versionsGone{b.ID, b.Versions}, binDeleted}, err)
+	return c.respond(gone{versionsGone{b.ID, b.Versions}, binDeleted}, err)
 }
 
 // ownBin returns the bin whose id is in the URL path. The request must carry the owner's master
@@ -399,7 +399,7 @@ func (c *call) setPrivacy() error {
 		return err
 	}
 	c.setETag(b)
-	return c.reply(changed{b.ID, onlyPrivate{b.Private}}, nil)
+	return c.respond(changed{b.ID, onlyPrivate{b.Private}}, nil)
 }
 
 func (c *call) renameBin() error {
@@ -418,5 +418,5 @@ func (c *call) renameBin() error {
 		return err
 	}
 	c.setETag(b)
-	return c.reply(changed{b.ID, onlyName{b.Name}}, nil)
+	return c.respond(changed{b.ID, onlyName{b.Name}}, nil)
 }

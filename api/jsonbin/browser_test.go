@@ -16,7 +16,7 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// page is a page that uses a bin from another origin. It writes the answers into its
+// page is a page that uses a bin from another origin. It writes the responses into its
 // title.
 const page = `<!doctype html><title>waiting</title><script>
 const bin = %q, headers = {"X-Access-Key": %q, "Content-Type": "application/json"};

@@ -152,21 +152,21 @@ func asRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 // date formats a time in Unix milliseconds, in UTC.
 func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// reply answers with status 200 and v as JSON. If err is not nil, it sends nothing and returns err.
-func (c *call) reply(v any, err error) error {
+// respond responds with status 200 and v as JSON. If err is not nil, it sends nothing and returns err.
+func (c *call) respond(v any, err error) error {
 	if err == nil {
 		writeJSON(c.w, http.StatusOK, v)
 	}
 	return err
 }
 
-// replyText answers with status 200 and a JSON text that is given in parts. The parts are sent as
+// respondText responds with status 200 and a JSON text that is given in parts. The parts are sent as
 // they are, which saves copying a large record.
-func (c *call) replyText(parts ...[]byte) error { return c.replyParts(asParts(parts...)) }
+func (c *call) respondText(parts ...[]byte) error { return c.respondParts(asParts(parts...)) }
 
-// replyParts responds with status 200 and a JSON body, which it builds by concatenating the chunks
+// respondParts responds with status 200 and a JSON body, which it builds by concatenating the chunks
 // that the iterators yield.
-func (c *call) replyParts(all ...iter.Seq[[]byte]) error {
+func (c *call) respondParts(all ...iter.Seq[[]byte]) error {
 	writeText(c.w, http.StatusOK, func(yield func([]byte) bool) {
 		for _, parts := range all {
 			for p := range parts {
@@ -181,9 +181,9 @@ func (c *call) replyParts(all ...iter.Seq[[]byte]) error {
 
 func asParts(parts ...[]byte) iter.Seq[[]byte] { return slices.Values(parts) }
 
-// withRecord answers with a record and its metadata.
+// withRecord responds with a record and its metadata.
 func (c *call) withRecord(record []byte, metadata any) error {
-	return c.replyText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.JSON(metadata), []byte("}"))
+	return c.respondText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.JSON(metadata), []byte("}"))
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) { writeText(w, status, asParts(web.JSON(v))) }
@@ -205,7 +205,7 @@ func writeText(w http.ResponseWriter, status int, parts iter.Seq[[]byte]) {
 	_ = b.Flush() // fails only if the connection is broken
 }
 
-// writeHeader begins an answer whose body is a JSON text of size bytes.
+// writeHeader begins a response whose body is a JSON text of size bytes.
 func writeHeader(w http.ResponseWriter, status int, size int64) {
 	h := w.Header()
 	h.Set("Content-Type", "application/json; charset=utf-8")

@@ -56,7 +56,7 @@ func (c *call) createCollection() error {
 		return err
 	}
 	l, err := c.s.Bins.CreateCollection(c.r.Context(), c.caller, name)
-	return c.reply(asMade(l), err)
+	return c.respond(asMade(l), err)
 }
 
 func (c *call) listCollections() error {
@@ -68,7 +68,7 @@ func (c *call) listCollections() error {
 	for i, l := range all {
 		items[i] = collectionItem{l.ID, onlyName{l.Name}, l.SchemaDoc, date(l.Created)}
 	}
-	return c.reply(items, err)
+	return c.respond(items, err)
 }
 
 // ownCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
@@ -78,7 +78,7 @@ func (c *call) ownCollection() (meta.Collection, error) {
 
 func (c *call) readCollection() error {
 	l, err := c.ownCollection()
-	return c.reply(asMade(l), err)
+	return c.respond(asMade(l), err)
 }
 
 func (c *call) deleteCollection() error {
@@ -87,7 +87,7 @@ func (c *call) deleteCollection() error {
 		return err
 	}
 	l, err = c.s.Bins.DeleteCollection(c.r.Context(), c.caller, l.ID)
-	return c.reply(gone{idAndName{l.ID, l.Name}, collectionDeleted}, err)
+	return c.respond(gone{idAndName{l.ID, l.Name}, collectionDeleted}, err)
 }
 
 func (c *call) renameCollection() error {
@@ -100,7 +100,7 @@ func (c *call) renameCollection() error {
 		return err
 	}
 	l, err = c.s.Bins.RenameCollection(c.r.Context(), c.caller, l.ID, name)
-	return c.reply(changed{l.ID, onlyName{l.Name}}, err)
+	return c.respond(changed{l.ID, onlyName{l.Name}}, err)
 }
 
 // uncategorized is the special collection id in URL paths that selects the bins that are in no collection.
@@ -123,7 +123,7 @@ func (c *call) listBins() error {
 // pageDigits is the largest number of digits in a page number.
 const pageDigits = 6
 
-// binsOf answers with a page of the bins in a collection. If collection is "", it lists the bins
+// binsOf responds with a page of the bins in a collection. If collection is "", it lists the bins
 // that are in no collection. The last segment of the path is a page number, or the id of the last
 // bin on the previous page.
 func (c *call) binsOf(collection string) error {
@@ -148,5 +148,5 @@ func (c *call) binsOf(collection string) error {
 		items[i] = binItem{Private: b.Private, Record: b.ID, CreatedAt: date(b.Created)}
 		items[i].SnippetMeta.Name = b.Name
 	}
-	return c.reply(items, err)
+	return c.respond(items, err)
 }

@@ -36,7 +36,7 @@ func (c *call) setETag(b meta.Bin) {
 	c.w.Header().Set("ETag", `"`+strconv.FormatUint(b.Revision, 10)+`"`)
 }
 
-// setFormETag sets the ETag of an answer to a read. It is the revision of the bin. If the client
+// setFormETag sets the ETag of a response to a read. It is the revision of the bin. If the client
 // asked for a JSONPath or for no metadata, a hash of these options is appended.
 func (c *call) setFormETag(b meta.Bin, path string) {
 	c.setETag(b)
@@ -65,7 +65,7 @@ func (c *call) isBare() bool {
 	return withMeta != nil && !*withMeta || strings.EqualFold(c.r.URL.Query().Get("meta"), "false")
 }
 
-// notModified answers with 304 and returns true if If-None-Match has the answer's ETag.
+// notModified responds with 304 and returns true if If-None-Match has the response's ETag.
 func (c *call) notModified() bool {
 	for _, tag := range tagsOf(c.r.Header.Values("If-None-Match")) {
 		if tag == "*" || strings.TrimPrefix(tag, "W/") == c.w.Header().Get("ETag") {

@@ -6,7 +6,7 @@ import (
 	"ringbin/api/web"
 )
 
-// setOrigin lets pages of any origin read an answer. Credentials that browsers add
+// setOrigin lets pages of any origin read a response. Credentials that browsers add
 // themselves, such as cookies, are never allowed. A page has to send a key in a header.
 func setOrigin(h http.Header) {
 	h.Set("Access-Control-Allow-Origin", "*")

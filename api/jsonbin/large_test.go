@@ -49,7 +49,7 @@ func TestLargestXLRecord(t *testing.T) {
 	r := dialect.NewFixture(t, nil)
 	master := "X-Master-Key: " + newMaster(t, r, newAccount(t, r, "owner@example.com"))
 	record := `["` + strings.Repeat("é", (limit-len(`[""]`))/len("é")) + `"]`
-	send := func(record string, chunked bool) dialogue.Answer {
+	send := func(record string, chunked bool) dialogue.Response {
 		t.Helper()
 		form := "--x\r\nContent-Disposition: form-data; name=\"xlbin\"; filename=\"a.json\"\r\n\r\n" + record + "\r\n--x--\r\n"
 		return r.Send(t, dialogue.Request{
@@ -73,7 +73,7 @@ func TestLargestXLRecord(t *testing.T) {
 	}
 }
 
-// Matches that lie inside each other make an answer that is far larger than its record.
+// Matches that lie inside each other make a response that is far larger than its record.
 func TestOverlappingMatches(t *testing.T) {
 	t.Parallel()
 	r := dialect.NewFixture(t, nil)

@@ -32,7 +32,7 @@ var dialect = &dialogue.Dialect{
 	},
 	Rules:     rules,
 	IsForeign: isForeign,
-	IsUnknown: func(a dialogue.Answer) bool { return message(a) == "Route not found!" },
+	IsUnknown: func(a dialogue.Response) bool { return message(a) == "Route not found!" },
 	Note:      message,
 }
 
@@ -53,7 +53,7 @@ func isForeign(q dialogue.Request) bool {
 }
 
 // message returns the message of an error, and "" for other answers.
-func message(a dialogue.Answer) string {
+func message(a dialogue.Response) string {
 	var e struct{ Message string }
 	if a.Status < http.StatusBadRequest || json.Unmarshal(a.Body, &e) != nil {
 		return ""
@@ -74,7 +74,7 @@ func newMaster(t *testing.T, r *dialogue.Fixture, account string) string {
 }
 
 // rules checks what all answers of JSONBin have in common.
-func rules(q dialogue.Request, a dialogue.Answer) error {
+func rules(q dialogue.Request, a dialogue.Response) error {
 	if !strings.HasPrefix(q.Target, "/v3") {
 		return nil
 	}

@@ -23,7 +23,7 @@ type schemaDocRenamed struct {
 	Metadata idAndName `json:"metadata"`
 }
 
-// withSchemaDoc answers with a schema and its metadata. If err is not nil, it only returns err.
+// withSchemaDoc responds with a schema and its metadata. If err is not nil, it only returns err.
 func (c *call) withSchemaDoc(d meta.SchemaDoc, text []byte, err error) error {
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (c *call) renameSchemaDoc() error {
 		return err
 	}
 	d, err = c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
-	return c.reply(schemaDocRenamed{idAndName{d.ID, d.Name}}, err)
+	return c.respond(schemaDocRenamed{idAndName{d.ID, d.Name}}, err)
 }
 
 func (c *call) attachSchema() error {
@@ -190,7 +190,7 @@ func (c *call) attach(l meta.Collection, doc string) error {
 	l, d, err := c.s.Bins.AttachSchema(c.r.Context(), c.caller, l.ID, doc)
 	a := attached{CollectionName: l.Name, SchemaDocID: d.ID}
 	a.Metadata.ID, a.Metadata.CreatedAt = l.ID, date(l.Created)
-	return c.reply(a, err)
+	return c.respond(a, err)
 }
 
 // schemaTries is how often withSchema tries to store a record while the schema keeps changing.

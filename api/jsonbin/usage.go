@@ -72,7 +72,7 @@ func (c *call) listUsage() error {
 	for i, day := range days {
 		list.Logs[i] = time.UnixMilli(day * state.DayMillis).UTC().Format(dayForm)
 	}
-	return c.reply(list, nil)
+	return c.respond(list, nil)
 }
 
 // usageItem is one request in the log of a day.
@@ -101,7 +101,7 @@ func asUsageItem(f requestlog.FoundUse) usageItem {
 	return i
 }
 
-// readUsage answers with a zip file that has the requests of one day.
+// readUsage responds with a zip file that has the requests of one day.
 func (c *call) readUsage() error {
 	const op = "jsonbin.readUsage"
 	if err := c.requireMaster(); err != nil {

@@ -49,7 +49,7 @@ func TestUsage(t *testing.T) {
 	t.Parallel()
 	r := dialect.NewFixture(t, nil)
 	master, other := newMaster(t, r, newAccount(t, r, "owner@example.com")), newMaster(t, r, newAccount(t, r, "other@example.com"))
-	send := func(method, path, body string, header ...string) dialogue.Answer {
+	send := func(method, path, body string, header ...string) dialogue.Response {
 		t.Helper()
 		return r.Send(t, dialogue.Request{Method: method, Target: "/v3" + path, Header: append(header, "User-Agent: test é"), Body: body})
 	}

@@ -42,7 +42,7 @@ func (c *call) countVersions() error {
 		return nil
 	}
 	count := versionCount{b.ID, b.Versions, b.Private}
-	return c.reply(bothSpellings{Metadata: count, MetaData: count}, nil)
+	return c.respond(bothSpellings{Metadata: count, MetaData: count}, nil)
 }
 
 func (c *call) deleteVersions() error {
@@ -60,12 +60,12 @@ func (c *call) deleteVersions() error {
 	}
 	c.setETag(cleared.Bin)
 	if cleared.Versions == 0 {
-		return c.reply(onlyMessage{noVersions}, nil)
+		return c.respond(onlyMessage{noVersions}, nil)
 	}
 	deleted := versionsGone{b.ID, cleared.Deleted}
 	message := versionsDeleted
 	if keep {
 		message = versionsDeletedKept
 	}
-	return c.reply(bothSpellings{deleted, deleted, message}, nil)
+	return c.respond(bothSpellings{deleted, deleted, message}, nil)
 }

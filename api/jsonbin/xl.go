@@ -55,7 +55,7 @@ func (c *call) createXLBin() error {
 	}
 	c.bin = b
 	c.setETag(b)
-	return c.reply(xlCreated{binCreated{ID: b.ID, CreatedAt: date(b.Created), Private: b.Private, Name: b.Name}}, nil)
+	return c.respond(xlCreated{binCreated{ID: b.ID, CreatedAt: date(b.Created), Private: b.Private, Name: b.Name}}, nil)
 }
 
 // readForm reads the record from the field "xlbin" of a form. If there is no such field, the record is the first file.
@@ -136,7 +136,7 @@ func (c *call) readXLBin() error {
 	return c.streamXL(v)
 }
 
-// streamXL answers with the record of an extra-large (XL) bin. It adds the bin's metadata unless
+// streamXL responds with the record of an extra-large (XL) bin. It adds the bin's metadata unless
 // the client declined it.
 func (c *call) streamXL(v bins.BinVersion) error {
 	record, err := c.s.Bins.XLRecord(c.r.Context(), v)
@@ -177,5 +177,5 @@ func (c *call) deleteXLBin() error {
 		return err
 	}
 	c.bin = b
-	return c.reply(gone{onlyID{b.ID}, binDeleted}, nil)
+	return c.respond(gone{onlyID{b.ID}, binDeleted}, nil)
 }

@@ -99,7 +99,7 @@ func (c *call) send(u *union, message string) error {
 	return c.sendObject(append(out, u.flat...))
 }
 
-// done answers with success and a message, but no data.
+// done responds with success and a message, but no data.
 func (c *call) done(message string) error {
 	return c.sendObject(object{{"success", true}, {"message", message}})
 }

@@ -39,7 +39,7 @@ func (c *call) enter(w who, rate limits.RateClass) error {
 }
 
 // identify finds the account of the API key, if the route uses keys. GET and HEAD without a key may
-// use the login cookie. That is safe: they change nothing, and other sites can't read the answers.
+// use the login cookie. That is safe: they change nothing, and other sites can't read the responses.
 func (c *call) identify(w who) error {
 	key := c.apiKey()
 	if w == nobody {

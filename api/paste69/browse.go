@@ -185,7 +185,7 @@ func (c *call) cookieKey(p meta.Paste) string {
 	return key
 }
 
-// viewPaste answers with the page of a paste. For the paste's author, the page begins with a box
+// viewPaste responds with the page of a paste. For the paste's author, the page begins with a box
 // that has the links to share and to delete it.
 func (c *call) viewPaste(p meta.Paste) error {
 	var text []byte

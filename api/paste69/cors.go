@@ -7,7 +7,7 @@ import (
 	"ringbin/api/web"
 )
 
-// setOrigin sets the CORS headers that let a page read the answer, if the operator has listed the
+// setOrigin sets the CORS headers that let a page read the response, if the operator has listed the
 // page's origin. It never allows credentials that browsers add themselves, such as cookies.
 func setOrigin(h http.Header, r *http.Request, origins []string) {
 	if web.AllowOrigin(h, r, origins) {

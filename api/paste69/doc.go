@@ -3,7 +3,7 @@
 // renders the result. Package node decides about rights, limits, ids and rates.
 //
 // routes.go is the table of routes: who may call a route, which rate limit counts, and whether it is an
-// alias. A handler is a method of the type call. It answers with a page or with the type union (answer.go),
+// alias. A handler is a method of the type call. It responds with a page or with the type union (answer.go),
 // which has each JSON member twice: inside "data", and at the top level. errors.go writes all errors.
 //
 // The packages below have one subject each:

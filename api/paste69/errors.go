@@ -54,7 +54,7 @@ type errorBody struct {
 	Error   string `json:"error"`
 }
 
-// WriteError answers with an error, as JSON. A browser gets an HTML error page instead, if the
+// WriteError responds with an error, as JSON. A browser gets an HTML error page instead, if the
 // route serves HTML or no route matched.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	status, message := explain(err)

@@ -9,7 +9,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// messages are the answers to a request for an API key, by the delivery mode that the operator has configured.
+// messages are the responses to a request for an API key, by the delivery mode that the operator has configured.
 var messages = map[string]string{
 	"email":    "Please check your email to verify your API key",
 	"log":      "The verification link was written to the server log",

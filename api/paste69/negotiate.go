@@ -22,7 +22,7 @@ const (
 const contentType = "application/vnd.0x45.paste+json"
 
 // wanted returns the representation of a paste that a request asks for. The first rule that matches
-// decides. If no rule matches, the answer is the paste's bytes.
+// decides. If no rule matches, the response is the paste's bytes.
 func wanted(r *http.Request) form {
 	accepted := web.Accepted(r.Header)
 	switch {
@@ -45,7 +45,7 @@ func wantsPreview(r *http.Request, mediaType string) bool {
 	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")
 }
 
-// wantsLink reports whether the answer to an upload is the link alone: Accept names text/plain, and
+// wantsLink reports whether the response to an upload is the link alone: Accept names text/plain, and
 // neither JSON nor HTML.
 func wantsLink(r *http.Request) bool {
 	accepted := web.Accepted(r.Header)

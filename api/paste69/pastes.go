@@ -16,7 +16,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// contentMax is the size in bytes of the longest paste whose text is included in an answer with metadata.
+// contentMax is the size in bytes of the longest paste whose text is included in a response with metadata.
 const contentMax = 1 << 20
 
 // pasteID returns the paste id in the path. It ignores everything from the first dot on.
@@ -25,7 +25,7 @@ func (c *call) pasteID() string {
 	return id
 }
 
-// putPaste adds the JSON fields of a paste to the answer u, except its delete URL.
+// putPaste adds the JSON fields of a paste to the response u, except its delete URL.
 func putPaste(u *union, p meta.Paste) {
 	tail := pasteTail(p)
 	u.put("id", p.ID)
@@ -40,7 +40,7 @@ func putPaste(u *union, p meta.Paste) {
 	u.link("download_url", "/download/"+tail)
 }
 
-// putOwned adds a paste's JSON fields and its delete URL to the answer u. An anonymous paste gets no delete URL,
+// putOwned adds a paste's JSON fields and its delete URL to the response u. An anonymous paste gets no delete URL,
 // because that URL would have to contain the paste's secret delete key.
 func putOwned(u *union, p meta.Paste) {
 	putPaste(u, p)
@@ -64,7 +64,7 @@ func (c *call) createPaste() error {
 }
 
 // createAtRoot handles POST /, which scripts written for the file host 0x0.st use. If the setting plain_links
-// is on, it treats a multipart upload as that host does: it answers with only the link, and reads the field
+// is on, it treats a multipart upload as that host does: it responds with only the link, and reads the field
 // "expires" as hours. Requests whose Accept header names application/json are handled as ordinary uploads.
 func (c *call) createAtRoot() error {
 	mediaType, _ := web.MediaType(c.r.Header.Get("Content-Type"))
@@ -76,7 +76,7 @@ func (c *call) createAtRoot() error {
 	return c.create(c.sendLink)
 }
 
-// putFile stores the body under the name in the path, as curl -T sends it, and answers with the
+// putFile stores the body under the name in the path, as curl -T sends it, and responds with the
 // link as text.
 func (c *call) putFile() error {
 	c.r.Header.Set("X-Filename", c.params.ByName("id"))
@@ -85,7 +85,7 @@ func (c *call) putFile() error {
 }
 
 // createDocument handles POST /documents, the upload of the pastebin "hastebin". It stores the raw body as a
-// paste and answers with the paste's id.
+// paste and responds with the paste's id.
 func (c *call) createDocument() error {
 	c.r.Header.Set("Content-Type", rawType)
 	return c.create(func(p meta.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
@@ -95,8 +95,8 @@ func (c *call) createDocument() error {
 const rawType = "application/octet-stream"
 
 // create reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
-// the callback `answer` sends the response.
-func (c *call) create(answer func(p meta.Paste, deleteKey string) error) error {
+// the callback `respond` sends the response.
+func (c *call) create(respond func(p meta.Paste, deleteKey string) error) error {
 	s := c.service()
 	if c.caller.Account == "" && !s.Settings().Paste69.AnonymousUploads {
 		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: "anonymous_disabled"}
@@ -123,10 +123,10 @@ func (c *call) create(answer func(p meta.Paste, deleteKey string) error) error {
 	if c.typed { // the page's script opens the paste next
 		c.keepDeleteKey(p, deleteKey)
 	}
-	return answer(p, deleteKey)
+	return respond(p, deleteKey)
 }
 
-// sendLink answers with nothing but the URL of a new paste, for people at a command line.
+// sendLink responds with nothing but the URL of a new paste, for people at a command line.
 func (c *call) sendLink(p meta.Paste, deleteKey string) error {
 	c.secretHeaders()
 	h, base := c.w.Header(), c.base()
@@ -175,7 +175,7 @@ func (c *call) fetch(in *create, url string, limit int64) error {
 	return nil
 }
 
-// readPaste answers with a paste in the form that the client asks for: page, bytes or metadata.
+// readPaste responds with a paste in the form that the client asks for: page, bytes or metadata.
 func (c *call) readPaste() error {
 	wanted := wanted(c.r)
 	p, err := c.paste()
@@ -281,7 +281,7 @@ func (c *call) downloadPaste() error {
 // scripts in them.
 const bytesPolicy = "default-src 'none'; img-src data:; style-src 'unsafe-inline'; sandbox"
 
-// sendBytes answers with a paste's bytes.
+// sendBytes responds with a paste's bytes.
 func (c *call) sendBytes(p meta.Paste) error {
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {

@@ -60,8 +60,8 @@ var dialect = &dialogue.Dialect{
 	},
 	Rules:     rules,
 	IsForeign: isForeign,
-	IsUnknown: func(a dialogue.Answer) bool { return message(a) == "Not found" },
-	IsContent: func(_ string, a dialogue.Answer) bool { return a.Header.Get("Content-Type") != "application/json" },
+	IsUnknown: func(a dialogue.Response) bool { return message(a) == "Not found" },
+	IsContent: func(_ string, a dialogue.Response) bool { return a.Header.Get("Content-Type") != "application/json" },
 	Note:      message,
 }
 
@@ -75,7 +75,7 @@ func isForeign(q dialogue.Request) bool {
 }
 
 // message returns the text of an error, "" for other answers.
-func message(a dialogue.Answer) string {
+func message(a dialogue.Response) string {
 	var e struct{ Error string }
 	if a.Status < http.StatusBadRequest || json.Unmarshal(a.Body, &e) != nil {
 		return ""
@@ -96,7 +96,7 @@ func newKey(t *testing.T, r *dialogue.Fixture, account string) string {
 }
 
 // rules checks what holds for all answers of Paste69.
-func rules(q dialogue.Request, a dialogue.Answer) error {
+func rules(q dialogue.Request, a dialogue.Response) error {
 	if isForeign(q) {
 		return nil
 	}
@@ -124,7 +124,7 @@ func rules(q dialogue.Request, a dialogue.Answer) error {
 		return err
 	}
 	if a.Status == http.StatusOK && q.Target == "/documents" {
-		return nil // the answer is that of another service
+		return nil // the response is that of another service
 	}
 	if v["success"] != (a.Status < http.StatusBadRequest) {
 		return fmt.Errorf("success is %v", v["success"])

@@ -12,23 +12,23 @@ import (
 
 const jsonType = "application/json; charset=utf-8"
 
-// writeJSON answers with v as JSON.
+// writeJSON responds with v as JSON.
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", jsonType)
 	_ = web.WriteJSON(w, status, v) // can't fail: strings, numbers and booleans only
 }
 
-// reply answers with status 200 and v as JSON. If err is not nil, it returns err and writes nothing.
-func (c *call) reply(v any, err error) error {
+// respond responds with status 200 and v as JSON. If err is not nil, it returns err and writes nothing.
+func (c *call) respond(v any, err error) error {
 	if err == nil {
 		writeJSON(c.w, http.StatusOK, v)
 	}
 	return err
 }
 
-// replyHead answers HEAD with status 200. There is no Content-Length, since the
+// respondHead answers HEAD with status 200. There is no Content-Length, since the
 // body that GET would send is not built.
-func (c *call) replyHead(contentType string) {
+func (c *call) respondHead(contentType string) {
 	c.w.Header().Set("Content-Type", contentType)
 	c.w.WriteHeader(http.StatusOK)
 }
@@ -36,9 +36,9 @@ func (c *call) replyHead(contentType string) {
 // contentStep is the size of the write buffer for content, in bytes.
 const contentStep = 32 << 10
 
-// replyAround answers with JSON in three pieces: `before`, then `content` as a JSON string, then `after`. It
+// respondAround responds with JSON in three pieces: `before`, then `content` as a JSON string, then `after`. It
 // escapes content while writing instead of copying it, since it may be large.
-func (c *call) replyAround(before string, content []byte, after string) error {
+func (c *call) respondAround(before string, content []byte, after string) error {
 	quoted, err := writeQuoted(io.Discard, content)
 	if err != nil {
 		return storage.E("pastewizard.replyAround", storage.KindInternal, err)

@@ -46,7 +46,7 @@ func IsPage(path string) bool {
 // that the visitor may see. All other requests go to paste69, which can't read, change or delete notes.
 //
 // This package also handles a POST to an unknown id, a request that paste69 does not need. A POST to another
-// user's private note then gets the same answer as a POST to an unknown id.
+// user's private note then gets the same response as a POST to an unknown id.
 func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	id, ok := strings.CutPrefix(r.URL.Path, "/p/")
 	if !ok || r.URL.RawPath != "" || !isHash(id) {

@@ -24,7 +24,7 @@ func TestExpired(t *testing.T) {
 	})
 	owner := newAccount(t, r, "owner@example.com", "John Doe")
 	token, other := newToken(t, r, owner, `"read","write"`), newToken(t, r, newAccount(t, r, "other@example.com", "Jane"), `"read","write"`)
-	ask := func(method, target, token, body string) dialogue.Answer {
+	ask := func(method, target, token, body string) dialogue.Response {
 		return r.Send(t, dialogue.Request{Method: method, Target: "/api/v1/" + target, Body: body, Header: []string{
 			"Authorization: Bearer " + token, "Content-Type: application/json",
 		}})

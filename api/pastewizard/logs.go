@@ -67,5 +67,5 @@ func (c *call) listLogs() error {
 		}
 		list.Logs = append(list.Logs, one)
 	}
-	return c.reply(list, nil)
+	return c.respond(list, nil)
 }

@@ -149,7 +149,7 @@ func (v *visit) setUnlock(hash, unlock string) {
 	})
 }
 
-// deliver reads a paste and answers with the page that shows it. It reserves memory for the page before it
+// deliver reads a paste and responds with the page that shows it. It reserves memory for the page before it
 // reads. Reading deletes a burn-after-reading paste, so running out of memory afterwards would lose the content.
 func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 	ctx := v.r.Context()
@@ -192,7 +192,7 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 	return v.d.pages.note(v.w, v.r, f, page, view.Content, v.r.URL.Query().Get("view") == "rendered")
 }
 
-// sendText answers with a paste's content as plain text, without an HTML page around it.
+// sendText responds with a paste's content as plain text, without an HTML page around it.
 func (v *visit) sendText(view *notes.NoteView, download bool) error {
 	h := v.w.Header()
 	site.SetHeaders(h)

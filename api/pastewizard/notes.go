@@ -14,7 +14,7 @@ type userBody struct {
 	DisplayName string `json:"display_name"`
 }
 
-// pasteHead and pasteTail are the JSON members that an answer has before and after a paste's "content".
+// pasteHead and pasteTail are the JSON members that a response has before and after a paste's "content".
 type pasteHead struct {
 	Hash  string  `json:"hash"`
 	Title *string `json:"title"`
@@ -31,7 +31,7 @@ type pasteTail struct {
 	Owner         *userBody `json:"owner"`
 }
 
-// pasteMade is the answer to paste_create.php.
+// pasteMade is the response to paste_create.php.
 type pasteMade struct {
 	OK       bool   `json:"ok"`
 	Hash     string `json:"hash"`
@@ -39,7 +39,7 @@ type pasteMade struct {
 	ShortURL string `json:"short_url"`
 }
 
-// pasteEdited is the answer to paste_edit.php.
+// pasteEdited is the response to paste_edit.php.
 type pasteEdited struct {
 	OK   bool   `json:"ok"`
 	Hash string `json:"hash"`
@@ -87,7 +87,7 @@ func (c *call) view(contentType string) (*notes.NoteView, error) {
 	if _, err := c.service().Notes.CheckNote(c.r.Context(), r, hash); err != nil {
 		return nil, err
 	}
-	c.replyHead(contentType)
+	c.respondHead(contentType)
 	return nil, nil //nolint:nilnil // HEAD is answered
 }
 
@@ -106,13 +106,13 @@ func (c *call) readPaste() error {
 		tail.Owner = &userBody{v.Owner.Number, v.Owner.Name}
 	}
 	before, after := string(web.JSON(head)), string(web.JSON(tail))
-	return c.replyAround(`{"ok":true,"paste":`+before[:len(before)-1]+`,"content":`, v.Content, ","+after[1:]+"}")
+	return c.respondAround(`{"ok":true,"paste":`+before[:len(before)-1]+`,"content":`, v.Content, ","+after[1:]+"}")
 }
 
 // textType is the Content-Type with which the endpoint raw.php sends a paste.
 const textType = "text/plain; charset=utf-8"
 
-// rawPaste answers with nothing but the content. It ignores Range and conditional headers, because a client
+// rawPaste responds with nothing but the content. It ignores Range and conditional headers, because a client
 // that got only part of a burn-after-reading note could not ask for the rest.
 func (c *call) rawPaste() error {
 	v, err := c.view(textType)
@@ -135,7 +135,7 @@ func (c *call) createPaste() error {
 		return in.err
 	}
 	made, err := c.service().Notes.CreateNote(c.r.Context(), c.caller, n)
-	return c.reply(pasteMade{true, made.Hash, c.url(made.Hash), c.shortURL(made.Code)}, err)
+	return c.respond(pasteMade{true, made.Hash, c.url(made.Hash), c.shortURL(made.Code)}, err)
 }
 
 func (c *call) editPaste() error {
@@ -145,7 +145,7 @@ func (c *call) editPaste() error {
 		return in.err
 	}
 	edited, err := c.service().Notes.EditNote(c.r.Context(), c.caller, hash, e)
-	return c.reply(pasteEdited{true, edited.Hash, c.url(edited.Hash)}, err)
+	return c.respond(pasteEdited{true, edited.Hash, c.url(edited.Hash)}, err)
 }
 
 func (c *call) deletePaste() error {
@@ -155,5 +155,5 @@ func (c *call) deletePaste() error {
 		return in.err
 	}
 	err := c.service().Notes.DeleteNote(c.r.Context(), c.caller, hash)
-	return c.reply(pasteDeleted{true, true}, err)
+	return c.respond(pasteDeleted{true, true}, err)
 }

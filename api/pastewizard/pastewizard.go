@@ -106,7 +106,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	rec.Err = err
 	if sent, ok := w.(*web.Response); ok && sent.Status() != 0 {
-		panic(http.ErrAbortHandler) // part of the answer was sent already
+		panic(http.ErrAbortHandler) // part of the response was sent already
 	}
 	d.WriteError(w, r, err)
 }

@@ -57,8 +57,8 @@ var dialect = &dialogue.Dialect{
 	},
 	Rules:     rules,
 	IsForeign: isForeign,
-	IsUnknown: func(a dialogue.Answer) bool { return message(a) == "Unknown endpoint" },
-	IsContent: func(operation string, a dialogue.Answer) bool {
+	IsUnknown: func(a dialogue.Response) bool { return message(a) == "Unknown endpoint" },
+	IsContent: func(operation string, a dialogue.Response) bool {
 		return strings.HasPrefix(operation, "rawPaste") && a.Status == http.StatusOK
 	},
 	Note: message,
@@ -85,7 +85,7 @@ func isForeign(q dialogue.Request) bool {
 }
 
 // message returns the message of an error, and "" for other answers.
-func message(a dialogue.Answer) string {
+func message(a dialogue.Response) string {
 	var e struct{ Error string }
 	if a.Status < http.StatusBadRequest || json.Unmarshal(a.Body, &e) != nil {
 		return ""
@@ -116,7 +116,7 @@ func newKey(t *testing.T, r *dialogue.Fixture, account string) string {
 var statuses = []int{200, 204, 400, 401, 403, 404, 405, 410, 413, 429, 500, 503}
 
 // rules checks what all answers of the API have in common.
-func rules(q dialogue.Request, a dialogue.Answer) error {
+func rules(q dialogue.Request, a dialogue.Response) error {
 	if !strings.HasPrefix(q.Target, "/api/v1") {
 		return nil
 	}

@@ -16,7 +16,7 @@ func TestLogHoldsNoSecrets(t *testing.T) {
 	r := dialect.NewFixture(t, nil)
 	owner := newAccount(t, r, "owner@example.com", "John Doe")
 	token, admin := newToken(t, r, owner, `"read","write"`), newToken(t, r, owner, `"admin"`)
-	say := func(method, target, body string) dialogue.Answer {
+	say := func(method, target, body string) dialogue.Response {
 		return r.Send(t, dialogue.Request{Method: method, Target: target, Body: body, Header: []string{
 			"Authorization: Bearer " + token, "Content-Type: application/json", "X-Request-Id: known-id", "X-Paste-Password: HEADERSECRET",
 			"Cookie: __Host-ringbin=COOKIESECRET; paste_x=COOKIESECRET",

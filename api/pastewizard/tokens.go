@@ -7,7 +7,7 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-// tokenBody describes a token in lists. The secret is not in it: only the answer
+// tokenBody describes a token in lists. The secret is not in it: only the response
 // to token_create.php has that.
 type tokenBody struct {
 	TokenID            int64     `json:"token_id"`
@@ -81,7 +81,7 @@ func (c *call) listTokens() error {
 			CreatedAt: stamp(k.Created), RevokedAt: stampOrNull(k.Revoked),
 		})
 	}
-	return c.reply(list, nil)
+	return c.respond(list, nil)
 }
 
 func (c *call) createToken() error {
@@ -91,7 +91,7 @@ func (c *call) createToken() error {
 		return in.err
 	}
 	key, token, err := c.service().Accounts.CreateToken(c.r.Context(), c.caller, t)
-	return c.reply(tokenMade{true, token, key.Number}, err)
+	return c.respond(tokenMade{true, token, key.Number}, err)
 }
 
 func (c *call) editToken() error {
@@ -104,7 +104,7 @@ func (c *call) editToken() error {
 		return in.err
 	}
 	key, err := c.service().Accounts.EditToken(c.r.Context(), c.caller, number, p)
-	return c.reply(tokenEdited{true, key.Number}, err)
+	return c.respond(tokenEdited{true, key.Number}, err)
 }
 
 func (c *call) revokeToken() error {
@@ -114,5 +114,5 @@ func (c *call) revokeToken() error {
 		return in.err
 	}
 	_, err := c.service().Accounts.RevokeToken(c.r.Context(), c.caller, number)
-	return c.reply(tokenRevoked{true, true}, err)
+	return c.respond(tokenRevoked{true, true}, err)
 }

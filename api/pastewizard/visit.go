@@ -163,7 +163,7 @@ func (v *visit) redirectStatus() int {
 	return http.StatusFound
 }
 
-// redirect answers with a redirect to another route of this site.
+// redirect responds with a redirect to another route of this site.
 func (v *visit) redirect(status int, route string) error {
 	h := v.w.Header()
 	site.SetHeaders(h)

@@ -74,7 +74,7 @@ type upload struct {
 	chunked bool // Transfer-Encoding: chunked
 }
 
-// received is the answer to an upload.
+// received is the response to an upload.
 type received struct {
 	status int
 	header http.Header
@@ -120,15 +120,15 @@ func (u upload) send(t *testing.T, url string, content []byte) received {
 
 func roundTrip(t *testing.T, r *http.Request) received {
 	t.Helper()
-	answer, err := http.DefaultTransport.RoundTrip(r)
+	response, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := io.ReadAll(answer.Body)
-	if err = errors.Join(err, answer.Body.Close()); err != nil {
+	text, err := io.ReadAll(response.Body)
+	if err = errors.Join(err, response.Body.Close()); err != nil {
 		t.Fatal(err)
 	}
-	return received{answer.StatusCode, answer.Header, string(text)}
+	return received{response.StatusCode, response.Header, string(text)}
 }
 
 func newBucket(t *testing.T) (*rig, string) {
@@ -150,8 +150,8 @@ func TestFramings(t *testing.T) {
 		for _, payload := range []string{hexSHA256(string(content)), unsignedPayload, signedChunks, signedChunksTrailer, chunksTrailer} {
 			for _, chunked := range []bool{false, true} {
 				u := upload{payload: payload, chunked: chunked, headers: map[string]string{"X-Amz-Decoded-Content-Length": strconv.Itoa(size)}}
-				if answer := u.send(t, url, content); answer.status != http.StatusOK {
-					t.Errorf("%d bytes, %s, chunked %t: %s", size, payload, chunked, answer.text)
+				if response := u.send(t, url, content); response.status != http.StatusOK {
+					t.Errorf("%d bytes, %s, chunked %t: %s", size, payload, chunked, response.text)
 				}
 				if got := r.buckets["photos"].objects["a"]; !bytes.Equal(got.bytes, content) {
 					t.Errorf("%d bytes, %s, chunked %t: stored %d bytes", size, payload, chunked, len(got.bytes))
@@ -212,9 +212,9 @@ func TestWrongBodies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, url := newBucket(t)
-			answer := tt.send(t, url, content)
-			if !strings.Contains(answer.text, "<Code>"+tt.code+"</Code>") {
-				t.Errorf("want %s, got %d %s", tt.code, answer.status, answer.text)
+			response := tt.send(t, url, content)
+			if !strings.Contains(response.text, "<Code>"+tt.code+"</Code>") {
+				t.Errorf("want %s, got %d %s", tt.code, response.status, response.text)
 			}
 			if n := len(r.buckets["photos"].objects); n > 0 {
 				t.Error("something was stored")
@@ -244,13 +244,13 @@ func TestChecksBeforeTheBody(t *testing.T) {
 		sign(q, "KEY", testSecret, "ringbin")
 		sent := &watchedBody{}
 		q.Body, q.ContentLength = sent, 1<<20
-		answer, err := (&http.Transport{ExpectContinueTimeout: 1 << 40}).RoundTrip(q)
+		response, err := (&http.Transport{ExpectContinueTimeout: 1 << 40}).RoundTrip(q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = answer.Body.Close()
-		if answer.StatusCode < 400 || sent.read {
-			t.Errorf("%s: %d, body sent: %t", name, answer.StatusCode, sent.read)
+		_ = response.Body.Close()
+		if response.StatusCode < 400 || sent.read {
+			t.Errorf("%s: %d, body sent: %t", name, response.StatusCode, sent.read)
 		}
 	}
 	if len(r.buckets["photos"].objects) > 0 {

@@ -51,7 +51,7 @@ func (c *call) listBuckets() error {
 	for _, b := range all {
 		out.Buckets = append(out.Buckets, item{b.Name, date(b.Created)})
 	}
-	return c.answer(out)
+	return c.respond(out)
 }
 
 // createBucket creates a bucket with the tags in the request's body. It accepts any region.
@@ -94,7 +94,7 @@ func (c *call) deleteBucket() error {
 }
 
 func (c *call) location() error {
-	return c.answerIfExists(struct {
+	return c.respondIfExists(struct {
 		XMLName   xml.Name `xml:"LocationConstraint"`
 		Namespace string   `xml:"xmlns,attr"`
 		Region    string   `xml:",chardata"`

@@ -149,7 +149,7 @@ func (c *call) partSum(o objects.Object) meta.ObjectChecksum {
 	return parts[0].Checksum
 }
 
-// attributes handles GetObjectAttributes. It answers with the attributes listed in X-Amz-Object-Attributes.
+// attributes handles GetObjectAttributes. It responds with the attributes listed in X-Amz-Object-Attributes.
 func (c *call) attributes() error {
 	type part struct {
 		PartNumber int
@@ -212,5 +212,5 @@ func (c *call) attributes() error {
 	}
 	c.setVersion(o.Version)
 	c.w.Header().Set("Last-Modified", time.UnixMilli(o.Modified).UTC().Format(http.TimeFormat))
-	return c.answer(out)
+	return c.respond(out)
 }

@@ -111,12 +111,12 @@ func TestSignedUpload(t *testing.T) {
 		if headers != nil {
 			q.Header = headers
 		}
-		answer, err := http.DefaultTransport.RoundTrip(q)
+		response, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = answer.Body.Close()
-		return answer.StatusCode
+		_ = response.Body.Close()
+		return response.StatusCode
 	}
 	if status := send(url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}, "x-amz-sdk-checksum-algorithm": {"CRC32"}, "x-amz-meta-colour": {"blue"}}, nil); status != http.StatusOK {
 		t.Errorf("status %d", status)

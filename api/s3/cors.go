@@ -143,7 +143,7 @@ func fits(pattern, text string) bool {
 	return len(text) >= len(before)+len(after) && strings.HasPrefix(text, before) && strings.HasSuffix(text, after)
 }
 
-// allow sets the CORS headers that let a web page from `origin` read the answer. It never allows credentials
+// allow sets the CORS headers that let a web page from `origin` read the response. It never allows credentials
 // that browsers add themselves, such as cookies.
 func (r *corsRule) allow(h http.Header, origin string) {
 	if slices.Contains(r.Origins, "*") {

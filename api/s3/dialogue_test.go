@@ -43,7 +43,7 @@ func TestDialogues(t *testing.T) {
 }
 
 // RunDialogues runs archives such as those in testdata, each against a server of its own. A section is a
-// request and its answer:
+// request and its response:
 //
 //	-- what it shows --
 //	PUT /photos/a.txt
@@ -54,7 +54,7 @@ func TestDialogues(t *testing.T) {
 //	ETag: "..."
 //
 // Requests are signed with KEY, or with OTHER after a line "!key OTHER". After "!key none" they are not
-// signed. A line "!host NAME" sets the host. The answer's body is compared
+// signed. A line "!host NAME" sets the host. The response's body is compared
 // without the white space between elements. Expected values may contain <date>, <id> and <any>. With a
 // name, as in <id=NAME>, they also store a variable. Variables are written as $NAME, and ${N*TEXT} is a
 // text N times.
@@ -127,31 +127,31 @@ func (d *dialogue) section(t *testing.T, text string) {
 	if r.Header.Get("Authorization") == "" && key != "none" {
 		sign(r, d.server.Keys[key][0], d.server.Keys[key][1], "ringbin")
 	}
-	answer, err := http.DefaultTransport.RoundTrip(r)
+	response, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := io.ReadAll(answer.Body)
-	if err = errors.Join(err, answer.Body.Close()); err != nil {
+	got, err := io.ReadAll(response.Body)
+	if err = errors.Join(err, response.Body.Close()); err != nil {
 		t.Fatal(err)
 	}
-	d.compare(t, want, answer, string(got))
+	d.compare(t, want, response, string(got))
 }
 
-func (d *dialogue) compare(t *testing.T, want string, answer *http.Response, body string) {
+func (d *dialogue) compare(t *testing.T, want string, response *http.Response, body string) {
 	t.Helper()
 	head, wantBody, _ := strings.Cut(strings.TrimSuffix(d.expand(want), "\n"), "\n\n")
 	lines := strings.Split(strings.TrimSpace(head), "\n")
-	if strconv.Itoa(answer.StatusCode) != lines[0] {
-		t.Fatalf("status %d, want %s\n%s", answer.StatusCode, lines[0], body)
+	if strconv.Itoa(response.StatusCode) != lines[0] {
+		t.Fatalf("status %d, want %s\n%s", response.StatusCode, lines[0], body)
 	}
 	for _, line := range lines[1:] {
 		name, value, _ := strings.Cut(line, ":")
-		if err := d.match(strings.TrimSpace(value), strings.Join(answer.Header.Values(name), ", ")); err != nil {
+		if err := d.match(strings.TrimSpace(value), strings.Join(response.Header.Values(name), ", ")); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if answer.Header.Get("X-Amz-Request-Id") == "" || answer.Header.Get("X-Amz-Request-Id") != answer.Header.Get("X-Request-Id") {
+	if response.Header.Get("X-Amz-Request-Id") == "" || response.Header.Get("X-Amz-Request-Id") != response.Header.Get("X-Request-Id") {
 		t.Error("no request id")
 	}
 	wantBody = strings.TrimSpace(between.ReplaceAllString(wantBody, "><"))

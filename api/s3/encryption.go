@@ -58,7 +58,7 @@ func (c *call) getEncryption() error {
 	if !c.s.Settings().S3.EncryptedVolumes {
 		return missing("ServerSideEncryptionConfigurationNotFoundError")(c)
 	}
-	return c.answerIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{{Algorithm: encryption}}})
+	return c.respondIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{{Algorithm: encryption}}})
 }
 
 // putEncryption stores nothing. It accepts only the configuration that already applies: AES256 on encrypted volumes.

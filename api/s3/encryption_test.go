@@ -43,14 +43,14 @@ func TestEncryption(t *testing.T) {
 			}
 			maps.Copy(q.Header, tt.header)
 			sign(q, "KEY", testSecret, "ringbin")
-			answer := roundTrip(t, q)
+			response := roundTrip(t, q)
 			want := tt.without
 			if declared {
 				want = tt.with
 			}
-			shown := answer.header.Get(encryptionHeader) == "AES256"
-			if answer.status != want || want >= 400 && !strings.Contains(answer.text, tt.want) || shown != (declared && want == 200 && strings.HasPrefix(tt.path, "/photos/")) {
-				t.Errorf("%s %s %v, declared %t: %+v", tt.method, tt.path, tt.header, declared, answer)
+			shown := response.header.Get(encryptionHeader) == "AES256"
+			if response.status != want || want >= 400 && !strings.Contains(response.text, tt.want) || shown != (declared && want == 200 && strings.HasPrefix(tt.path, "/photos/")) {
+				t.Errorf("%s %s %v, declared %t: %+v", tt.method, tt.path, tt.header, declared, response)
 			}
 		}
 	}

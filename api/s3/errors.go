@@ -10,16 +10,16 @@ import (
 	"ringbin/storage"
 )
 
-// reply is how the S3 API reports an error. Clients act on status and code: they repeat requests after
+// errorResponse is how the S3 API reports an error. Clients act on status and code: they repeat requests after
 // a 500 or 503, and give up after other answers.
-type reply struct {
+type errorResponse struct {
 	status int
 	code   string
 	text   string // for errors without a text of their own
 }
 
-// replies maps internal error codes to the status, S3 error code and message that the client gets.
-var replies = map[string]reply{
+// errorResponses maps internal error codes to the status, S3 error code and message that the client gets.
+var errorResponses = map[string]errorResponse{
 	// About the request.
 	web.CodeInvalidParameter:    {400, "InvalidArgument", "A part of the request is not valid"},
 	codeInvalidRequest:          {400, "InvalidRequest", "The request is not valid"},
@@ -97,8 +97,8 @@ var replies = map[string]reply{
 	"too_many_uploads":    {403, "AccessDenied", "The account has 1000 unfinished uploads in parts: complete or abort some"},
 }
 
-// repliesByKind has the answers to errors whose code is not in replies.
-var repliesByKind = map[storage.Kind]reply{
+// errorResponsesByKind has the responses to errors whose code is not in errorResponses.
+var errorResponsesByKind = map[storage.Kind]errorResponse{
 	storage.KindInvalid:         {400, "InvalidRequest", "The request is not valid"},
 	storage.KindUnauthenticated: {403, "InvalidAccessKeyId", "The access key is not valid"},
 	storage.KindPayment:         {403, "AccessDenied", "The account's balance is too low"},
@@ -118,9 +118,9 @@ var repliesByKind = map[storage.Kind]reply{
 	storage.KindCorrupt:         {500, "InternalError", "The server has failed: its log has the request id"},
 }
 
-// quotaReply answers requests that would exceed the account's quota. The code is AccessDenied because restic
+// quotaResponse answers requests that would exceed the account's quota. The code is AccessDenied because restic
 // gives up at once after that code, but retries for minutes after others.
-var quotaReply = reply{403, "AccessDenied", "The quota of the account is used up: delete something, or ask the operator for more"}
+var quotaResponse = errorResponse{403, "AccessDenied", "The quota of the account is used up: delete something, or ask the operator for more"}
 
 // Keys in the Details map of a storage.Error.
 const (
@@ -141,21 +141,21 @@ type errorBody struct {
 	ActualObjectSize *int64 // only if the object lacks the range
 }
 
-// replyTo returns the S3 status, code and final message for an error. Internal errors give clients no details.
-func replyTo(err error) reply {
+// errorResponseFor returns the S3 status, code and final message for an error. Internal errors give clients no details.
+func errorResponseFor(err error) errorResponse {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
-		return reply{405, "MethodNotAllowed", "The resource does not have this method"}
+		return errorResponse{405, "MethodNotAllowed", "The resource does not have this method"}
 	}
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok {
-		return repliesByKind[storage.KindInternal]
+		return errorResponsesByKind[storage.KindInternal]
 	}
-	r, found := replies[e.Code]
+	r, found := errorResponses[e.Code]
 	if !found {
-		r = repliesByKind[e.Kind]
+		r = errorResponsesByKind[e.Kind]
 	}
 	if _, quota := e.Details["reason"]; quota && e.Kind == storage.KindFull {
-		r = quotaReply
+		r = quotaResponse
 	}
 	if code, ok := e.Details[detailCode].(string); ok && e.Code == codeNotConfigured {
 		r.code = code
@@ -174,18 +174,18 @@ func replyTo(err error) reply {
 
 // WriteError writes an error in S3's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	answer := replyTo(err)
+	response := errorResponseFor(err)
 	h := w.Header()
 	setRequestID(h)
-	if answer.status == http.StatusServiceUnavailable || answer.status == http.StatusInsufficientStorage {
+	if response.status == http.StatusServiceUnavailable || response.status == http.StatusInsufficientStorage {
 		web.SetRetryAfter(h, err)
 	}
 	setMarker(h, err)
 	if r.Method == http.MethodHead {
-		w.WriteHeader(answer.status)
+		w.WriteHeader(response.status)
 		return
 	}
-	out := errorBody{Code: answer.code, Message: answer.text, Resource: r.URL.Path, RequestID: h.Get("X-Request-Id")}
+	out := errorBody{Code: response.code, Message: response.text, Resource: r.URL.Path, RequestID: h.Get("X-Request-Id")}
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeMismatch {
 		out.StringToSign, _ = e.Details[detailStringToSign].(string)
 		out.CanonicalRequest, _ = e.Details[detailRequest].(string)
@@ -195,7 +195,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 			out.ActualObjectSize = &size
 		}
 	}
-	writeXML(w, answer.status, out)
+	writeXML(w, response.status, out)
 }
 
 const (
@@ -224,7 +224,7 @@ func malformedXML(text string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
 }
 
-// refused returns an error of KindInvalid with a code. The client's message comes from the table `replies`.
+// refused returns an error of KindInvalid with a code. The client's message comes from the table `errorResponses`.
 func refused(code string) error {
 	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: code}
 }

@@ -133,7 +133,7 @@ func (c *call) getNotification() error {
 		return err
 	}
 	if len(text) == 0 {
-		return c.answer(notification{Namespace: namespace})
+		return c.respond(notification{Namespace: namespace})
 	}
 	sendXML(c.w, http.StatusOK, text)
 	return nil

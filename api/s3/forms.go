@@ -104,7 +104,7 @@ func (c *call) postObject(now time.Time) error {
 	c.setSums(o.ETag, o.Checksum)
 	c.setVersion(o.Version)
 	c.setExpiry(o)
-	return c.answerForm(values, at, o.ETag)
+	return c.respondToForm(values, at, o.ETag)
 }
 
 // readForm reads the fields of a form up to its file. Their names are in lower case.
@@ -341,9 +341,9 @@ func (c *call) storeFile(least int64) (objects.Object, error) {
 	return o, nil
 }
 
-// answerForm sends the redirect or status that the form's success_action_* fields ask for. `at` is the URL
+// respondToForm sends the redirect or status that the form's success_action_* fields ask for. `at` is the URL
 // of the new object.
-func (c *call) answerForm(values map[string]string, at, etag string) error {
+func (c *call) respondToForm(values map[string]string, at, etag string) error {
 	h := c.w.Header()
 	if to, err := url.Parse(values["success_action_redirect"]); err == nil && to.Host != "" && (to.Scheme == "https" || to.Scheme == "http") {
 		q := to.Query()

@@ -82,7 +82,7 @@ func TestForms(t *testing.T) {
 	for name, tt := range map[string]struct {
 		form   testForm
 		status int
-		want   string // in the answer; for status 204 the key of the object
+		want   string // in the response; for status 204 the key of the object
 	}{
 		"plain":                 {testForm{file: "hello"}, 204, "up/a"},
 		"name of the file":      {testForm{file: "hello", fields: values{"key": "up/${filename}"}}, 204, "up/f.txt"},
@@ -111,10 +111,10 @@ func TestForms(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, _ := newBucket(t)
-			answer := tt.form.send(t, r)
+			response := tt.form.send(t, r)
 			all := r.buckets["photos"].objects
-			if answer.status != tt.status || tt.status != 204 && !strings.Contains(answer.text, tt.want) {
-				t.Errorf("%d %s", answer.status, answer.text)
+			if response.status != tt.status || tt.status != 204 && !strings.Contains(response.text, tt.want) {
+				t.Errorf("%d %s", response.status, response.text)
 			}
 			if tt.status >= 400 {
 				if len(all) > 0 {
@@ -122,8 +122,8 @@ func TestForms(t *testing.T) {
 				}
 				return
 			}
-			if tt.status == 204 && (string(all[tt.want].bytes) != "hello" || answer.header.Get("Location") != r.url+"/photos/"+tt.want) {
-				t.Errorf("stored %v, Location %s", all, answer.header.Get("Location"))
+			if tt.status == 204 && (string(all[tt.want].bytes) != "hello" || response.header.Get("Location") != r.url+"/photos/"+tt.want) {
+				t.Errorf("stored %v, Location %s", all, response.header.Get("Location"))
 			}
 		})
 	}
@@ -133,9 +133,9 @@ func TestForms(t *testing.T) {
 func TestFormAtHost(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
-	answer := testForm{file: "hello", host: "photos." + TestDomain}.send(t, r)
-	if answer.status != http.StatusNoContent || answer.header.Get("Location") != "http://photos."+TestDomain+"/up/a" || string(r.buckets["photos"].objects["up/a"].bytes) != "hello" {
-		t.Errorf("%+v", answer)
+	response := testForm{file: "hello", host: "photos." + TestDomain}.send(t, r)
+	if response.status != http.StatusNoContent || response.header.Get("Location") != "http://photos."+TestDomain+"/up/a" || string(r.buckets["photos"].objects["up/a"].bytes) != "hello" {
+		t.Errorf("%+v", response)
 	}
 }
 
@@ -147,7 +147,7 @@ func TestFormRedirects(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := testForm{
+	response := testForm{
 		file: "hello", conditions: `,{"success_action_redirect":` + string(to) + `},["starts-with","$Content-Type","text/"],["starts-with","$x-amz-meta-colour",""],["starts-with","$tagging",""]`,
 		fields: map[string]string{
 			"success_action_redirect": "https://app.example/done?a=b", "Content-Type": "text/plain", "x-amz-meta-colour": "blue",
@@ -155,8 +155,8 @@ func TestFormRedirects(t *testing.T) {
 		},
 	}.send(t, r)
 	want := "https://app.example/done?a=b&bucket=photos&etag=%225d41402abc4b2a76b9719d911017c592%22&key=up%2Fa"
-	if answer.status != http.StatusSeeOther || answer.header.Get("Location") != want {
-		t.Errorf("%+v", answer)
+	if response.status != http.StatusSeeOther || response.header.Get("Location") != want {
+		t.Errorf("%+v", response)
 	}
 	o := r.buckets["photos"].objects["up/a"]
 	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.traits.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {

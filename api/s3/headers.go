@@ -146,7 +146,7 @@ func withoutChunked(encoding string) string {
 	return strings.Join(kept, ", ")
 }
 
-// setHeader copies the headers that are stored with an object to the answer.
+// setHeader copies the headers that are stored with an object to the response.
 func setHeader(h http.Header, kept meta.ObjectHeader) {
 	for name, field := range fieldsOf(&kept) {
 		if *field != "" {

@@ -217,7 +217,7 @@ func (c *call) getLifecycle() error {
 		}
 		out.Rules = append(out.Rules, one)
 	}
-	return c.answer(out)
+	return c.respond(out)
 }
 
 func (c *call) deleteLifecycle() error {

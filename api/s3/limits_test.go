@@ -23,11 +23,11 @@ func TestAccessLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		sign(q, key, testSecret, "ringbin")
-		answer, err := http.DefaultTransport.RoundTrip(q)
+		response, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = answer.Body.Close()
+		_ = response.Body.Close()
 	}
 	slices.Sort(r.routes)
 	if want := []string{"GetObject", "GetObject /photos", "ListObjects"}; !slices.Equal(r.routes, want) {
@@ -40,9 +40,9 @@ func TestRateLimit(t *testing.T) {
 	t.Parallel()
 	r, url := newBucket(t)
 	r.admit = errLimited
-	answer := upload{payload: unsignedPayload}.send(t, url, []byte("hello"))
-	if answer.status != http.StatusServiceUnavailable || answer.header.Get("Retry-After") != "3" || !strings.Contains(answer.text, "<Code>SlowDown</Code>") {
-		t.Errorf("got %+v", answer)
+	response := upload{payload: unsignedPayload}.send(t, url, []byte("hello"))
+	if response.status != http.StatusServiceUnavailable || response.header.Get("Retry-After") != "3" || !strings.Contains(response.text, "<Code>SlowDown</Code>") {
+		t.Errorf("got %+v", response)
 	}
 	if len(r.buckets["photos"].objects) > 0 {
 		t.Error("the object was stored")
@@ -106,14 +106,14 @@ func TestOtherOrigins(t *testing.T) {
 		q.Header.Set("Origin", origin)
 		q.Header.Set("Access-Control-Request-Method", put)
 		q.Header.Set("Access-Control-Request-Headers", "authorization,x-amz-date")
-		answer, err := http.DefaultTransport.RoundTrip(q)
+		response, err := http.DefaultTransport.RoundTrip(q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = answer.Body.Close()
-		h := answer.Header
-		if answer.StatusCode != http.StatusNoContent || h.Get("Access-Control-Allow-Origin") != want || (h.Get("Access-Control-Allow-Headers") != "") != (want != "") {
-			t.Errorf("%s: %d %v", origin, answer.StatusCode, h)
+		_ = response.Body.Close()
+		h := response.Header
+		if response.StatusCode != http.StatusNoContent || h.Get("Access-Control-Allow-Origin") != want || (h.Get("Access-Control-Allow-Headers") != "") != (want != "") {
+			t.Errorf("%s: %d %v", origin, response.StatusCode, h)
 		}
 	}
 }
@@ -130,26 +130,26 @@ func TestQuota(t *testing.T) {
 		{&storage.Error{Kind: storage.KindFull, Code: "insufficient_storage", Details: map[string]any{"reason": "free_quota"}, Text: "The quota is used up"}, 403, "AccessDenied"},
 		{&storage.Error{Kind: storage.KindFull, Code: "insufficient_storage"}, 507, "InsufficientStorage"},
 	} {
-		if r := replyTo(tt.err); r.status != tt.status || r.code != tt.code || r.text == "" {
+		if r := errorResponseFor(tt.err); r.status != tt.status || r.code != tt.code || r.text == "" {
 			t.Errorf("%v is answered by %+v", tt.err, r)
 		}
 	}
 }
 
-// TestRepliesAreComplete checks that every error has an answer with a status, a code and a text.
+// TestRepliesAreComplete checks that every error has a response with a status, a code and a text.
 func TestRepliesAreComplete(t *testing.T) {
 	t.Parallel()
 	for kind := storage.KindInternal; kind.String() != fmt.Sprintf("kind %d", uint8(kind)); kind++ {
-		if r := replyTo(storage.E("test", kind, nil)); r.status < 400 || r.code == "" || r.text == "" {
+		if r := errorResponseFor(storage.E("test", kind, nil)); r.status < 400 || r.code == "" || r.text == "" {
 			t.Errorf("%v is answered by %+v", kind, r)
 		}
 	}
-	for code, r := range replies {
+	for code, r := range errorResponses {
 		if r.status < 400 || r.status == http.StatusInternalServerError || r.code == "" {
 			t.Errorf("%s is answered by %+v", code, r)
 		}
 	}
-	if r := replyTo(errors.New("a secret")); r.status != 500 || strings.Contains(r.text, "secret") {
+	if r := errorResponseFor(errors.New("a secret")); r.status != 500 || strings.Contains(r.text, "secret") {
 		t.Errorf("an unknown error is answered by %+v", r)
 	}
 }

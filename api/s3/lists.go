@@ -89,7 +89,7 @@ type listedObject struct {
 	Owner        *owner
 }
 
-// objectList is the answer of both versions of ListObjects. Some elements belong to only one of them.
+// objectList is the response of both versions of ListObjects. Some elements belong to only one of them.
 type objectList struct {
 	XMLName               xml.Name `xml:"ListBucketResult"`
 	Namespace             string   `xml:"xmlns,attr"`
@@ -153,13 +153,13 @@ func (c *call) listObjects() error {
 		if page.More {
 			out.NextContinuationToken = newContinuation(page.Last)
 		}
-		return c.answer(out)
+		return c.respond(out)
 	}
 	out.Marker = new(text(after))
 	if page.More {
 		out.NextMarker = text(page.Last)
 	}
-	return c.answer(out)
+	return c.respond(out)
 }
 
 // storageClass is the class of all objects.
@@ -227,7 +227,7 @@ func (c *call) listUploads() error {
 		last := all[len(all)-1]
 		out.NextKeyMarker, out.NextUploadIDMarker = text(last.Key), last.ID
 	}
-	return c.answer(out)
+	return c.respond(out)
 }
 
 // folded returns the common prefix under which a listing groups `key`, or "" if the key is listed individually.
@@ -295,5 +295,5 @@ func (c *call) listParts() error {
 		out.Part = append(out.Part, part{p.Number, date(p.Modified), quote(p.ETag), p.Size, newPartChecksum(p.Checksum)})
 		out.NextPartNumberMarker = p.Number
 	}
-	return c.answer(out)
+	return c.respond(out)
 }

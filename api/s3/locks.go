@@ -126,7 +126,7 @@ func (c *call) getBucketLock() error {
 			out.Rule.Default.Days = new(strconv.FormatInt(b.Lock.Days, 10))
 		}
 	}
-	return c.answer(out)
+	return c.respond(out)
 }
 
 func (c *call) putBucketLock() error {
@@ -211,7 +211,7 @@ func (c *call) getRetention() error {
 	if l.Mode == meta.LockNone {
 		return notConfigured("NoSuchObjectLockConfiguration")
 	}
-	return c.answer(versionRetention{Namespace: namespace, Mode: modeName(l.Mode), Until: date(l.Until)})
+	return c.respond(versionRetention{Namespace: namespace, Mode: modeName(l.Mode), Until: date(l.Until)})
 }
 
 func (c *call) putRetention() error {
@@ -253,7 +253,7 @@ func (c *call) getHold() error {
 	if err != nil {
 		return err
 	}
-	return c.answer(legalHold{Namespace: namespace, Status: holdStatus(l.Hold)})
+	return c.respond(legalHold{Namespace: namespace, Status: holdStatus(l.Hold)})
 }
 
 func (c *call) putHold() error {

@@ -17,7 +17,7 @@ import (
 func TestDialoguesWithNode(t *testing.T) {
 	t.Parallel()
 	operator := &dialogue.Dialect{ // only the operator's API is called with it, and tested elsewhere
-		Rules: func(dialogue.Request, dialogue.Answer) error { return nil }, IsForeign: func(dialogue.Request) bool { return true },
+		Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true },
 	}
 	archives, released := dialogue.Archives(t)
 	if !released { // the memory keeps no versions, so these need a node

@@ -290,7 +290,7 @@ func (c *call) copyObject() error {
 		c.w.Header().Set(sourceHeader, from.Version)
 	}
 	c.setEncryption()
-	return c.answer(newCopied("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
+	return c.respond(newCopied("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
 }
 
 func (c *call) deleteObject() error {
@@ -339,7 +339,7 @@ func (all *deletions) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error
 	return nil
 }
 
-// deletionResult is the answer to DeleteObjects.
+// deletionResult is the response to DeleteObjects.
 type deletionResult struct {
 	XMLName   xml.Name `xml:"DeleteResult"`
 	Namespace string   `xml:"xmlns,attr"`
@@ -362,7 +362,7 @@ type keptObject struct {
 }
 
 func (out *deletionResult) fail(key, version string, err error) {
-	r := replyTo(err)
+	r := errorResponseFor(err)
 	out.Error = append(out.Error, keptObject{key, version, r.code, r.text})
 }
 
@@ -389,7 +389,7 @@ func (c *call) deleteObjects() error {
 		wanted = append(wanted, d)
 	}
 	if len(wanted) == 0 {
-		return c.answer(out)
+		return c.respond(out)
 	}
 	results, err := c.s.Objects.DeleteMany(c.r.Context(), c.caller, c.bucket, wanted, bypasses(c.r.Header))
 	if err != nil {
@@ -402,7 +402,7 @@ func (c *call) deleteObjects() error {
 			out.Deleted = append(out.Deleted, deletedAs(named, one))
 		}
 	}
-	return c.answer(out)
+	return c.respond(out)
 }
 
 // wantedDeletion validates one entry of a DeleteObjects request and converts it to an meta.ObjectDeletion.
@@ -421,7 +421,7 @@ func (c *call) wantedDeletion(one deletion) (d meta.ObjectDeletion, err error) {
 	return d, err
 }
 
-// deletedAs returns the entry for one deleted object in the answer. `named` is the version id that the
+// deletedAs returns the entry for one deleted object in the response. `named` is the version id that the
 // client sent, or "".
 func deletedAs(named string, d objects.Deleted) deletedObject {
 	out := deletedObject{Key: d.Key, Marker: d.Marker}

@@ -225,25 +225,25 @@ func notConfigured(code string) error {
 	return &storage.Error{Op: "s3.missing", Kind: storage.KindNotFound, Code: codeNotConfigured, Details: map[string]any{detailCode: code}}
 }
 
-// empty returns an operation that answers with an empty XML element of the given name.
+// empty returns an operation that responds with an empty XML element of the given name.
 func empty(element string) func(*call) error {
 	return func(c *call) error {
-		return c.answerIfExists(struct {
+		return c.respondIfExists(struct {
 			XMLName   xml.Name
 			Namespace string `xml:"xmlns,attr"`
 		}{XMLName: xml.Name{Local: element}, Namespace: namespace})
 	}
 }
 
-func (c *call) answerIfExists(v any) error {
+func (c *call) respondIfExists(v any) error {
 	if err := c.exists(); err != nil {
 		return err
 	}
-	return c.answer(v)
+	return c.respond(v)
 }
 
 func (c *call) requestPayment() error {
-	return c.answerIfExists(struct {
+	return c.respondIfExists(struct {
 		XMLName   xml.Name `xml:"RequestPaymentConfiguration"`
 		Namespace string   `xml:"xmlns,attr"`
 		Payer     string
@@ -292,7 +292,7 @@ func (c *call) acl() error {
 	if public {
 		grants = append(grants, grant{grantee{Namespace: schema, Type: "Group", URI: everybody}, "READ"})
 	}
-	return c.answer(struct {
+	return c.respond(struct {
 		XMLName   xml.Name `xml:"AccessControlPolicy"`
 		Namespace string   `xml:"xmlns,attr"`
 		Owner     owner

@@ -25,12 +25,12 @@ func sent(t *testing.T, method string, to *url.URL, contentType string, body io.
 		t.Fatal(err)
 	}
 	r.Header.Set("Content-Type", contentType)
-	answer, err := http.DefaultTransport.RoundTrip(r)
+	response, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = answer.Body.Close()
-	return answer.StatusCode
+	_ = response.Body.Close()
+	return response.StatusCode
 }
 
 // TestKeyForOneFolder checks that a key for photos/2026/ reaches no other name, whichever way a client takes. Its id and its
@@ -38,7 +38,7 @@ func sent(t *testing.T, method string, to *url.URL, contentType string, body io.
 func TestKeyForOneFolder(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	operator := &dialogue.Dialect{Rules: func(dialogue.Request, dialogue.Answer) error { return nil }, IsForeign: func(dialogue.Request) bool { return true }}
+	operator := &dialogue.Dialect{Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true }}
 	node := operator.NewFixture(t, nil)
 	account := node.Call(t, http.MethodPost, "/api/admin/accounts", node.Node.AdminToken(), `{"email":"a@example.com","name":"Test"}`).Member(t, "id")
 	client := func(id, more string) *minio.Core {
@@ -165,8 +165,8 @@ func TestKeyForOneFolder(t *testing.T) {
 			},
 		} {
 			err := do()
-			answer := minio.ToErrorResponse(err)
-			denied := answer.Code == "AccessDenied" || answer.StatusCode == http.StatusForbidden
+			response := minio.ToErrorResponse(err)
+			denied := response.Code == "AccessDenied" || response.StatusCode == http.StatusForbidden
 			if at.allowed && err != nil || !at.allowed && !denied {
 				t.Errorf("%s of %s/%s: %v", way, at.bucket, at.key, err)
 			}

@@ -380,7 +380,7 @@ func (c *call) policyStatus() error {
 	if len(b.Grants) == 0 {
 		return notConfigured("NoSuchBucketPolicy")
 	}
-	return c.answer(struct {
+	return c.respond(struct {
 		XMLName   xml.Name `xml:"PolicyStatus"`
 		Namespace string   `xml:"xmlns,attr"`
 		IsPublic  bool
@@ -437,5 +437,5 @@ func (c *call) getPublicBlock() error {
 		return notConfigured("NoSuchPublicAccessBlockConfiguration")
 	}
 	all := b.Block == meta.BlockPublic
-	return c.answer(publicBlock{Namespace: namespace, NewACLs: all, ACLs: all, NewPolicy: all, ByPolicies: all})
+	return c.respond(publicBlock{Namespace: namespace, NewACLs: all, ACLs: all, NewPolicy: all, ByPolicies: all})
 }

@@ -28,7 +28,7 @@ func statementOf(replaced map[string]string) string {
 	return `{"Version":"2012-10-17","Statement":[{` + strings.Join(all, ",") + `}]}`
 }
 
-// TestPolicies checks what policies mean, and the answers to those that can't be kept to the letter.
+// TestPolicies checks what policies mean, and the responses to those that can't be kept to the letter.
 func TestPolicies(t *testing.T) {
 	t.Parallel()
 	const ann, malformed = `{"AWS":"arn:aws:iam::user_ann:root"}`, "MalformedPolicy"
@@ -38,7 +38,7 @@ func TestPolicies(t *testing.T) {
 	for name, tt := range map[string]struct {
 		text string
 		want []meta.Grant
-		code string // of the answer if the policy is refused
+		code string // of the response if the policy is refused
 		says string // part of its message
 	}{
 		"everybody reads": {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActGet}}},
@@ -110,7 +110,7 @@ func TestPolicies(t *testing.T) {
 		"a pattern in a condition": {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": prefix("StringLike", `"a?b*"`)}), code: "NotImplemented", says: "a?b*"},
 	} {
 		got, err := newGrants([]byte(tt.text), "b")
-		switch r := replyTo(err); {
+		switch r := errorResponseFor(err); {
 		case tt.code == "" && (err != nil || !reflect.DeepEqual(got, tt.want)):
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, tt.want)
 		case tt.code != "" && (err == nil || r.code != tt.code || !strings.Contains(r.text, tt.says)):

@@ -32,7 +32,7 @@ type rig struct {
 
 	mu     sync.Mutex // protects the fields below
 	routes []string   // of all requests, as the access log would have them
-	admit  error      // the answer of the rate limits
+	admit  error      // the response of the rate limits
 }
 
 const testSecret = "SECRET"

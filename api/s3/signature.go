@@ -25,7 +25,7 @@ const (
 	skewMax          = 15 * time.Minute   // between the clocks of client and node
 	presignedMax     = 7 * 24 * time.Hour // lifetime of a signed URL
 	signedHeadersMax = 200                // headers that one signature may cover
-	shownMax         = 16 << 10           // bytes of a canonical request that an answer repeats
+	shownMax         = 16 << 10           // bytes of a canonical request that a response repeats
 )
 
 // Codes of errors about signatures.

@@ -90,7 +90,7 @@ func (c *call) getTags() error {
 		return err
 	}
 	c.setVersion(o.Version)
-	return c.answer(newTagging(o.Traits.Tags))
+	return c.respond(newTagging(o.Traits.Tags))
 }
 
 func (c *call) putTags() error {

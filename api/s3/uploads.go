@@ -34,7 +34,7 @@ func (c *call) createUpload() error {
 		c.w.Header().Set(checksumHeader+"Algorithm", strings.ToUpper(u.Sums.Algorithm))
 		c.w.Header().Set(checksumHeader+"Type", sumsType(u.Sums))
 	}
-	return c.answer(struct {
+	return c.respond(struct {
 		XMLName   xml.Name `xml:"InitiateMultipartUploadResult"`
 		Namespace string   `xml:"xmlns,attr"`
 		Bucket    string
@@ -95,7 +95,7 @@ func (c *call) copyPart() error {
 		return err
 	}
 	c.setEncryption()
-	return c.answer(newCopied("CopyPartResult", p.Modified, p.ETag, p.Checksum))
+	return c.respond(newCopied("CopyPartResult", p.Modified, p.ETag, p.Checksum))
 }
 
 // parseRange reads a range of the form bytes=FIRST-LAST.
@@ -161,7 +161,7 @@ func (c *call) completeUpload() error {
 	}
 	c.setVersion(o.Version)
 	c.setEncryption()
-	return c.answer(struct {
+	return c.respond(struct {
 		XMLName   xml.Name `xml:"CompleteMultipartUploadResult"`
 		Namespace string   `xml:"xmlns,attr"`
 		Location  string

@@ -91,7 +91,7 @@ func (c *call) getVersioning() error {
 		return err
 	}
 	status := map[meta.Versioning]string{meta.VersionsEnabled: enabled, meta.VersionsSuspended: suspended}[b.Versioning]
-	return c.answer(versioning{Namespace: namespace, Status: status})
+	return c.respond(versioning{Namespace: namespace, Status: status})
 }
 
 func (c *call) putVersioning() error {
@@ -179,5 +179,5 @@ func (c *call) listVersions() error {
 	if page.More {
 		out.NextKeyMarker, out.NextVersionIDMarker = text(page.LastKey), page.Last
 	}
-	return c.answer(out)
+	return c.respond(out)
 }

@@ -19,7 +19,7 @@ func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T
 
 func quote(etag string) string { return `"` + etag + `"` }
 
-// writeXML answers with v as XML. Characters that XML can't represent become U+FFFD.
+// writeXML responds with v as XML. Characters that XML can't represent become U+FFFD.
 func writeXML(w http.ResponseWriter, status int, v any) {
 	text, err := xml.Marshal(v)
 	if err != nil {
@@ -28,7 +28,7 @@ func writeXML(w http.ResponseWriter, status int, v any) {
 	sendXML(w, status, text)
 }
 
-// sendXML answers with XML that is already encoded, preceded by the XML declaration.
+// sendXML responds with XML that is already encoded, preceded by the XML declaration.
 func sendXML(w http.ResponseWriter, status int, text []byte) {
 	h := w.Header()
 	h.Set("Content-Type", "application/xml")
@@ -39,13 +39,13 @@ func sendXML(w http.ResponseWriter, status int, text []byte) {
 	}
 }
 
-// answer answers with status 200 and v as XML.
-func (c *call) answer(v any) error {
+// respond responds with status 200 and v as XML.
+func (c *call) respond(v any) error {
 	writeXML(c.w, http.StatusOK, v)
 	return nil
 }
 
-// ok answers with a status and no body.
+// ok responds with a status and no body.
 func (c *call) ok(status int) error {
 	c.w.WriteHeader(status)
 	return nil

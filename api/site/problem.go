@@ -60,7 +60,7 @@ func (p Problem) Again() bool {
 // Shown reports whether the error page repeats any input of the visitor.
 func (p Problem) Shown() bool { return IsTyped(p.Typed) }
 
-// ShowProblem answers with the page of an error.
+// ShowProblem responds with the page of an error.
 func (p *Pages) ShowProblem(w http.ResponseWriter, r *http.Request, at Site, problem Problem, err error) error {
 	problem.RequestID = w.Header().Get("X-Request-Id")
 	problem.Contact, problem.Operator = at.Contact, at.Operator()

@@ -247,7 +247,7 @@ func send(w http.ResponseWriter, r *http.Request, page Page, text []byte) error 
 	return nil
 }
 
-// Redirect answers with a redirect to another path of this site.
+// Redirect responds with a redirect to another path of this site.
 func Redirect(w http.ResponseWriter, status int, to string) error {
 	h := w.Header()
 	SetHeaders(h)

@@ -52,7 +52,7 @@ func quality(params string) int {
 	return whole
 }
 
-// AcceptsGzip reports whether the client accepts an answer compressed with gzip.
+// AcceptsGzip reports whether the client accepts a response compressed with gzip.
 func AcceptsGzip(h http.Header) bool {
 	for item := range strings.SplitSeq(strings.Join(h.Values("Accept-Encoding"), ","), ",") {
 		coding, params, _ := strings.Cut(item, ";")

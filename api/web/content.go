@@ -40,12 +40,12 @@ func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified ti
 		return sendWhole(w, r, c, modified)
 	}
 	source := &source{content: c, size: c.Size()}
-	answer := &contentWriter{ResponseWriter: w, source: source}
-	http.ServeContent(answer, withSaneRange(r, source.size), "", modified, source)
+	response := &contentWriter{ResponseWriter: w, source: source}
+	http.ServeContent(response, withSaneRange(r, source.size), "", modified, source)
 	failed := source.close()
 	switch {
-	case answer.err != nil:
-		return answer.err
+	case response.err != nil:
+		return response.err
 	case failed != nil:
 		RecordOf(r).Err = failed
 		panic(http.ErrAbortHandler)
@@ -67,7 +67,7 @@ func isPlainGet(r *http.Request) bool {
 // each of them, so it must not be changed.
 var acceptRanges = []string{"bytes"}
 
-// sendWhole answers with the whole content, like http.ServeContent does for a request without
+// sendWhole responds with the whole content, like http.ServeContent does for a request without
 // conditions and ranges. It uses Content.Next, which saves copying the bytes.
 func sendWhole(w http.ResponseWriter, r *http.Request, c Content, modified time.Time) error {
 	left := c.Size()
@@ -109,7 +109,7 @@ func SendAll(w http.ResponseWriter, r *http.Request, c Content) bool {
 	return true
 }
 
-// dropContentHeaders removes the headers that describe content. An error answer must not have them.
+// dropContentHeaders removes the headers that describe content. An error response must not have them.
 func dropContentHeaders(h http.Header) {
 	for _, name := range []string{"Accept-Ranges", "Cache-Control", "Content-Disposition", "Content-Length", "Content-Type", "ETag", "Last-Modified"} {
 		h.Del(name)
@@ -205,7 +205,7 @@ func bound(text string) (clean string, n int64) {
 	return strconv.FormatInt(n, 10), n
 }
 
-// contentWriter suppresses the error answers of http.ServeContent, so that each API can write errors in its
+// contentWriter suppresses the error responses of http.ServeContent, so that each API can write errors in its
 // own format. It opens a replica of the content before it sends the status.
 type contentWriter struct {
 	http.ResponseWriter

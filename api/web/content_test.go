@@ -237,7 +237,7 @@ func FuzzRange(f *testing.F) {
 	})
 }
 
-// checkParts compares every byte of an answer with the content.
+// checkParts compares every byte of a response with the content.
 func checkParts(t *testing.T, resp *http.Response, content []byte) {
 	t.Helper()
 	body, err := io.ReadAll(resp.Body)

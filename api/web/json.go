@@ -30,7 +30,7 @@ func JSON(v any) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// WriteJSON answers with v as [JSON]. It keeps a Content-Type that is already set. It always returns
+// WriteJSON responds with v as [JSON]. It keeps a Content-Type that is already set. It always returns
 // nil, so that a handler can end with it.
 func WriteJSON(w http.ResponseWriter, status int, v any) error {
 	body := JSON(v)
@@ -44,7 +44,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) error {
 	return nil
 }
 
-// OrNull returns a pointer to v for an answer in JSON. For the zero value it returns nil, which becomes
+// OrNull returns a pointer to v for a response in JSON. For the zero value it returns nil, which becomes
 // null.
 func OrNull[T comparable](v T) *T {
 	if v == *new(T) {

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// Many clients send a whole request before they read a byte of the answer. When
+// Many clients send a whole request before they read a byte of the response. When
 // a server answers earlier, stops reading and closes, the kernel resets the connection, and the
-// client loses the answer that it had already received. So the server answers, and then reads and
+// client loses the response that it had already received. So the server answers, and then reads and
 // drops what the client still sends. In nginx this is called a lingering close.
 const (
 	lingersMax     = 256             // connections that linger; further ones are closed immediately
@@ -35,8 +35,8 @@ func NewLinger(closing context.Context) *Linger {
 	return &Linger{closing: closing, places: make(chan struct{}, lingersMax)}
 }
 
-// After must be called when the handler has returned. If the answer began before the client had sent its whole
-// request, it flushes the answer, then reads and discards the rest of the request.
+// After must be called when the handler has returned. If the response began before the client had sent its whole
+// request, it flushes the response, then reads and discards the rest of the request.
 func (l *Linger) After(w *Response) {
 	if !w.early {
 		return
@@ -90,9 +90,9 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// answersEarly reports whether too much of the request body is unread for net/http to drain it before responding. It is
+// respondsEarly reports whether too much of the request body is unread for net/http to drain it before responding. It is
 // always false for HTTP/2, which can abandon a request's stream without closing the connection.
-func (b *Body) answersEarly(status int) bool {
+func (b *Body) respondsEarly(status int) bool {
 	switch {
 	case b.proto != 1 || b.done.Load():
 		return false

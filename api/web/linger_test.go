@@ -53,7 +53,7 @@ func chunked(body string) string {
 // Most clients send the whole request before they read. They get an early
 // answer all the same. Afterwards the connection can take another request, or
 // it is closed.
-func TestEarlyAnswerArrives(t *testing.T) {
+func TestEarlyResponseArrives(t *testing.T) {
 	t.Parallel()
 	const large = 8 << 20
 	body := strings.Repeat("x", large)

@@ -14,7 +14,7 @@ import (
 const (
 	rateMin   = 10 << 10 // bytes a second
 	rateGrace = 30 * time.Second
-	drainMax  = 5 * time.Second // for the short rest of a body that net/http reads before an answer
+	drainMax  = 5 * time.Second // for the short rest of a body that net/http reads before a response
 )
 
 // pace computes the deadline by which a transfer must make further progress.
@@ -56,7 +56,7 @@ type Response struct {
 	pace   pace
 	status int
 	began  time.Time // when the status was written
-	early  bool      // the answer began while the client was still sending
+	early  bool      // the response began while the client was still sending
 }
 
 // Track wraps the request's body and the response, to enforce a minimum transfer rate on both. It replaces
@@ -111,9 +111,9 @@ func (w *Response) WriteHeader(status int) {
 		w.status, w.began = status, time.Now()
 		if w.body != nil && !w.body.done.Load() {
 			_ = w.ctl.SetReadDeadline(time.Now().Add(drainMax))
-			// In full-duplex mode, net/http sends the answer without first reading the rest of the
+			// In full-duplex mode, net/http sends the response without first reading the rest of the
 			// request.
-			w.early = w.body.answersEarly(status) && w.ctl.EnableFullDuplex() == nil
+			w.early = w.body.respondsEarly(status) && w.ctl.EnableFullDuplex() == nil
 			if w.early {
 				w.Header().Set("Connection", "close")
 			}

@@ -12,13 +12,13 @@ import (
 )
 
 // Handler answers a request or returns an error. If it returns an error, it must not have written
-// anything: the API's ErrorFunc writes the answer.
+// anything: the API's ErrorFunc writes the response.
 type Handler func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error
 
 // ErrorFunc writes an error in the format of one HTTP API.
 type ErrorFunc func(w http.ResponseWriter, r *http.Request, err error)
 
-// OptionsFunc writes the answer to OPTIONS on a known path. allow lists the
+// OptionsFunc writes the response to OPTIONS on a known path. allow lists the
 // path's methods; the Allow header is set already.
 type OptionsFunc func(w http.ResponseWriter, r *http.Request, allow []string)
 

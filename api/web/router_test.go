@@ -15,7 +15,7 @@ import (
 	"ringbin/storage"
 )
 
-// testRouter returns a router that answers with the matched pattern and its
+// testRouter returns a router that responds with the matched pattern and its
 // parameters.
 func testRouter() *web.Router {
 	rt := web.NewRouter("test", func(w http.ResponseWriter, _ *http.Request, err error) {

@@ -605,8 +605,8 @@ func TestOpenBlobCutShort(t *testing.T) {
 	}
 }
 
-// answer returns a client whose peer gives the same answer to every call.
-func answer(t *testing.T, h http.HandlerFunc) *Client {
+// replyingClient returns a client whose peer gives the same answer to every call.
+func replyingClient(t *testing.T, h http.HandlerFunc) *Client {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -628,7 +628,7 @@ func answer(t *testing.T, h http.HandlerFunc) *Client {
 }
 
 // Answers that no node gives are errors.
-func TestStrangeAnswers(t *testing.T) {
+func TestMalformedResponses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		h    http.HandlerFunc
@@ -643,11 +643,11 @@ func TestStrangeAnswers(t *testing.T) {
 			strangeError(w, string(encodeError(errors.New("x"))[:2]))
 		}, storage.KindInternal},
 	} {
-		if _, err := answer(t, c.h).OpenBlob(t.Context(), "n", someCID, 0, -1); err == nil || storage.KindOf(err) != c.kind {
+		if _, err := replyingClient(t, c.h).OpenBlob(t.Context(), "n", someCID, 0, -1); err == nil || storage.KindOf(err) != c.kind {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	c := answer(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("no CBOR")) })
+	c := replyingClient(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("no CBOR")) })
 	if _, err := c.Term(t.Context(), "n"); err == nil || storage.KindOf(err) != storage.KindInternal {
 		t.Error(err)
 	}
@@ -692,7 +692,7 @@ func TestFanOut(t *testing.T) {
 	errOdd := errors.New("odd")
 	for _, limit := range []int{-1, 1, 3, 100} {
 		var now, most atomic.Int32
-		answers := FanOut(t.Context(), ids, limit, func(_ context.Context, id storage.NodeID) (string, error) {
+		results := FanOut(t.Context(), ids, limit, func(_ context.Context, id storage.NodeID) (string, error) {
 			n := now.Add(1)
 			defer now.Add(-1)
 			for was := most.Load(); n > was; was = most.Load() {
@@ -706,8 +706,8 @@ func TestFanOut(t *testing.T) {
 		if int(most.Load()) > max(1, limit) {
 			t.Errorf("limit %d: %d at a time", limit, most.Load())
 		}
-		for i, a := range answers {
-			want := Answer[string]{ID: ids[i], Value: "v" + string(ids[i])}
+		for i, a := range results {
+			want := NodeResult[string]{ID: ids[i], Value: "v" + string(ids[i])}
 			if i%2 == 1 {
 				want.Value, want.Err = "", errOdd
 			}

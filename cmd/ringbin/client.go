@@ -24,7 +24,7 @@ import (
 
 // Limits for commands that read an HTTP response, or dial a node, without the help of client.Client.
 const (
-	answerMax     = 4 << 20
+	responseMax   = 4 << 20
 	connectWithin = 5 * time.Second
 )
 
@@ -251,8 +251,8 @@ func withOtherSecret(cmd *cobra.Command, err error) error {
 	if value("cluster-secret") != "" {
 		source = envName("cluster-secret")
 	}
-	e, answered := errors.AsType[*client.Error](err)
-	if !answered || e.Status != http.StatusUnauthorized || !strings.HasPrefix(e.Path, "/api/admin/") || source == "" || value("admin-token")+value("admin-token-file") != "" {
+	e, responded := errors.AsType[*client.Error](err)
+	if !responded || e.Status != http.StatusUnauthorized || !strings.HasPrefix(e.Path, "/api/admin/") || source == "" || value("admin-token")+value("admin-token-file") != "" {
 		return err
 	}
 	return exitcode.With(exitcode.Denied, fmt.Errorf("the secret in %s is not that of the cluster at %s (401): "+
@@ -268,9 +268,9 @@ func withNextStep(err error) error {
 			at = u.Scheme + "://" + u.Host
 		}
 	}
-	e, answered := errors.AsType[*client.Error](err)
+	e, responded := errors.AsType[*client.Error](err)
 	switch {
-	case answered && e.Code() == client.CodeHTTPSOnly:
+	case responded && e.Code() == client.CodeHTTPSOnly:
 		return exitcode.Usagef("%s speaks HTTPS, and was asked in plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return exitcode.Usagef("%s speaks plain HTTP, and was asked in HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))

@@ -83,7 +83,7 @@ func accountCreate() *cobra.Command {
 		if in.Name == "" {
 			in.Name, _, _ = strings.Cut(in.Email, "@")
 		}
-		return answer(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) { _, _ = fmt.Fprintln(w, a.ID) })
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) { _, _ = fmt.Fprintln(w, a.ID) })
 	})
 	return cmd
 }
@@ -126,7 +126,7 @@ func accountDeposit() *cobra.Command {
 			Reference    string    `json:"reference"`
 			CreatedAt    time.Time `json:"created_at"`
 		}
-		return answer(cmd, c, http.MethodPost, "/api/admin/accounts/"+url.PathEscape(args[0])+"/deposit", in, func(w io.Writer, d deposit) {
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/accounts/"+url.PathEscape(args[0])+"/deposit", in, func(w io.Writer, d deposit) {
 			credited := "credited"
 			if c.Replayed() {
 				credited = "was credited before:"
@@ -280,7 +280,7 @@ func balanceCommand() *cobra.Command {
 			Cents     int64  `json:"balance_cents"`
 			Formatted string `json:"balance_formatted"`
 		}
-		return answer(cmd, c, http.MethodGet, "/api/balance", nil, func(w io.Writer, b balance) { _, _ = fmt.Fprintln(w, b.Formatted) })
+		return printResponse(cmd, c, http.MethodGet, "/api/balance", nil, func(w io.Writer, b balance) { _, _ = fmt.Fprintln(w, b.Formatted) })
 	})
 	return cmd
 }

@@ -11,8 +11,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// hostedAnswers are what only other hosts answer: ids of other forms, JSON with white space, and flags as texts.
-var hostedAnswers = map[string]string{
+// hostedResponses are what only other hosts answer: ids of other forms, JSON with white space, and flags as texts.
+var hostedResponses = map[string]string{
 	"/u/list": `{"data":{"total":1,"items":[{"id":"x_9-Link7","url":"https://example.org/","created_at":"2021-01-02T03:04:05.678+01:00","expires_at":null}]}}`,
 	"/p/list": `{"data":{"total":3,"items":[
 		{"id":"V1St-GX_R8Z5","filename":"a.txt","size":4,"url":"/V1St-GX_R8Z5.txt","created_at":"2021-01-02T03:04:05Z"},
@@ -37,7 +37,7 @@ func TestOtherHostsIDs(t *testing.T) { //nolint:paralleltest // a whole cluster,
 	testenv.Long(t)
 	to := startHost(t, 0)
 	hosted := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if answer, found := hostedAnswers[r.URL.Path]; found {
+		if answer, found := hostedResponses[r.URL.Path]; found {
 			fmt.Fprint(w, answer)
 			return
 		}

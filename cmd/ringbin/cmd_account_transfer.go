@@ -232,7 +232,7 @@ func setQuota(cmd *cobra.Command, o *clientOptions, id string, size int64) error
 	if err != nil {
 		return err
 	}
-	return answer(cmd, c, http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
+	return printResponse(cmd, c, http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
 		quota := "as in the settings"
 		if size != 0 {
 			quota = quantity.SizeText(size)

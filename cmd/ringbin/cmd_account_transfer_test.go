@@ -61,15 +61,15 @@ func (h *host) operate(args ...string) string {
 	return ringbin(h.t, "", append(args, h.asOperator...)...)
 }
 
-// reply is an answer of a host.
-type reply struct {
+// hostResponse is a response of a host.
+type hostResponse struct {
 	Status int
 	Header http.Header
 	Body   string
 }
 
 // ask sends a request with the key of an API, or with none. header has names and values in turn.
-func (h *host) ask(api, request, body string, header ...string) reply {
+func (h *host) ask(api, request, body string, header ...string) hostResponse {
 	h.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(h.t.Context(), method, h.url+path, strings.NewReader(body))
@@ -99,10 +99,10 @@ func (h *host) ask(api, request, body string, header ...string) reply {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	return reply{resp.StatusCode, resp.Header, string(text)}
+	return hostResponse{resp.StatusCode, resp.Header, string(text)}
 }
 
-// must is ask for a request that has to succeed. It returns a function that finds a member of the answer.
+// must is ask for a request that has to succeed. It returns a function that finds a member of the response.
 func (h *host) must(api, request, body string, header ...string) func(path ...string) string {
 	h.t.Helper()
 	a := h.ask(api, request, body, header...)
@@ -209,17 +209,17 @@ func tree(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// link is a request that must get the same answer from both hosts.
+// link is a request that must get the same response from both hosts.
 type link struct{ api, request string }
 
-// sameAnswers sends each request to two hosts.
-func sameAnswers(t *testing.T, from, to *host, links []link) {
+// sameResponses sends each request to two hosts.
+func sameResponses(t *testing.T, from, to *host, links []link) {
 	t.Helper()
 	for _, l := range links {
-		var both [2]reply
+		var both [2]hostResponse
 		for i, h := range []*host{from, to} {
 			a := h.ask(l.api, l.request, "")
-			both[i] = reply{a.Status, http.Header{}, strings.ReplaceAll(a.Body, h.account, "ACCOUNT")}
+			both[i] = hostResponse{a.Status, http.Header{}, strings.ReplaceAll(a.Body, h.account, "ACCOUNT")}
 			for name, values := range a.Header {
 				if strings.HasPrefix(name, "Content-") || strings.HasPrefix(name, "X-Amz-Meta") || strings.HasPrefix(name, "X-Amz-Object") || name == "Location" {
 					both[i].Header[name] = []string{strings.TrimPrefix(values[0], h.url)}
@@ -342,7 +342,7 @@ func TestExportAndImport(t *testing.T) { //nolint:paralleltest // whole clusters
 
 	imported, _ := to.imports(exitcode.OK, dir)
 	same(t, "import", totals(imported), [3]int{items, 0, 0})
-	sameAnswers(t, from, to, links)
+	sameResponses(t, from, to, links)
 	same(t, "a stranger at the password", to.ask("", "GET /p/"+locked, "").Status, http.StatusForbidden)
 	same(t, "the old password", to.ask("", "POST /p/"+locked, "password=sesame", "Content-Type", "application/x-www-form-urlencoded").Status, http.StatusSeeOther)
 	same(t, "a private paste", to.ask("", pastes[len(pastes)-2].request, "").Status, http.StatusNotFound)
@@ -436,7 +436,7 @@ func TestFetchFromRingbin(t *testing.T) { //nolint:paralleltest // whole cluster
 		imported, _ := to.imports(exitcode.OK, dir)
 		same(t, "import of "+api, totals(imported), first)
 	}
-	sameAnswers(t, from, to, links)
+	sameResponses(t, from, to, links)
 	same(t, "a stranger at the note with a password", to.ask("", "GET /p/"+locked, "").Status, http.StatusNotFound)
 	same(t, "first reader", to.ask("pastewizard", "GET /api/v1/raw.php?hash="+burns, "").Body, "once")
 	same(t, "second reader", to.ask("pastewizard", "GET /api/v1/raw.php?hash="+burns, "").Status, http.StatusGone)
@@ -484,6 +484,6 @@ func TestMoveManyLinks(t *testing.T) { //nolint:paralleltest // whole clusters, 
 	moves(t, exitcode.OK, second.user, "export", exported)
 	imported, _ := third.imports(exitcode.OK, exported)
 	same(t, "import", totals(imported), [3]int{2000, 0, 0})
-	sameAnswers(t, from, second, links)
-	sameAnswers(t, from, third, links)
+	sameResponses(t, from, second, links)
+	sameResponses(t, from, third, links)
 }

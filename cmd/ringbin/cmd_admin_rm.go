@@ -93,7 +93,7 @@ time. Both are written into a record that --list prints.`,
 			Block  bool   `json:"block"`
 			Reason string `json:"reason,omitempty"`
 		}{args[0], !undo, reason}
-		return answer(cmd, c, http.MethodPost, "/api/admin/takedowns", in, func(w io.Writer, s shown) {
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/takedowns", in, func(w io.Writer, s shown) {
 			if s.Blocked {
 				_, _ = fmt.Fprintln(w, "taken down:", s)
 			} else {

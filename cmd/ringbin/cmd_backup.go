@@ -141,12 +141,12 @@ func (s *nodeSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error
 // Blob implements node.BackupSource.
 func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
 	resp, err := s.get(ctx, "/api/admin/backup/blobs/"+cid.String(), min(s.o.timeout, blobTimeout))
-	switch e, answered := errors.AsType[*client.Error](err); {
+	switch e, responded := errors.AsType[*client.Error](err); {
 	case err == nil:
 		return resp.Body, nil
-	case answered && e.Code() == "content_not_found":
+	case responded && e.Code() == "content_not_found":
 		return nil, storage.E("backup", storage.KindGone, err)
-	case answered && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
+	case responded && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
 		return nil, storage.E("backup", storage.KindNotFound, err)
 	}
 	return nil, err

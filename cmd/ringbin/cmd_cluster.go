@@ -26,7 +26,7 @@ func clusterStatus() *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Print the members and how they are", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return answer(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) { printStatus(w, s) })
+		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) { printStatus(w, s) })
 	})
 	return cmd
 }

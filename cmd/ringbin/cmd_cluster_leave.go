@@ -18,7 +18,7 @@ import (
 // Times for waiting until a member has left.
 const (
 	leaveLook    = time.Second      // between two queries
-	leaveSilence = 10 * time.Second // longest time without an answer from any URL
+	leaveSilence = 10 * time.Second // longest time without a response from any URL
 )
 
 func clusterLeave() *cobra.Command {
@@ -149,7 +149,7 @@ func clusterAbortLeave() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return answer(cmd, c, http.MethodDelete, leavePath(id), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, id, "stays") })
+		return printResponse(cmd, c, http.MethodDelete, leavePath(id), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, id, "stays") })
 	})
 	return cmd
 }
@@ -169,7 +169,7 @@ func clusterHold(hold bool) *cobra.Command {
 		type held struct {
 			Held bool `json:"held"`
 		}
-		return answer(cmd, c, http.MethodPost, "/api/admin/cluster/moves", map[string]bool{"hold": hold}, func(w io.Writer, _ held) { _, _ = fmt.Fprintln(w, said) })
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/cluster/moves", map[string]bool{"hold": hold}, func(w io.Writer, _ held) { _, _ = fmt.Fprintln(w, said) })
 	})
 	return cmd
 }

@@ -89,7 +89,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	for _, g := range r.Removed {
 		line("removes     %s  %s  %s", g.ID, g.Name, g.RPC)
 	}
-	for _, g := range r.Answering {
+	for _, g := range r.Running {
 		line("runs        %s  %s  %s", g.ID, g.Name, g.RPC)
 	}
 	if len(r.Removed) < r.Majority {

@@ -68,24 +68,24 @@ the command asks before it removes a member that answers.`,
 // noMajority returns an error that explains why no member can be removed, or nil if a majority of the
 // voters answers.
 func noMajority(s node.ClusterStatus) error {
-	voters, answer := 0, 0
+	voters, responding := 0, 0
 	var down []string
 	for _, n := range s.Nodes {
 		switch {
 		case !n.Voter:
 		case n.Alive:
-			voters, answer = voters+1, answer+1
+			voters, responding = voters+1, responding+1
 		default:
 			voters++
 			down = append(down, n.Name)
 		}
 	}
-	if voters == 0 || answer > voters/2 {
+	if voters == 0 || responding > voters/2 {
 		return nil
 	}
 	return exitcode.With(exitcode.Unavailable, fmt.Errorf(
 		"%d of %d voters answer, and without a majority no member can be removed: start %s. If a majority is lost for ever: \"ringbin cluster recover\" on a survivor",
-		answer, voters, strings.Join(down, ", ")))
+		responding, voters, strings.Join(down, ", ")))
 }
 
 func remove(cmd *cobra.Command, c *client.Client, id string) error {

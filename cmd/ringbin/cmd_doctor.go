@@ -164,8 +164,8 @@ func wrongLink(asked, link string) string {
 	return fmt.Sprintf("visitors of %s get links to %s", from, to)
 }
 
-// healthAnswer is a node's health report, plus two values that are derived from the HTTP response headers.
-type healthAnswer struct {
+// healthResponse is a node's health report, plus two values that are derived from the HTTP response headers.
+type healthResponse struct {
 	node.Health
 
 	off  time.Duration // by how much the node's clock is ahead of this machine's; small differences count as 0
@@ -173,7 +173,7 @@ type healthAnswer struct {
 }
 
 // askHealth asks the node at a URL for its health.
-func askHealth(ctx context.Context, u string) (h healthAnswer, err error) {
+func askHealth(ctx context.Context, u string) (h healthResponse, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u+"/healthz", http.NoBody)
 	if err != nil {
 		return h, err
@@ -188,7 +188,7 @@ func askHealth(ctx context.Context, u string) (h healthAnswer, err error) {
 	}
 	took := time.Since(before)
 	defer func() { _ = resp.Body.Close() }() // opened for reading only
-	b, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
+	b, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
 	if err != nil {
 		return h, err
 	}

@@ -200,7 +200,7 @@ func saveFile(ctx context.Context, c *client.Client, d download, tree fileTree, 
 	written := &attempt{task: counted}
 	for try := 1; ; try++ {
 		err = fetchInto(ctx, c, d, tmp, written)
-		if _, answered := errors.AsType[*client.Error](err); err == nil || answered || ctx.Err() != nil || try == c.Nodes() {
+		if _, responded := errors.AsType[*client.Error](err); err == nil || responded || ctx.Err() != nil || try == c.Nodes() {
 			break
 		}
 		c.Skip()

@@ -181,7 +181,7 @@ func statCommand() *cobra.Command {
 		case t.files != nil:
 			return show(cmd, t.files[0], func(w io.Writer) { printMetadata(w, t.files[0]) })
 		case t.named:
-			return answer(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
+			return printResponse(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
 		}
 		return statPaste(cmd, t)
 	}
@@ -213,7 +213,7 @@ func statPaste(cmd *cobra.Command, t target) error {
 	if err != nil {
 		return err
 	}
-	return answer(cmd, t.client, http.MethodGet, "/p/"+id, nil, func(w io.Writer, p pasteInfo) {
+	return printResponse(cmd, t.client, http.MethodGet, "/p/"+id, nil, func(w io.Writer, p pasteInfo) {
 		_, _ = fmt.Fprintf(w, "link      %s\nsize      %d\ntype      %s\ncreated   %s\nexpires   %s\nprivate   %t\nviews     %d\nname      %s\n",
 			printable(p.URL), p.Size, printable(p.Type), p.Created.Format(time.RFC3339), p.expires(time.RFC3339), p.Private, p.Views, printable(p.Filename))
 	})

@@ -118,7 +118,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + extension(f.name)}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, answerMax)).Decode(&s); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&s); err != nil {
 		return stored{}, err
 	}
 	if s.CID != in.cid.String() {
@@ -194,17 +194,17 @@ func send(cmd *cobra.Command, c *client.Client, in *input, r client.Request, t *
 		}{io.TeeReader(io.LimitReader(f, in.cid.Size()), sent), f}, in.cid.Size(), nil
 	}
 	resp, err := c.Do(cmd.Context(), r)
-	e, answered := errors.AsType[*client.Error](err)
+	e, responded := errors.AsType[*client.Error](err)
 	switch {
-	case errors.Is(err, client.ErrChanged), answered && e.Code() == "hash_mismatch":
+	case errors.Is(err, client.ErrChanged), responded && e.Code() == "hash_mismatch":
 		err = fmt.Errorf("%w. To upload what is there now: cat FILE | ringbin %s -", err, cmd.Name())
-	case answered && e.Status == http.StatusRequestEntityTooLarge:
+	case responded && e.Status == http.StatusRequestEntityTooLarge:
 		err = exitcode.With(exitcode.Refused, tooLarge(e, in.cid.Size()))
 	}
 	return resp, err
 }
 
-// tooLarge explains an answer with the status 413.
+// tooLarge explains a response with the status 413.
 func tooLarge(e *client.Error, size int64) error {
 	if limit, ok := e.Detail("max_bytes").(float64); ok {
 		return fmt.Errorf("it has %s, and this cluster takes up to %s (413): split it, or ask the operator to raise max_upload_bytes",

@@ -44,7 +44,7 @@ an address of their own. Events that wait for a target stay when it is changed.`
 			return err
 		}
 		in := map[string]string{"url": args[1], "token": token}
-		return answer(cmd, c, http.MethodPut, targetsPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t struct {
+		return printResponse(cmd, c, http.MethodPut, targetsPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t struct {
 			Name string `json:"name"`
 			URL  string `json:"url"`
 		},
@@ -80,7 +80,7 @@ configuration, which has no effect until there is a target of this name again.`,
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return answer(cmd, c, http.MethodDelete, targetsPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
+		return printResponse(cmd, c, http.MethodDelete, targetsPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
 			Name    string `json:"name"`
 			Removed bool   `json:"removed"`
 		},
@@ -100,7 +100,7 @@ the same targets. Run this command only if this cluster replaces the original on
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return answer(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
 			Resumed []string `json:"resumed"`
 		},
 		) {

@@ -54,7 +54,7 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 				return err
 			}
 		}
-		return answer(cmd, c, http.MethodPatch, "/api/admin/settings", in, func(w io.Writer, all map[string]any) {
+		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, func(w io.Writer, all map[string]any) {
 			now := map[string]any{}
 			for _, name := range changed {
 				now[name], _ = settingAt(all, name)

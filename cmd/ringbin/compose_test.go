@@ -102,7 +102,7 @@ func composeNodes(t *testing.T) map[string]composeNode {
 
 // TestComposeLinksOpen starts the nodes of compose.yaml with their flags, but with directories and
 // addresses of this test. It sends the form for new pastes to the address that each container
-// publishes. A browser that follows the answer must find the paste.
+// publishes. A browser that follows the response must find the paste.
 func TestComposeLinksOpen(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -175,7 +175,7 @@ func healthy(t *testing.T, n composeNode, admin string) bool {
 }
 
 // sendAndFollow sends a form to a node that the client knows under another address, and opens the
-// link in the answer.
+// link in the response.
 func sendAndFollow(t *testing.T, node, published string) {
 	t.Helper()
 	c := &http.Client{

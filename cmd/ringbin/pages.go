@@ -44,9 +44,9 @@ func pages[T any](ctx context.Context, c *client.Client, path, member string) ([
 	}
 }
 
-// answer sends a request and prints the response. It prints JSON with --output json, and otherwise calls
+// printResponse sends a request and prints the response. It prints JSON with --output json, and otherwise calls
 // the callback `words` to print text.
-func answer[T any](cmd *cobra.Command, c *client.Client, method, path string, in any, words func(w io.Writer, v T)) error {
+func printResponse[T any](cmd *cobra.Command, c *client.Client, method, path string, in any, words func(w io.Writer, v T)) error {
 	var v T
 	if err := c.Call(cmd.Context(), method, path, in, &v); err != nil {
 		return err

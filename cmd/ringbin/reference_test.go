@@ -217,14 +217,14 @@ func metricsPage(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := (&http.Client{Timeout: time.Minute}).Do(req)
+	response, err := (&http.Client{Timeout: time.Minute}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = answer.Body.Close() }()
-	page, err := io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("metrics: %d %v", answer.StatusCode, err)
+	defer func() { _ = response.Body.Close() }()
+	page, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("metrics: %d %v", response.StatusCode, err)
 	}
 	var b strings.Builder
 	b.WriteString("# Metrics\n\nThis page comes from the program. The admin port serves `/metrics` for Prometheus. Beside these there are those of Go (`go_`, `process_`) and of the Raft and gossip libraries.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n")
@@ -246,7 +246,7 @@ func metricLabels(scrape []byte, metric string) string {
 	return strings.Join(names, ", ")
 }
 
-// errorsPage lists the codes in error answers of HashBin, with the statuses that its OpenAPI
+// errorsPage lists the codes in error responses of HashBin, with the statuses that its OpenAPI
 // description gives them.
 func errorsPage(t *testing.T) string {
 	t.Helper()

@@ -380,8 +380,8 @@ func onlyFiles(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// sendForm sends a form to a URL, as a browser would, and prints the answer. The fields
-// may have escapes. With !, the answer must be an error.
+// sendForm sends a form to a URL, as a browser would, and prints the response. The fields
+// may have escapes. With !, the response must be an error.
 func sendForm(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, len(args) >= 1, "sendform URL [FIELD=VALUE...]")
 	c := &http.Client{Timeout: scriptWait}

@@ -179,14 +179,14 @@ func (b *bucket) failure(ctx context.Context, op string, err error) error {
 		return context.Cause(ctx)
 	}
 	e := &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s failed: %v", b.host, err)}
-	answer := minio.ToErrorResponse(err)
+	response := minio.ToErrorResponse(err)
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	switch {
-	case answer.Code == minio.NoSuchKey || answer.Code == minio.NoSuchBucket:
+	case response.Code == minio.NoSuchKey || response.Code == minio.NoSuchBucket:
 		e.Kind, e.Text = storage.KindNotFound, fmt.Sprintf("bucket %s at %s: %v", b.name, b.host, err)
-	case answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden:
+	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
 		e.Kind = storage.KindForbidden
-		e.Text = fmt.Sprintf("the store at %s refuses (%s: %v): check the credentials, their rights and the quota for bucket %s", b.host, answer.Code, err, b.name)
+		e.Text = fmt.Sprintf("the store at %s refuses (%s: %v): check the credentials, their rights and the quota for bucket %s", b.host, response.Code, err, b.name)
 	case untrusted:
 		e.Text += ": give its certificate with --backup-ca-file"
 	}

@@ -57,7 +57,7 @@ type RecoverReport struct {
 	Voter      bool            `json:"survivor_was_a_voter"`
 	Majority   int             `json:"majority_of_old_cluster"` // voters that a majority needed
 	Removed    []RemovedMember `json:"removed"`                 // members that can never join again
-	Answering  []RemovedMember `json:"answering"`               // those of them that still run
+	Running    []RemovedMember `json:"answering"`               // those of them that still run
 	Accounts   int64           `json:"accounts"`
 	References int64           `json:"references"`
 	Blobs      int64           `json:"catalogued_blobs"` // stored blobs with a live reference
@@ -254,21 +254,21 @@ func (r *recovery) askOthers(ctx context.Context) {
 		})
 	}
 	_ = asking.Wait()
-	r.report.Answering = []RemovedMember{}
+	r.report.Running = []RemovedMember{}
 	for _, m := range r.report.Removed {
 		if at := slices.Index(found, m.ID); at >= 0 {
-			r.report.Answering = append(r.report.Answering, RemovedMember{m.ID, m.Name, addrs[at]})
+			r.report.Running = append(r.report.Running, RemovedMember{m.ID, m.Name, addrs[at]})
 		}
 	}
 }
 
 // Refusal returns KindConflict if other members answer and the options do not force the recovery.
 func (rep RecoverReport) Refusal(o RecoverOptions) error {
-	if len(rep.Answering) == 0 || o.Force {
+	if len(rep.Running) == 0 || o.Force {
 		return nil
 	}
-	named := make([]string, len(rep.Answering))
-	for i, m := range rep.Answering {
+	named := make([]string, len(rep.Running))
+	for i, m := range rep.Running {
 		named[i] = fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC)
 	}
 	return &storage.Error{

@@ -36,7 +36,7 @@ const (
 const (
 	stepTimeout = 10 * time.Second // for all requests of Begin or of Finish
 	stepsMax    = 32               // concurrent calls of Begin and Finish, so a hung provider blocks few requests
-	answerMax   = 1 << 20          // bytes
+	responseMax = 1 << 20          // bytes
 	causeMax    = 300              // longest error text, in characters; it may quote the provider
 )
 
@@ -57,7 +57,7 @@ func New(c Config, dial func(ctx context.Context, network, addr string) (net.Con
 	return &Provider{
 		Config: c.withDefaults(), now: now, steps: make(chan struct{}, stepsMax),
 		// Disable keep-alives: logins are rare, and the node then has no idle connections to close when it stops.
-		transport: &http.Transport{DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: answerMax},
+		transport: &http.Transport{DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: responseMax},
 	}
 }
 

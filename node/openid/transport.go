@@ -30,6 +30,6 @@ func (w *watched) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp.Body = http.MaxBytesReader(nil, resp.Body, answerMax)
+	resp.Body = http.MaxBytesReader(nil, resp.Body, responseMax)
 	return resp, nil
 }

@@ -20,8 +20,8 @@ type Merged struct {
 // The nodes may have searched back to different points (QueryResult.SearchedTo). The page covers only the
 // range that every node has searched, so that no entry is skipped. Older entries appear on later pages. A page
 // may be short or even empty, but the next one always continues with older entries.
-func Merge(answers []QueryResult, limit int) (page []Merged, next ulid.ULID) {
-	for i, a := range answers {
+func Merge(results []QueryResult, limit int) (page []Merged, next ulid.ULID) {
+	for i, a := range results {
 		if next.Compare(a.SearchedTo) < 0 {
 			next = a.SearchedTo
 		}

@@ -58,11 +58,11 @@ func TestMerge(t *testing.T) {
 			if pages > 10+len(nodes)*31 {
 				t.Fatal("it does not lead on")
 			}
-			answers := make([]QueryResult, len(nodes))
+			results := make([]QueryResult, len(nodes))
 			for i := range nodes {
-				answers[i] = found(nodes[i], q, reads[i])
+				results[i] = found(nodes[i], q, reads[i])
 			}
-			page, next := Merge(answers, q.Limit)
+			page, next := Merge(results, q.Limit)
 			if len(page) > q.Limit {
 				t.Fatalf("%d entries on a page of %d", len(page), q.Limit)
 			}

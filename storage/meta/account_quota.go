@@ -177,10 +177,10 @@ func (t *tx) withinQuotas(a Account, size, references int64, free bool) {
 	}
 }
 
-// roomForAnswer refuses a request with an Idempotency-Key if its account has too many stored responses. A
+// checkResultQuota refuses a request with an Idempotency-Key if its account has too many stored responses. A
 // quota of n bytes allows n/referenceBytes of them. Old responses can't be dropped to make room, because the
 // APIs promise to keep them.
-func (t *tx) roomForAnswer(h Header) {
+func (t *tx) checkResultQuota(h Header) {
 	if h.Idem == nil || t.level() < LevelDates {
 		return
 	}
@@ -190,16 +190,16 @@ func (t *tx) roomForAnswer(h Header) {
 	}
 	for _, q := range t.cache.settings.quotas(a, true) {
 		if q.bytes != 0 && q.used.Answers >= q.references() {
-			table.Ensure(as(opRoomForAnswer, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+			table.Ensure(as(opResultQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 				"reason": q.reason + "_answers", "quota_answers": q.references(), "used_answers": q.used.Answers,
 			})))
 		}
 	}
 }
 
-// countAnswer adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is the id of
-// the account. countAnswer returns false if there is no such account, as for the operator's requests.
-func (t *tx) countAnswer(scope string, n int64) bool {
+// countResult adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is the id of
+// the account. countResult returns false if there is no such account, as for the operator's requests.
+func (t *tx) countResult(scope string, n int64) bool {
 	a, ok := t.holder(scope)
 	if !ok {
 		return false
@@ -386,8 +386,8 @@ func (a *audit) deleted(r table.Reader) {
 	})
 }
 
-// answers counts the responses that are stored under each account's Idempotency-Keys.
-func (a *audit) answers(r table.Reader) {
+// countResults counts the responses that are stored under each account's Idempotency-Keys.
+func (a *audit) countResults(r table.Reader) {
 	table.Scan(r, []byte{tableIdemAge}, func(k, v []byte) bool {
 		if len(v) > 0 {
 			a.countUsage(scopeOfAge(k), func(u *Account) { u.Free.Answers++ })

@@ -280,9 +280,9 @@ func TestUploadsOfAccount(t *testing.T) {
 	equal(t, "uploads", w.account("ann").Free.Uploads, int64(UploadsMax/2+1))
 }
 
-// TestAnswersHaveAQuota checks that an account has no more answers under Idempotency-Keys
+// TestStoredResultsHaveAQuota checks that an account has no more answers under Idempotency-Keys
 // than its quota allows references, until they are dropped.
-func TestAnswersHaveAQuota(t *testing.T) {
+func TestStoredResultsHaveAQuota(t *testing.T) {
 	t.Parallel()
 	w := newLimited(t, SettingsPatch{FreeQuotaBytes: new(int64(3000))}) // allows three
 	request := func(scope string, n byte) Header { return Header{Idem: &Idempotency{Scope: scope, Key: [32]byte{n}}} }

@@ -13,7 +13,7 @@ func (t *tx) upload(cid storage.CID, account string) (refRecord, bool) {
 }
 
 // wholeSeconds returns the present time of the replicated state, rounded down to whole
-// seconds. API answers show no milliseconds.
+// seconds. API responses show no milliseconds.
 func (t *tx) wholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
 
 // uploadTime returns the timestamp for a new upload, in Unix milliseconds. Only its seconds are real time. The

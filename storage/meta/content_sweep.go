@@ -22,7 +22,7 @@ const (
 	dueSession    byte = 's' // a session expires
 	dueUpload     byte = 'u' // the parts of an ended multipart upload are removed
 	dueBucket     byte = 'm' // the unfinished uploads of a deleted bucket end
-	dueCall       byte = 'r' // the answer that was stored for retries of an S3 request is dropped
+	dueCall       byte = 'r' // the result that was stored for retries of an S3 request is dropped
 	dueEvents     byte = 'e' // the events of a removed event target are removed
 	dueActivity   byte = 'a' // an entry of the cluster's activity log is removed
 	dueFilenames  byte = 'f' // the filenames of an upload that is gone are removed
@@ -49,7 +49,7 @@ func (t *tx) cancelRemoval(at int64, kind byte, id []byte) {
 	t.Del(dueKey(at, kind, id))
 }
 
-// expiryMax is the last second of the year 9999, the latest time that API answers can
+// expiryMax is the last second of the year 9999, the latest time that API responses can
 // show.
 const expiryMax = 253_402_300_799_000
 

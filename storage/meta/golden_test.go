@@ -470,8 +470,8 @@ func TestHalts(t *testing.T) {
 			w.must(Tick{})
 			before := stateHash(t, w.f)
 			// The whole batch is dropped, including an entry that could be applied.
-			answers := w.f.ApplyBatch([]*raft.Log{w.append(tick), {Index: 3, Term: 1, Type: raft.LogCommand, Data: data}})
-			for _, a := range answers {
+			results := w.f.ApplyBatch([]*raft.Log{w.append(tick), {Index: 3, Term: 1, Type: raft.LogCommand, Data: data}})
+			for _, a := range results {
 				if a == nil {
 					t.Error("no error for raft")
 				}

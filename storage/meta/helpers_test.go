@@ -157,7 +157,7 @@ func (w *world) encoded(h *Header, c Command) []byte {
 	return b
 }
 
-// do applies one command and returns the answer that its proposer gets.
+// do applies one command and returns the result that its proposer gets.
 func (w *world) do(h Header, c Command) Result {
 	w.t.Helper()
 	b := w.encoded(&h, c)
@@ -217,14 +217,14 @@ func (w *world) refused(h Header, c Command, kind storage.Kind, code string) (de
 	return r.Err.Details
 }
 
-// content returns the replicated state without FSM time and stored answers.
+// content returns the replicated state without FSM time and stored results.
 func (w *world) content() map[string]string {
 	w.t.Helper()
 	m := map[string]string{}
 	err := w.f.view("test", func(r table.Reader) {
 		table.ScanRange(r, nil, nil, func(k, v []byte) bool {
 			switch {
-			case k[0] == tableRequests, k[0] == tableAnswers, k[0] == tableIdem, k[0] == tableIdemAge, k[0] == table.Local:
+			case k[0] == tableRequests, k[0] == tableResults, k[0] == tableIdem, k[0] == tableIdemAge, k[0] == table.Local:
 			case string(k) == string(single(singleTime)):
 			default:
 				m[string(k)] = string(v)
@@ -279,7 +279,7 @@ func (w *world) account(id string) Account {
 	return a
 }
 
-// valueOf returns the value of an answer, which must have the type T.
+// valueOf returns the value of a result, which must have the type T.
 func valueOf[T any](t tester, value any) T {
 	t.Helper()
 	v, ok := value.(T)

@@ -6,12 +6,12 @@ import (
 	"ringbin/storage/table"
 )
 
-// The state contains the answers to recent commands, so that a repeated command has no
-// second effect and gets the same answer. An answer is stored under its request id for
+// The state contains the results to recent commands, so that a repeated command has no
+// second effect and gets the same result. A result is stored under its request id for
 // as long as the command may be repeated. If the client sent an Idempotency-Key, the
 // answer is also stored under that key for as long as the APIs promise. One row
-// contains the answers to all commands of one Raft log entry. The row of a request id
-// contains only the index of that entry, and the answer's position in it.
+// contains the results of all commands of one Raft log entry. The row of a request id
+// contains only the index of that entry, and the result's position in it.
 
 // How long the results of commands are stored for retries, in milliseconds on the cluster's monotonic clock.
 const (
@@ -22,7 +22,7 @@ const (
 
 func requestKey(id RequestID) []byte { return key(tableRequests).raw(id[:]) }
 
-func answersKey(index uint64) []byte { return key(tableAnswers).u64(index) }
+func resultsKey(index uint64) []byte { return key(tableResults).u64(index) }
 
 func idemKey(scope string, k [32]byte) []byte { return key(tableIdem).str(scope).raw(k[:]) }
 
@@ -33,31 +33,31 @@ func parseResult(b []byte) (s storedResult) {
 	return s
 }
 
-// answered returns the answer to a request that was carried out before.
-func (t *tx) answered(id RequestID) (storedResult, bool) {
+// storedResult returns the result of a request that was carried out before.
+func (t *tx) storedResult(id RequestID) (storedResult, bool) {
 	if b, ok := table.Value(t, requestKey(id)); ok {
 		if p := table.ParsePlace(b); p.Index == t.index {
-			return parseResult(t.answers[p.N].Answer), true
+			return parseResult(t.results[p.N].Data), true
 		}
-		s, ok := answeredAt(t, id)
+		s, ok := storedResultAt(t, id)
 		damagedIf(!ok, "request without its answer")
 		return s, true
 	}
 	return storedResult{}, false
 }
 
-// answeredAt returns the stored answer to a request that an earlier log entry has carried out.
-func answeredAt(r table.Reader, id RequestID) (storedResult, bool) {
+// storedResultAt returns the stored result of a request that an earlier log entry has carried out.
+func storedResultAt(r table.Reader, id RequestID) (storedResult, bool) {
 	b, ok := table.Value(r, requestKey(id))
 	if !ok {
 		return storedResult{}, false
 	}
 	p := table.ParsePlace(b)
-	row, ok := table.Value(r, answersKey(p.Index))
+	row, ok := table.Value(r, resultsKey(p.Index))
 	if !ok { // a concurrent Apply dropped the row between the two reads
 		return storedResult{}, false
 	}
-	return parseResult(table.ReplyAt(row, p, id)), true
+	return parseResult(table.ResultAt(row, p, id)), true
 }
 
 // remember stores a command's answer under its request id. A success is also stored under the client's
@@ -67,8 +67,8 @@ func (t *tx) remember(d decoded, r Result) {
 	s := storeResult(d.spec.typ, r)
 	b, err := table.Marshal(s)
 	table.Ensure(err)
-	t.Set(requestKey(d.header.ID), table.Place{Index: t.index, N: uint32(len(t.answers))}.Bytes())
-	t.answers = append(t.answers, table.Reply{ID: d.header.ID, Answer: b})
+	t.Set(requestKey(d.header.ID), table.Place{Index: t.index, N: uint32(len(t.results))}.Bytes())
+	t.results = append(t.results, table.Result{ID: d.header.ID, Data: b})
 	idem := d.header.Idem
 	if idem == nil || r.Err != nil || r.Replayed {
 		return // a refusal is not stored under the client's Idempotency-Key
@@ -78,7 +78,7 @@ func (t *tx) remember(d decoded, r Result) {
 	table.Put(t, idemKey(idem.Scope, idem.Key), s)
 	t.queues.idem.Added(s.Forget)
 	var counted []byte
-	if t.level() >= LevelDates && t.countAnswer(idem.Scope, 1) {
+	if t.level() >= LevelDates && t.countResult(idem.Scope, 1) {
 		counted = []byte{1}
 	}
 	t.Add(key(tableIdemAge).time(s.Forget).str(idem.Scope).raw(idem.Key[:]), counted)
@@ -88,22 +88,22 @@ func (t *tx) remember(d decoded, r Result) {
 // tableIdemAge.
 func scopeOfAge(k []byte) string { return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)]) }
 
-// uncountAnswer subtracts a stored answer from its account's counters. k and v are the answer's row
-// in tableIdemAge. v is empty if the answer was never counted.
-func (t *tx) uncountAnswer(k, v []byte) {
+// uncountResult subtracts a stored result from its account's counters. k and v are the result's row
+// in tableIdemAge. v is empty if the result was never counted.
+func (t *tx) uncountResult(k, v []byte) {
 	if len(v) > 0 {
-		t.countAnswer(scopeOfAge(k), -1)
+		t.countResult(scopeOfAge(k), -1)
 	}
 }
 
-// putAnswers stores the answers to all commands of the current log entry, in one row.
-func (t *tx) putAnswers() {
-	if len(t.answers) == 0 {
+// putResults stores the results of all commands of the current log entry, in one row.
+func (t *tx) putResults() {
+	if len(t.results) == 0 {
 		return
 	}
 	forget := t.now.Running + requestKept
-	t.queues.answers.Added(forget)
-	t.Add(answersKey(t.index), table.PackReplies(forget, t.answers))
+	t.queues.results.Added(forget)
+	t.Add(resultsKey(t.index), table.EncodeResults(forget, t.results))
 }
 
 // forgetIdem prepares the reuse of an expired Idempotency-Key: it removes the old answer's row from
@@ -115,35 +115,35 @@ func (t *tx) forgetIdem(scope string, k [32]byte) {
 	}
 	age := key(tableIdemAge).time(old.Forget).str(scope).raw(k[:])
 	v, _ := table.Value(t, age)
-	t.uncountAnswer(age, v)
+	t.uncountResult(age, v)
 	t.Del(age)
 }
 
-// answerQueues caches the position of the oldest row in tableAnswers and in tableIdemAge.
-type answerQueues struct{ answers, idem table.Queue }
+// resultQueues caches the position of the oldest row in tableResults and in tableIdemAge.
+type resultQueues struct{ results, idem table.Queue }
 
 // forget removes expired command results: up to n that are stored by request id, and up to n that are stored by
 // Idempotency-Key. It may remove a few more, because the results of one log entry share a row. It runs for each log
 // entry, with an n that grows with the entry's number of commands. So the tables stay bounded under any load, and
 // no single call takes long.
 func (t *tx) forget(n int) {
-	t.Expire(tableAnswers, &t.queues.answers, t.now.Running, n, func(k, v []byte) (int64, int) {
-		forget, answers := table.UnpackReplies(v)
+	t.Expire(tableResults, &t.queues.results, t.now.Running, n, func(k, v []byte) (int64, int) {
+		forget, results := table.DecodeResults(v)
 		if forget > t.now.Running {
 			return forget, 0
 		}
 		index := binary.BigEndian.Uint64(k[1:])
-		for i, a := range answers {
+		for i, a := range results {
 			t.Drop(requestKey(a.ID), table.Place{Index: index, N: uint32(i)}.Bytes())
 		}
-		return forget, len(answers)
+		return forget, len(results)
 	})
 	t.Expire(tableIdemAge, &t.queues.idem, t.now.Running, n, func(k, v []byte) (int64, int) {
 		forget := int64(binary.BigEndian.Uint64(k[1:]))
 		if forget > t.now.Running {
 			return forget, 0
 		}
-		t.uncountAnswer(k, v)
+		t.uncountResult(k, v)
 		t.Del(append([]byte{tableIdem}, k[1+8:]...))
 		return forget, 1
 	})

@@ -13,14 +13,14 @@ import (
 func (t *tx) applyEntry(index uint64, data []byte) []applied {
 	stamp, commands, err := table.Unpack(data)
 	table.Ensure(err)
-	t.index, t.ordinal, t.events, t.answers = index, 0, 0, t.answers[:0]
+	t.index, t.ordinal, t.events, t.results = index, 0, 0, t.results[:0]
 	t.setTimes(stamp)
 	results := make([]applied, len(commands))
 	for i, c := range commands {
 		results[i] = t.applyCommand(c)
 	}
 	t.forget(forgetMin + 2*len(commands))
-	t.putAnswers()
+	t.putResults()
 	t.finishEntry()
 	return results
 }
@@ -50,7 +50,7 @@ func (t *tx) applyCommand(b []byte) applied {
 	table.Ensure(err)
 	// A request takes effect only one time. If it is repeated, it gets the first
 	// answer.
-	if known, ok := t.answered(d.header.ID); ok && !storage.BugEnabled(storage.BugNoRequestIDs) {
+	if known, ok := t.storedResult(d.header.ID); ok && !storage.BugEnabled(storage.BugNoRequestIDs) {
 		return applied{d.header.ID, known.result()}
 	}
 	r := t.carryOut(d)
@@ -73,7 +73,7 @@ func (t *tx) carryOut(d decoded) Result {
 		if d.spec.needs(d.body) > t.level() {
 			table.Ensure(as(opCarryOut, refusal(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
 		}
-		t.roomForAnswer(d.header)
+		t.checkResultQuota(d.header)
 		value = d.spec.apply(t, d.header, d.body)
 	})
 	if err == nil {
@@ -92,7 +92,7 @@ func (t *tx) carryOut(d decoded) Result {
 	return Result{Err: as(d.spec.name, refused)}
 }
 
-// storedOp is the name of the command or check that refused a request. It is part of the stored answer, and so of
+// storedOp is the name of the command or check that refused a request. It is part of the stored result, and so of
 // the hashed state: members that disagreed about a name would diverge. A name therefore never changes, even if the
 // Go type or function that it was taken from is renamed.
 type storedOp string
@@ -106,7 +106,7 @@ const (
 	opEmailTaken    storedOp = "emailTaken"
 	opPost          storedOp = "post"
 	opReplay        storedOp = "replay"
-	opRoomForAnswer storedOp = "roomForAnswer"
+	opResultQuota   storedOp = "roomForAnswer"
 	opWithinQuota   storedOp = "withinQuota"
 )
 
@@ -136,7 +136,7 @@ func (t *tx) admit(h Header) {
 	deny(!ok || a.Disabled, storage.KindUnauthenticated, "account_disabled")
 }
 
-// replay returns the stored answer if the client's Idempotency-Key was used
+// replay returns the stored result if the client's Idempotency-Key was used
 // before.
 func (t *tx) replay(d decoded) (Result, bool) {
 	idem := d.header.Idem

@@ -24,7 +24,7 @@ func TestRequestIDHasOneEffect(t *testing.T) {
 	again := w.do(h, up)
 	equal(t, "again", again, first)
 	equal(t, "content", w.content(), before)
-	// Another command under the same id gets the answer of the first.
+	// Another command under the same id gets the result of the first.
 	equal(t, "another command", w.do(h, Deposit{EntryID: "d", Account: "ann", AmountCents: 5, Reference: "d"}), first)
 	equal(t, "content", w.content(), before)
 
@@ -65,7 +65,7 @@ func TestRequestIDIsForgotten(t *testing.T) {
 		w.must(Tick{})
 	}
 	n := 0
-	for _, letter := range []byte{tableRequests, tableAnswers} {
+	for _, letter := range []byte{tableRequests, tableResults} {
 		n += w.rows(letter)
 	}
 	equal(t, "records", n, 2) // those of the last Tick
@@ -137,7 +137,7 @@ func TestIdempotencyKey(t *testing.T) {
 	equal(t, "value", res.Value, first.Value)
 	w.mustAs(idem("operator", 2), Extend{Account: "ann", CID: cid, Days: 1, EntryID: "x"}) // another scope has keys of its own
 
-	// The answer is kept for seven days from the first success, not from its replay.
+	// The result is kept for seven days from the first success, not from its replay.
 	w.now = testStart + idemKept - 1
 	equal(t, "on the last day", w.do(idem("ann", 1), w.upload("ann", cid, 30)).Value, first.Value)
 	w.now++
@@ -182,7 +182,7 @@ func TestIdempotencyKeyRunsOutUnswept(t *testing.T) {
 	}
 }
 
-// TestReplayNeedsALiveKey checks that a revoked key gets no stored answer.
+// TestReplayNeedsALiveKey checks that a revoked key gets no stored result.
 func TestReplayNeedsALiveKey(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)

@@ -89,7 +89,7 @@ func decode(b []byte) (decoded, error) {
 }
 
 // spec describes a command: how to decode it, how to apply it, and how to
-// decode the value of its answer.
+// decode the value of its result.
 type spec struct {
 	typ         commandType
 	name        storedOp // stored in refusals, see [storedOp]
@@ -132,9 +132,9 @@ type storedResult struct {
 	Err         *storedError    `cbor:"2,keyasint,omitempty"`
 	Value       cbor.RawMessage `cbor:"3,keyasint,omitempty"`
 	Index       uint64          `cbor:"4,keyasint"`
-	Forget      int64           `cbor:"5,keyasint,omitempty"` // running time from which the answer may be dropped; only set if it is stored under an Idempotency-Key
+	Forget      int64           `cbor:"5,keyasint,omitempty"` // running time from which the result may be dropped; only set if it is stored under an Idempotency-Key
 	Fingerprint []byte          `cbor:"6,keyasint,omitempty"`
-	Replayed    bool            `cbor:"7,keyasint,omitempty"` // the answer was found under the client's Idempotency-Key
+	Replayed    bool            `cbor:"7,keyasint,omitempty"` // the result was found under the client's Idempotency-Key
 }
 
 // storedError is the error of a refused command. It has exactly one encoding, so that

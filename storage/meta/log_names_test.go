@@ -62,7 +62,7 @@ func TestRefusalStoresDeclaredName(t *testing.T) {
 func TestStoredCheckNames(t *testing.T) {
 	t.Parallel()
 	equal(t, "names",
-		[]storedOp{opAdmit, opCarryOut, opCheckReceipts, opCheckTraits, opEmailTaken, opPost, opReplay, opRoomForAnswer, opWithinQuota},
+		[]storedOp{opAdmit, opCarryOut, opCheckReceipts, opCheckTraits, opEmailTaken, opPost, opReplay, opResultQuota, opWithinQuota},
 		[]storedOp{"admit", "carryOut", "checkReceipts", "CheckTraits", "emailTaken", "post", "replay", "roomForAnswer", "withinQuota"})
 }
 
@@ -79,7 +79,7 @@ func TestStoredKinds(t *testing.T) {
 	}
 }
 
-// TestNoFieldNameIsStored checks that every field of a command, an answer or a record is encoded under a number.
+// TestNoFieldNameIsStored checks that every field of a command, a result or a record is encoded under a number.
 // Without a tag, the encoder would store the field's Go name.
 func TestNoFieldNameIsStored(t *testing.T) {
 	t.Parallel()

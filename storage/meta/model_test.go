@@ -35,9 +35,9 @@ type model struct {
 	changed  int64 // when the grace last changed
 	unpaid   int64
 	limits   bool // the cluster is at LevelBuckets
-	requests map[RequestID]modelAnswer
+	requests map[RequestID]modelResult
 	level    Level
-	answered []modelRequest // requests in the order of the log
+	applied  []modelRequest // requests in the order of the log
 	idem     map[modelIdemKey]modelIdem
 
 	modelPastes
@@ -56,7 +56,7 @@ type modelBlob struct {
 
 type modelRequest struct {
 	id    RequestID
-	until int64 // when its answer may be dropped
+	until int64 // when its result may be dropped
 }
 
 type modelAccount struct {
@@ -82,8 +82,8 @@ type modelRef struct {
 	holder string
 }
 
-// modelAnswer is the predicted part of a result.
-type modelAnswer struct {
+// modelResult is the predicted part of a result.
+type modelResult struct {
 	value    any
 	code     string
 	replayed bool
@@ -96,7 +96,7 @@ type modelIdemKey struct {
 
 type modelIdem struct {
 	counted     bool // by the account of the scope
-	answer      modelAnswer
+	result      modelResult
 	fingerprint [32]byte
 	typ         commandType
 	until       int64
@@ -106,13 +106,13 @@ func newModel() *model {
 	return &model{
 		settings: ReleasedSettings(), accounts: map[string]*modelAccount{}, refs: map[modelRef]refRecord{},
 		keys: map[string]*modelKey{}, deposits: map[string]DepositResult{}, entries: map[string]bool{}, blobs: map[storage.CID]*modelBlob{},
-		requests: map[RequestID]modelAnswer{}, idem: map[modelIdemKey]modelIdem{},
+		requests: map[RequestID]modelResult{}, idem: map[modelIdemKey]modelIdem{},
 		modelPastes: newModelPastes(), modelReports: newModelReports(), modelActivities: modelActivities{happened: map[string]int{}},
 	}
 }
 
-// do predicts the answer to a command in an entry of its own.
-func (m *model) do(stamp int64, h Header, c Command) modelAnswer {
+// do predicts the result of a command in an entry of its own.
+func (m *model) do(stamp int64, h Header, c Command) modelResult {
 	m.time = max(m.time, stamp)
 	m.index++
 	a, known := m.requests[h.ID]
@@ -125,20 +125,20 @@ func (m *model) do(stamp int64, h Header, c Command) modelAnswer {
 	return a
 }
 
-func (m *model) remember(id RequestID, a modelAnswer, now int64) {
+func (m *model) remember(id RequestID, a modelResult, now int64) {
 	m.requests[id] = a
-	m.answered = append(m.answered, modelRequest{id, now + requestKept})
+	m.applied = append(m.applied, modelRequest{id, now + requestKept})
 }
 
 // forget drops old answers, the oldest first, as many as with an entry of one
 // command.
 func (m *model) forget() {
 	for range forgetMin + 2 {
-		if len(m.answered) == 0 || m.answered[0].until > m.time {
+		if len(m.applied) == 0 || m.applied[0].until > m.time {
 			return
 		}
-		delete(m.requests, m.answered[0].id)
-		m.answered = m.answered[1:]
+		delete(m.requests, m.applied[0].id)
+		m.applied = m.applied[1:]
 	}
 }
 
@@ -159,14 +159,14 @@ func (m *model) forgetIdem() {
 	}
 }
 
-// ownsAnswers reports whether a scope of Idempotency-Keys has a quota.
-func (m *model) ownsAnswers(scope string) bool {
+// ownsResults reports whether a scope of Idempotency-Keys has a quota.
+func (m *model) ownsResults(scope string) bool {
 	return m.level >= LevelDates && (scope == anonymous || m.accounts[scope] != nil)
 }
 
-// answersFull reports whether an account has as many answers under Idempotency-Keys as its
+// resultsFull reports whether an account has as many answers under Idempotency-Keys as its
 // quotas allow references.
-func (m *model) answersFull(scope string) bool {
+func (m *model) resultsFull(scope string) bool {
 	quota, own := m.settings.AnonymousQuotaBytes, true
 	if a := m.accounts[scope]; a != nil {
 		quota, own = a.quota, a.quota > 0
@@ -185,21 +185,21 @@ func (m *model) accountOf(email string) string {
 	return ""
 }
 
-func (m *model) admitted(h Header, c Command) modelAnswer {
+func (m *model) admitted(h Header, c Command) modelResult {
 	if h.NotAfter != 0 && m.time > h.NotAfter {
-		return modelAnswer{code: "too_late"}
+		return modelResult{code: "too_late"}
 	}
 	if h.Actor.Key != "" {
 		k := m.keys[h.Actor.Key]
 		switch {
 		case k == nil || k.account != h.Actor.Account:
-			return modelAnswer{code: "auth_invalid"}
+			return modelResult{code: "auth_invalid"}
 		case k.revoked:
-			return modelAnswer{code: "auth_revoked"}
+			return modelResult{code: "auth_revoked"}
 		case k.expires != 0 && k.expires <= m.time:
-			return modelAnswer{code: "auth_expired"}
+			return modelResult{code: "auth_expired"}
 		case m.accounts[k.account].disabled:
-			return modelAnswer{code: "account_disabled"}
+			return modelResult{code: "account_disabled"}
 		}
 	}
 	if h.Idem == nil {
@@ -208,71 +208,71 @@ func (m *model) admitted(h Header, c Command) modelAnswer {
 	k := modelIdemKey{h.Idem.Scope, h.Idem.Key}
 	if known, ok := m.idem[k]; ok && known.until > m.time {
 		if known.typ != specOf(c).typ || known.fingerprint != h.Idem.Fingerprint {
-			return modelAnswer{code: "idempotency_conflict"}
+			return modelResult{code: "idempotency_conflict"}
 		}
-		known.answer.replayed = true
-		return known.answer
+		known.result.replayed = true
+		return known.result
 	}
-	if m.ownsAnswers(h.Idem.Scope) && m.answersFull(h.Idem.Scope) {
-		return modelAnswer{code: "insufficient_storage"}
+	if m.ownsResults(h.Idem.Scope) && m.resultsFull(h.Idem.Scope) {
+		return modelResult{code: "insufficient_storage"}
 	}
 	a := m.carryOut(h, c)
 	if a.code == "" {
-		m.idem[k] = modelIdem{counted: m.ownsAnswers(h.Idem.Scope), answer: a, fingerprint: h.Idem.Fingerprint, typ: specOf(c).typ, until: m.time + idemKept}
+		m.idem[k] = modelIdem{counted: m.ownsResults(h.Idem.Scope), result: a, fingerprint: h.Idem.Fingerprint, typ: specOf(c).typ, until: m.time + idemKept}
 	}
 	return a
 }
 
-func (m *model) carryOut(h Header, c Command) modelAnswer {
+func (m *model) carryOut(h Header, c Command) modelResult {
 	switch c := c.(type) {
 	case CreateAccount:
 		switch {
 		case m.accountOf(c.Email) != "":
-			return modelAnswer{code: "email_taken"}
+			return modelResult{code: "email_taken"}
 		case m.accounts[c.ID] != nil, !m.post(c.EntryID, c.BalanceCents):
-			return modelAnswer{code: "id_taken"}
+			return modelResult{code: "id_taken"}
 		}
 		if c.BalanceCents > 0 {
 			m.happens(ActivityDeposit, c.BalanceCents)
 		}
 		a := &modelAccount{email: c.Email, balance: c.BalanceCents, deposited: c.BalanceCents}
 		m.accounts[c.ID] = a
-		return modelAnswer{value: Account{ID: c.ID, Email: c.Email, BalanceCents: c.BalanceCents, DepositedCents: m.total(a), Created: m.time}}
+		return modelResult{value: Account{ID: c.ID, Email: c.Email, BalanceCents: c.BalanceCents, DepositedCents: m.total(a), Created: m.time}}
 	case UpdateAccount:
 		a := m.accounts[c.ID]
 		if a == nil {
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		}
 		a.disabled, a.quota = *c.Disabled, *c.QuotaBytes
-		return modelAnswer{}
+		return modelResult{}
 	case Deposit:
 		return m.deposit(c)
 	case CreateKey:
 		switch {
 		case m.accounts[c.Account] == nil:
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		case m.keys[c.ID] != nil:
-			return modelAnswer{code: "id_taken"}
+			return modelResult{code: "id_taken"}
 		}
 		m.keys[c.ID] = &modelKey{account: c.Account, expires: m.time/1000*1000 + int64(c.Days)*dayMillis}
 		if m.level >= LevelBuckets {
 			m.keys[c.ID].creator = h.Actor.Key
 		}
-		return modelAnswer{}
+		return modelResult{}
 	case RevokeKey:
 		k := m.keys[c.ID]
 		if k == nil || k.account != c.Account || k.revoked && k.expires != 0 && k.expires <= m.time {
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		}
 		k.revoked = true
-		return modelAnswer{}
+		return modelResult{}
 	case RenameKey:
 		k := m.keys[c.ID]
 		if k == nil || k.account != c.Account || k.revoked {
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		}
 		k.name = c.Name
-		return modelAnswer{}
+		return modelResult{}
 	case CommitUpload:
 		return m.upload(h, c)
 	case Extend:
@@ -281,7 +281,7 @@ func (m *model) carryOut(h Header, c Command) modelAnswer {
 		return m.remove(h, c)
 	case BlockContent:
 		m.block(c)
-		return modelAnswer{value: BlockResult{CID: c.CID, Blocked: c.Block}}
+		return modelResult{value: BlockResult{CID: c.CID, Blocked: c.Block}}
 	case Condemn:
 		return m.condemn(c)
 	case DropCondemned:
@@ -300,32 +300,32 @@ func (m *model) carryOut(h Header, c Command) modelAnswer {
 			m.happens(ActivitySettings, 0)
 		}
 		m.settled = true
-		return modelAnswer{value: m.settings}
+		return modelResult{value: m.settings}
 	case Tick:
-		return modelAnswer{value: none{}}
+		return modelResult{value: none{}}
 	case RaiseLevel:
 		m.level = max(m.level, c.Level)
 		m.limits = m.level >= LevelBuckets
-		return modelAnswer{value: m.level}
+		return modelResult{value: m.level}
 	case BlockTarget, AddReport, DismissReports:
 		return m.carryOutReport(c)
 	}
 	return m.carryOutPaste(c)
 }
 
-func (m *model) deposit(c Deposit) modelAnswer {
+func (m *model) deposit(c Deposit) modelResult {
 	if old, ok := m.deposits[c.Reference]; ok {
 		if old.Account != c.Account || old.AmountCents != c.AmountCents {
-			return modelAnswer{code: "idempotency_conflict"}
+			return modelResult{code: "idempotency_conflict"}
 		}
-		return modelAnswer{value: old}
+		return modelResult{value: old}
 	}
 	a := m.accounts[c.Account]
 	if a == nil {
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	}
 	if !m.post(c.EntryID, c.AmountCents) {
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	}
 	m.happens(ActivityDeposit, c.AmountCents)
 	a.balance += c.AmountCents
@@ -335,7 +335,7 @@ func (m *model) deposit(c Deposit) modelAnswer {
 		Reference: c.Reference, Created: m.time,
 	}
 	m.deposits[c.Reference] = r
-	return modelAnswer{value: r}
+	return modelResult{value: r}
 }
 
 // total returns the sum of deposits that the record of an account has.
@@ -347,7 +347,7 @@ func (m *model) total(a *modelAccount) int64 {
 }
 
 // post uses up an id of the ledger, and reports whether it was free. A command
-// that is repeated after its answer was dropped finds the id taken, so nobody
+// that is repeated after its result was dropped finds the id taken, so nobody
 // pays twice.
 func (m *model) post(id string, cents int64) bool {
 	if cents == 0 {
@@ -373,22 +373,22 @@ func stored(cid storage.CID) int64 {
 	return cid.Size()
 }
 
-func (m *model) upload(h Header, c CommitUpload) modelAnswer {
+func (m *model) upload(h Header, c CommitUpload) modelResult {
 	price := int64(0)
 	a := &modelAccount{}
 	if c.Account != anonymous {
 		if a = m.accounts[c.Account]; a == nil {
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		}
 		price = m.settings.PriceCentsPerGiB
 	} else if h.Actor.Key != "" {
-		return modelAnswer{code: "not_own_account"}
+		return modelResult{code: "not_own_account"}
 	}
 	switch {
 	case m.blob(c.CID).blocked:
-		return modelAnswer{code: "content_blocked"}
+		return modelResult{code: "content_blocked"}
 	case !m.proved(c.CID, c.Receipts):
-		return modelAnswer{code: "not_enough_replicas"}
+		return modelResult{code: "not_enough_replicas"}
 	}
 	key := modelRef{c.CID, refUpload, c.Account}
 	old, held := m.refs[key]
@@ -406,11 +406,11 @@ func (m *model) upload(h Header, c CommitUpload) modelAnswer {
 	cost := PriceCents(c.CID.Size(), int(days), price)
 	switch {
 	case cost > a.balance:
-		return modelAnswer{code: "insufficient_balance"}
+		return modelResult{code: "insufficient_balance"}
 	case !held && m.full(c.Account, c.CID, cost == 0):
-		return modelAnswer{code: "insufficient_storage"}
+		return modelResult{code: "insufficient_storage"}
 	case !m.post(c.EntryID, cost):
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	}
 	a.balance -= cost
 	if !live && m.limits {
@@ -420,7 +420,7 @@ func (m *model) upload(h Header, c CommitUpload) modelAnswer {
 		*m.used(c.Account) += stored(c.CID)
 	}
 	m.refer(key, next, cost)
-	return modelAnswer{value: UploadResult{
+	return modelResult{value: UploadResult{
 		CID: c.CID, CostCents: cost, BalanceCents: a.balance, Existing: live, Uploaded: next.Uploaded, Expires: next.Expires,
 	}}
 }
@@ -510,43 +510,43 @@ func (m *model) proved(cid storage.CID, all []storage.Receipt) bool {
 		all[0].Generation >= max(m.floor, m.blob(cid).condemned)
 }
 
-func (m *model) extend(c Extend) modelAnswer {
+func (m *model) extend(c Extend) modelResult {
 	key := modelRef{c.CID, refUpload, c.Account}
 	r, held := m.refs[key]
 	if !held || r.Expires <= m.time || m.blob(c.CID).blocked || c.Account == anonymous {
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	}
 	r.Expires += int64(c.Days) * dayMillis
 	if r.Expires > m.time+36500*dayMillis {
-		return modelAnswer{code: "invalid_parameter"}
+		return modelResult{code: "invalid_parameter"}
 	}
 	a := m.accounts[c.Account]
 	cost := PriceCents(c.CID.Size(), c.Days, m.settings.PriceCentsPerGiB)
 	if cost > a.balance {
-		return modelAnswer{code: "insufficient_balance"}
+		return modelResult{code: "insufficient_balance"}
 	}
 	if !m.post(c.EntryID, cost) {
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	}
 	a.balance -= cost
 	m.refer(key, r, cost)
-	return modelAnswer{value: ExtendResult{CID: c.CID, CostCents: cost, BalanceCents: a.balance, Expires: r.Expires, Days: c.Days}}
+	return modelResult{value: ExtendResult{CID: c.CID, CostCents: cost, BalanceCents: a.balance, Expires: r.Expires, Days: c.Days}}
 }
 
-func (m *model) remove(h Header, c DeleteReference) modelAnswer {
+func (m *model) remove(h Header, c DeleteReference) modelResult {
 	if c.Account == anonymous && h.Actor.Key != "" {
-		return modelAnswer{code: "not_own_account"}
+		return modelResult{code: "not_own_account"}
 	}
 	key := modelRef{c.CID, refUpload, c.Account}
 	if r, held := m.refs[key]; !held || r.Expires <= m.time {
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	}
 	m.drop(key)
 	exists := c.CID.Inline()
 	for k, r := range m.refs {
 		exists = exists || k.cid == c.CID && k.kind == refUpload && r.Expires > m.time
 	}
-	return modelAnswer{value: DeleteResult{CID: c.CID, Exists: exists}}
+	return modelResult{value: DeleteResult{CID: c.CID, Exists: exists}}
 }
 
 func (m *model) drop(key modelRef) {
@@ -614,7 +614,7 @@ func (m *model) block(c BlockContent) {
 	}
 }
 
-func (m *model) condemn(c Condemn) modelAnswer {
+func (m *model) condemn(c Condemn) modelResult {
 	var res CondemnResult
 	for _, cid := range c.CIDs {
 		b := m.blobs[cid]
@@ -633,10 +633,10 @@ func (m *model) condemn(c Condemn) modelAnswer {
 		}
 		res.Condemned++
 	}
-	return modelAnswer{value: res}
+	return modelResult{value: res}
 }
 
-func (m *model) dropCondemned(c DropCondemned) modelAnswer {
+func (m *model) dropCondemned(c DropCondemned) modelResult {
 	var due []storage.CID
 	for cid, b := range m.blobs {
 		if b.condemnedAt != 0 && b.condemnedAt+2*m.grace() <= m.time {
@@ -652,10 +652,10 @@ func (m *model) dropCondemned(c DropCondemned) modelAnswer {
 		m.floor = max(m.floor, m.blobs[cid].condemned)
 		delete(m.blobs, cid)
 	}
-	return modelAnswer{value: DropResult{Dropped: len(due), More: more}}
+	return modelResult{value: DropResult{Dropped: len(due), More: more}}
 }
 
-func (m *model) sweep(c Sweep) modelAnswer {
+func (m *model) sweep(c Sweep) modelResult {
 	var due []modelRef
 	for k, r := range m.refs {
 		if r.Expires <= m.time {
@@ -678,7 +678,7 @@ func (m *model) sweep(c Sweep) modelAnswer {
 		m.drop(k)
 	}
 	removed := len(due) + m.sweepOthers(c.Limit-len(due))
-	return modelAnswer{value: SweepResult{Removed: removed, More: more || len(m.due()) > 0}}
+	return modelResult{value: SweepResult{Removed: removed, More: more || len(m.due()) > 0}}
 }
 
 // script makes commands that often affect the same things: it uses few accounts
@@ -819,8 +819,8 @@ func TestModel(t *testing.T) {
 		defer done()
 		m := newModel()
 		m.index = uint64(len(w.log))
-		for _, l := range w.log { // the commands that made the ring have stored answers, too
-			m.remember(RequestID{7: byte(l.Index)}, modelAnswer{}, testStart)
+		for _, l := range w.log { // the commands that made the ring have stored results, too
+			m.remember(RequestID{7: byte(l.Index)}, modelResult{}, testStart)
 		}
 		s := &script{w: w, pick: picker(rt)}
 		for range rapid.IntRange(10, 150).Draw(rt, "steps") {

@@ -124,7 +124,7 @@ func (m *noteModel) do(h Header, c Command) (value any, code string) {
 		}
 		was := *n
 		m.remove(n)
-		return answer(was), ""
+		return noteResult(was), ""
 	case BurnNote:
 		return m.burn(h, c)
 	case ResealNote:
@@ -136,7 +136,7 @@ func (m *noteModel) do(h Header, c Command) (value any, code string) {
 			return nil, "revision_changed"
 		}
 		n.Sealed = c.Sealed
-		return answer(*n), ""
+		return noteResult(*n), ""
 	case AddCounts:
 		for _, v := range c.Notes {
 			if n := m.notes[v.ID]; n != nil && n.CID != (storage.CID{}) && !m.over(n) {
@@ -165,7 +165,7 @@ func (m *noteModel) create(c CreateNote) (any, string) {
 	}
 	m.notes[c.Hash] = n
 	m.blob(c.CID).dead = 0
-	return answer(*n), ""
+	return noteResult(*n), ""
 }
 
 func (m *noteModel) change(hash, account string, admin bool) (*Note, string) {
@@ -213,7 +213,7 @@ func (m *noteModel) edit(c EditNote) (any, string) {
 		n.Sealed = c.Content.Sealed
 	}
 	n.Revision++
-	return answer(*n), ""
+	return noteResult(*n), ""
 }
 
 func (m *noteModel) remove(n *Note) {
@@ -234,7 +234,7 @@ func (m *noteModel) burn(h Header, c BurnNote) (any, string) {
 		n.Views++
 		m.winner[c.Hash] = h.ID
 	}
-	return Burn{Note: answer(*n), Won: n.Burned != 0 && m.winner[c.Hash] == h.ID}, ""
+	return Burn{Note: noteResult(*n), Won: n.Burned != 0 && m.winner[c.Hash] == h.ID}, ""
 }
 
 // sweep removes everything that has ended, the oldest first. If notes have the
@@ -440,7 +440,7 @@ func TestNoteModel(t *testing.T) {
 		defer done()
 		s := newNoteScript(rt, w)
 		m := s.m
-		answers := map[RequestID]Result{}
+		results := map[RequestID]Result{}
 		winners := map[string]RequestID{}
 		for range rapid.IntRange(10, 120).Draw(rt, "steps") {
 			if s.pick(4) == 0 {
@@ -452,10 +452,10 @@ func TestNoteModel(t *testing.T) {
 			_, remembered := w.f.remembered(h.ID)
 			got := w.do(h, c)
 			if remembered {
-				equal(rt, "the same request", got, answers[h.ID])
+				equal(rt, "the same request", got, results[h.ID])
 				continue
 			}
-			answers[h.ID] = got
+			results[h.ID] = got
 			want, code := m.do(h, c)
 			switch {
 			case got.Err != nil && got.Err.Code != code, got.Err == nil && code != "":

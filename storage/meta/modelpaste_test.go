@@ -48,74 +48,74 @@ func newModelPastes() modelPastes {
 	}
 }
 
-func (m *model) carryOutPaste(c Command) modelAnswer {
+func (m *model) carryOutPaste(c Command) modelResult {
 	switch c := c.(type) {
 	case CreatePaste:
 		return m.createPaste(c)
 	case DeletePaste:
 		p := m.livePaste(c.ID)
 		if p == nil {
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		}
 		m.drop(modelRef{p.CID, refPaste, p.ID})
-		return modelAnswer{value: *p}
+		return modelResult{value: *p}
 	case SetPasteExpiry:
 		p := m.livePaste(c.ID)
 		switch {
 		case p == nil || m.blob(p.CID).blocked:
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		case !m.ahead(c.Expires):
-			return modelAnswer{code: "expiry_not_future"}
+			return modelResult{code: "expiry_not_future"}
 		}
 		p.Expires = c.Expires
 		m.refer(modelRef{p.CID, refPaste, p.ID}, p.record(), 0)
-		return modelAnswer{value: *p}
+		return modelResult{value: *p}
 	case CreateLink:
 		return m.createLink(c)
 	case DeleteLink:
 		l := m.liveLink(c.ID)
 		if l == nil {
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		}
 		m.dropLink(l)
-		return modelAnswer{value: *l}
+		return modelResult{value: *l}
 	case SetLinkExpiry:
 		l := m.liveLink(c.ID)
 		switch {
 		case l == nil || m.targets[l.Target]:
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		case !m.ahead(c.Expires):
-			return modelAnswer{code: "expiry_not_future"}
+			return modelResult{code: "expiry_not_future"}
 		}
 		delete(m.removals, modelRemoval{l.Expires, dueLink, l.ID})
 		l.Expires = c.Expires
 		m.await(l.Expires, dueLink, l.ID, 1)
-		return modelAnswer{value: *l}
+		return modelResult{value: *l}
 	case UpdateLink:
 		l, item := m.liveLink(c.ID), Item{Kind: ItemLink, ID: c.ID}
 		switch {
 		case l == nil || m.targets[l.Target]:
-			return modelAnswer{code: "not_found"}
+			return modelResult{code: "not_found"}
 		case m.targets[*c.Target] && *c.Target != l.Target:
-			return modelAnswer{code: "content_blocked"}
+			return modelResult{code: "content_blocked"}
 		case m.reports[item] != nil && len(m.reports[item].Reports) > 0 && *c.Target != l.Target:
-			return modelAnswer{code: "link_reported"}
+			return modelResult{code: "link_reported"}
 		}
 		was := l.References
 		l.References = 0 // the link makes room for itself
 		references := int64(len(*c.Target)+len(*c.Title)+1023) / 1024
 		if m.lacksRoom(l.Account, 0, references, true) {
 			l.References = was
-			return modelAnswer{code: "insufficient_storage"}
+			return modelResult{code: "insufficient_storage"}
 		}
 		if *c.Target != l.Target {
 			delete(m.reports, item) // it was dismissed, for the old target
 		}
 		l.Target, l.Title, l.References = *c.Target, *c.Title, references
-		return modelAnswer{value: *l}
+		return modelResult{value: *l}
 	case AddCounts:
 		m.addCounts(c)
-		return modelAnswer{value: none{}}
+		return modelResult{value: none{}}
 	case SetSalt:
 		return m.setSalt(c)
 	case RequestKey:
@@ -148,20 +148,20 @@ func (m *model) liveLink(id string) *Link {
 	return nil
 }
 
-func (m *model) createPaste(c CreatePaste) modelAnswer {
+func (m *model) createPaste(c CreatePaste) modelResult {
 	switch {
 	case m.issued[c.ID]:
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	case !m.ahead(c.Expires):
-		return modelAnswer{code: "expiry_not_future"}
+		return modelResult{code: "expiry_not_future"}
 	case c.Account != anonymous && m.accounts[c.Account] == nil:
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	case m.blob(c.CID).blocked:
-		return modelAnswer{code: "content_blocked"}
+		return modelResult{code: "content_blocked"}
 	case !m.proved(c.CID, c.Receipts):
-		return modelAnswer{code: "not_enough_replicas"}
+		return modelResult{code: "not_enough_replicas"}
 	case m.full(c.Account, c.CID, true):
-		return modelAnswer{code: "insufficient_storage"}
+		return modelResult{code: "insufficient_storage"}
 	}
 	m.issued[c.ID] = true
 	p := &Paste{ID: c.ID, CID: c.CID, Account: c.Account, Created: c.Created, Expires: c.Expires, Index: m.made()}
@@ -171,7 +171,7 @@ func (m *model) createPaste(c CreatePaste) modelAnswer {
 	if a := m.accounts[c.Account]; a != nil {
 		a.pastes++
 	}
-	return modelAnswer{value: *p}
+	return modelResult{value: *p}
 }
 
 func (m *model) made() uint64 {
@@ -188,23 +188,23 @@ func (m *model) forgetPaste(id string) {
 	delete(m.pastes, id)
 }
 
-func (m *model) createLink(c CreateLink) modelAnswer {
+func (m *model) createLink(c CreateLink) modelResult {
 	a := m.accounts[c.Account]
 	switch {
 	case m.issued[c.ID]:
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	case !m.ahead(c.Expires):
-		return modelAnswer{code: "expiry_not_future"}
+		return modelResult{code: "expiry_not_future"}
 	case a == nil:
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	case m.targets[c.Target]:
-		return modelAnswer{code: "content_blocked"}
+		return modelResult{code: "content_blocked"}
 	}
 	references := int64(0)
 	if m.level >= LevelDates {
 		references = int64(len(c.Target)+len(c.Title)+1023) / 1024
 		if m.lacksRoom(c.Account, 0, references, true) {
-			return modelAnswer{code: "insufficient_storage"}
+			return modelResult{code: "insufficient_storage"}
 		}
 	}
 	m.issued[c.ID] = true
@@ -212,7 +212,7 @@ func (m *model) createLink(c CreateLink) modelAnswer {
 	l := &Link{ID: c.ID, Target: c.Target, Title: c.Title, References: references, Account: c.Account, Created: c.Created, Expires: c.Expires, Index: m.made()}
 	m.links[c.ID] = l
 	m.await(l.Expires, dueLink, l.ID, 1)
-	return modelAnswer{value: *l}
+	return modelResult{value: *l}
 }
 
 func (m *model) dropLink(l *Link) {
@@ -275,25 +275,25 @@ func (m *model) erasable(day int32) {
 	m.removals[end]++
 }
 
-func (m *model) setSalt(c SetSalt) modelAnswer {
+func (m *model) setSalt(c SetSalt) modelResult {
 	today := m.time / dayMillis
 	if int64(c.Day) > today+1 || int64(c.Day)+2 <= today {
-		return modelAnswer{code: "invalid_parameter"}
+		return modelResult{code: "invalid_parameter"}
 	}
 	if s, ok := m.salts[c.Day]; ok {
-		return modelAnswer{value: s}
+		return modelResult{value: s}
 	}
 	m.salts[c.Day] = Salt(c)
 	m.erasable(c.Day)
-	return modelAnswer{value: Salt(c)}
+	return modelResult{value: Salt(c)}
 }
 
-func (m *model) requestKey(c RequestKey) modelAnswer {
+func (m *model) requestKey(c RequestKey) modelResult {
 	if c.Expires <= m.time || c.Expires > m.time+7*dayMillis {
-		return modelAnswer{code: "invalid_parameter"}
+		return modelResult{code: "invalid_parameter"}
 	}
 	if old, taken := m.pending[c.Token]; taken && !strings.EqualFold(old.Email, c.Email) {
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	}
 	for token, old := range m.pending {
 		if strings.EqualFold(old.Email, c.Email) {
@@ -302,7 +302,7 @@ func (m *model) requestKey(c RequestKey) modelAnswer {
 	}
 	m.pending[c.Token] = c
 	m.await(c.Expires, dueKeyRequest, string(c.Token[:]), 1)
-	return modelAnswer{value: none{}}
+	return modelResult{value: none{}}
 }
 
 func (m *model) dropRequest(token [32]byte) {
@@ -310,17 +310,17 @@ func (m *model) dropRequest(token [32]byte) {
 	delete(m.pending, token)
 }
 
-func (m *model) redeem(c RedeemToken) modelAnswer {
+func (m *model) redeem(c RedeemToken) modelResult {
 	r, ok := m.pending[c.Token]
 	if !ok || r.Expires <= m.time {
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	}
 	id := m.accountOf(r.Email)
 	switch {
 	case id != "" && m.accounts[id].disabled:
-		return modelAnswer{code: "account_disabled"}
+		return modelResult{code: "account_disabled"}
 	case id == "" && m.accounts[c.Account] != nil, m.keys[c.KeyID] != nil:
-		return modelAnswer{code: "id_taken"}
+		return modelResult{code: "id_taken"}
 	}
 	if id == "" {
 		id = c.Account
@@ -328,7 +328,7 @@ func (m *model) redeem(c RedeemToken) modelAnswer {
 	}
 	m.keys[c.KeyID] = &modelKey{account: id}
 	m.dropRequest(c.Token)
-	return modelAnswer{}
+	return modelResult{}
 }
 
 // due returns what has ended, the oldest first.

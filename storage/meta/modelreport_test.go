@@ -40,9 +40,9 @@ func (m *model) shows(i Item) (cid storage.CID, shown bool) {
 	return cid, false
 }
 
-func (m *model) carryOutReport(c Command) modelAnswer {
+func (m *model) carryOutReport(c Command) modelResult {
 	if !m.limits {
-		return modelAnswer{code: CodeUpgradeUnfinished}
+		return modelResult{code: CodeUpgradeUnfinished}
 	}
 	switch c := c.(type) {
 	case AddReport:
@@ -53,10 +53,10 @@ func (m *model) carryOutReport(c Command) modelAnswer {
 		m.targets[c.Target] = c.Block
 		m.happens(map[bool]string{true: ActivityTakedown, false: ActivityAllowed}[c.Block], 0)
 	}
-	return modelAnswer{value: none{}}
+	return modelResult{value: none{}}
 }
 
-func (m *model) addReport(c AddReport) modelAnswer {
+func (m *model) addReport(c AddReport) modelResult {
 	cid, shown := m.shows(c.Item)
 	r := m.reports[c.Item]
 	if r == nil {
@@ -64,7 +64,7 @@ func (m *model) addReport(c AddReport) modelAnswer {
 	}
 	after := m.settings.HideAfterReports
 	if !shown || after > 0 && r.Hidden {
-		return modelAnswer{code: "not_found"}
+		return modelResult{code: "not_found"}
 	}
 	m.reports[c.Item] = r
 	if len(r.Reports) == 0 {
@@ -75,10 +75,10 @@ func (m *model) addReport(c AddReport) modelAnswer {
 	if after > 0 && len(r.Reports) >= int(after) && (r.Dismissed == 0 || r.Content != cid) {
 		r.Hidden = true
 	}
-	return modelAnswer{value: none{}}
+	return modelResult{value: none{}}
 }
 
-func (m *model) dismissReports(c DismissReports) modelAnswer {
+func (m *model) dismissReports(c DismissReports) modelResult {
 	var dismissed int64
 	for _, i := range c.Items {
 		r := m.reports[i]
@@ -96,7 +96,7 @@ func (m *model) dismissReports(c DismissReports) modelAnswer {
 			m.reports[i] = &Reported{Item: i, Dismissed: m.time, Content: cid}
 		}
 	}
-	return modelAnswer{value: dismissed}
+	return modelResult{value: dismissed}
 }
 
 func (s *script) target() string { return fmt.Sprintf("https://%d.example/", s.pick(3)) }

@@ -23,7 +23,7 @@ func (w *world) burn(h Header, hash string, revision uint64) Burn {
 }
 
 // TestBurnHasOneWinner checks I9: of all requests to burn a note exactly one
-// wins. If the winner repeats its request it gets the same answer. All others
+// wins. If the winner repeats its request it gets the same result. All others
 // learn that the note is burned.
 func TestBurnHasOneWinner(t *testing.T) {
 	t.Parallel()
@@ -118,7 +118,7 @@ func TestBurnInOrder(t *testing.T) {
 		c.before(w)
 		b := w.burn(Header{}, "n1", 1)
 		equal(t, "won", []bool{b.Won, b.Note.Burned != 0}, []bool{c.won, c.won})
-		equal(t, "answer", b.Note, answer(w.noteNow("n1")))
+		equal(t, "answer", b.Note, noteResult(w.noteNow("n1")))
 		if b.Won {
 			for _, lost := range []Command{
 				EditNote{Hash: "n1", Account: "ann", Title: new("y")}, EditNote{Hash: "n1", Account: "ann", Expires: new(int64(0))},
@@ -138,7 +138,7 @@ func TestBurnInOrder(t *testing.T) {
 }
 
 // TestBurnErases checks that nothing in the state can decrypt the content of a
-// burned note, stored answers included.
+// burned note, stored results included.
 func TestBurnErases(t *testing.T) {
 	t.Parallel()
 	secrets := []string{"the-title", "the-password", "the-sealed-key", "another-title", "another-password", "another-sealed-key", "the-third-key"}
@@ -298,7 +298,7 @@ func TestResealNote(t *testing.T) {
 	equal(t, "sealed", sealed(), []string{"n1 key of n1", "n3 key of n3"})
 	want := w.noteNow("n1")
 	want.Sealed = []byte("new")
-	equal(t, "value", w.must(ResealNote{Hash: "n1", Revision: 1, Sealed: []byte("new")}), answer(want))
+	equal(t, "value", w.must(ResealNote{Hash: "n1", Revision: 1, Sealed: []byte("new")}), noteResult(want))
 	equal(t, "read", w.noteNow("n1"), want)
 	equal(t, "sealed", sealed(), []string{"n1 new", "n3 key of n3"})
 	for _, c := range []ResealNote{

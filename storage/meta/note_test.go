@@ -51,8 +51,8 @@ func (w *world) noNote(hash string) {
 	}
 }
 
-// answer returns the note as commands return it.
-func answer(n Note) Note {
+// noteResult returns the note as commands return it.
+func noteResult(n Note) Note {
 	n.Title, n.Password, n.CID, n.Sealed = "", "", storage.CID{}, nil
 	return n
 }
@@ -67,7 +67,7 @@ func TestCreateNote(t *testing.T) {
 		Hash: "n1", Code: "c-n1", Account: "ann", Title: "title of n1", Language: "go", Privacy: PrivacyUnlisted, Password: "phc",
 		PasswordRevision: 1, CID: cid, Created: testStart, Expires: testStart + 60*minute, Revision: 1,
 	}
-	equal(t, "value", w.must(c), answer(want))
+	equal(t, "value", w.must(c), noteResult(want))
 	equal(t, "read", w.noteNow("n1"), want)
 	byCode, found, err := w.f.NoteByCode("c-n1")
 	equal(t, "by code", []any{byCode, found, err}, []any{want, true, error(nil)})
@@ -250,7 +250,7 @@ func TestEditNote(t *testing.T) {
 		step.edit.Hash, step.edit.Account = "n1", "ann"
 		step.after(&want)
 		want.Revision++
-		equal(t, step.name, w.must(step.edit), answer(want))
+		equal(t, step.name, w.must(step.edit), noteResult(want))
 		equal(t, step.name, w.noteNow("n1"), want)
 		equal(t, step.name+": references", w.f.Counts().References, int64(1))
 		w.sound(t)
@@ -362,7 +362,7 @@ func TestDeleteNote(t *testing.T) {
 		w.must(w.burning("n1", "ann", sized(1000, 1)))
 		prepare(w)
 		was := w.noteNow("n1")
-		equal(t, name, w.must(DeleteNote{Hash: "n1", Account: "ann"}), answer(was))
+		equal(t, name, w.must(DeleteNote{Hash: "n1", Account: "ann"}), noteResult(was))
 		w.noNote("n1")
 		equal(t, name+": used", w.account("ann").UsedBytes, int64(0))
 		equal(t, name+": what waits", w.rows(tableDue), 0)

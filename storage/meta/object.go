@@ -82,7 +82,7 @@ const (
 	ObjectHeaderMax = 8 << 10     // bytes of all fields of an [ObjectHeader]
 	objectFieldMax  = 100         // bytes of an ETag, and of a checksum
 	deletionsMax    = 1000        // objects of one DeleteObjects
-	callKept        = 10 * 60_000 // milliseconds of running time for which the answer to a client's call is stored
+	callKept        = 10 * 60_000 // milliseconds of running time for which the result to a client's call is stored
 )
 
 // PutObject creates or replaces an S3 object. Receipts must prove that enough storage nodes have stored its content.
@@ -275,7 +275,7 @@ func (m ObjectMatch) Check(s ObjectState) error {
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	b := t.bucketFor(h, ActAdd, c.Bucket, c.Key)
-	if known, ok := t.answeredCall(c.Call); ok {
+	if known, ok := t.callResult(c.Call); ok {
 		return known
 	}
 	checkKey(c.Key)
@@ -333,7 +333,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	t.mustShow(h, from, c.FromKey, c.FromVersion, source)
 	b := t.bucketFor(h, ActAdd, c.Bucket, c.Key)
 	refuseIf(b.Account != from.Account && h.Actor == (Actor{}), storage.KindForbidden, codeDenied)
-	if known, ok := t.answeredCall(c.Call); ok {
+	if known, ok := t.callResult(c.Call); ok {
 		return known
 	}
 	checkKey(c.Key)
@@ -378,7 +378,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	invalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
 	b := t.bucketFor(h, ActDelete|ActLocks, c.Bucket)
 	t.mustReach(h, ActDelete|ActLocks, c.Bucket, c.names()...)
-	if _, ok := t.answeredCall(c.Call); ok {
+	if _, ok := t.callResult(c.Call); ok {
 		return ObjectsDeleted{}
 	}
 	var refused map[int64]string

@@ -10,7 +10,7 @@ import (
 // Results are stored for 10 minutes. The zero value means that the request has no id.
 type Call [32]byte
 
-// callRecord is the answer to an S3 request, stored for the client's retries.
+// callRecord is the result to an S3 request, stored for the client's retries.
 type callRecord struct {
 	Written ObjectWritten `cbor:"1,keyasint"`
 	Expires int64         `cbor:"2,keyasint"`
@@ -18,8 +18,8 @@ type callRecord struct {
 
 func callKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
 
-// answeredCall returns the answer that was stored for an earlier attempt of the same S3 request, unless it has expired.
-func (t *tx) answeredCall(c Call) (w ObjectWritten, found bool) {
+// callResult returns the result that was stored for an earlier attempt of the same S3 request, unless it has expired.
+func (t *tx) callResult(c Call) (w ObjectWritten, found bool) {
 	if c == (Call{}) {
 		return w, false
 	}
@@ -27,7 +27,7 @@ func (t *tx) answeredCall(c Call) (w ObjectWritten, found bool) {
 	return r.Written, ok && r.Expires > t.now.Settled
 }
 
-// rememberCall stores the answer to an S3 request, so that a retry of the request gets the same answer.
+// rememberCall stores the result to an S3 request, so that a retry of the request gets the same result.
 func (t *tx) rememberCall(c Call, w ObjectWritten) {
 	if c == (Call{}) {
 		return
@@ -39,8 +39,8 @@ func (t *tx) rememberCall(c Call, w ObjectWritten) {
 	table.Put(t, callKey(c), r)
 }
 
-// AnsweredCall reports whether an earlier attempt of the S3 request c has a stored answer that has not expired.
-func (f *FSM) AnsweredCall(c Call) (found bool, err error) {
+// HasCallResult reports whether an earlier attempt of the S3 request c has a stored result that has not expired.
+func (f *FSM) HasCallResult(c Call) (found bool, err error) {
 	if c == (Call{}) {
 		return false, nil
 	}

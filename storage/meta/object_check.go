@@ -142,7 +142,7 @@ func (c *check) uploads() {
 	})
 }
 
-// calls checks that each answer stored for retries of an S3 request is scheduled for removal.
+// calls checks that each result stored for retries of an S3 request is scheduled for removal.
 func (c *check) calls() {
 	each(c, tableCalls, func(k []byte, r callRecord) { c.requireRemoval(r.Expires, dueCall, k[1:], "an answer to a call") })
 }

@@ -96,8 +96,8 @@ func (s *versionScript) step() {
 	}
 }
 
-func (s *versionScript) written(name string, v *versionInModel, answer any) {
-	if v.id = valueOf[ObjectWritten](s.w.t, answer).Version; v.id == "" {
+func (s *versionScript) written(name string, v *versionInModel, result any) {
+	if v.id = valueOf[ObjectWritten](s.w.t, result).Version; v.id == "" {
 		v.id = VersionNull
 	}
 	if (v.id == VersionNull) != (s.m.versioning != VersionsEnabled) {

@@ -7,7 +7,7 @@ type PasteWizardSettings struct {
 	ExpiredKeepDays  int64 `cbor:"3,keyasint" json:"expired_keep_days"`  // how long an expired paste is reported as expired, and not as unknown
 	LogRetentionDays int64 `cbor:"4,keyasint" json:"log_retention_days"`
 
-	BaseURL string `cbor:"5,keyasint" json:"base_url"` // beginning of the URLs in API answers; empty: the host of the request
+	BaseURL string `cbor:"5,keyasint" json:"base_url"` // beginning of the URLs in API responses; empty: the host of the request
 	CORS    bool   `cbor:"6,keyasint" json:"cors"`
 }
 

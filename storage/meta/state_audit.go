@@ -71,7 +71,7 @@ func (f *FSM) Audit(ctx context.Context) (AuditReport, error) {
 }
 
 func (a *audit) steps() []func(table.Reader) {
-	return []func(table.Reader){a.entries, a.references, a.deleted, a.objects, a.uploads, a.links, a.filenames, a.answers, a.accounts, a.anonymous, a.bins}
+	return []func(table.Reader){a.entries, a.references, a.deleted, a.objects, a.uploads, a.links, a.filenames, a.countResults, a.accounts, a.anonymous, a.bins}
 }
 
 func (a *audit) entries(r table.Reader) {

@@ -305,12 +305,12 @@ func (c *check) entries() {
 // result under an Idempotency-Key must be in the index that expires it.
 func (c *check) remembered() {
 	var requests int64
-	table.Scan(c.r, []byte{tableAnswers}, func(k, v []byte) bool {
-		_, answers := table.UnpackReplies(v)
+	table.Scan(c.r, []byte{tableResults}, func(k, v []byte) bool {
+		_, results := table.DecodeResults(v)
 		if len(k) != 1+8 {
 			table.Damaged("answers %x", k)
 		}
-		for i, a := range answers {
+		for i, a := range results {
 			requests++
 			at := table.Place{Index: binary.BigEndian.Uint64(k[1:]), N: uint32(i)}
 			c.must(requestKey(a.ID), at.Bytes(), "request %x, which has an answer", a.ID)

@@ -52,7 +52,7 @@ func TestCheckFindsWhatIsPlanted(t *testing.T) {
 		tableKeyHashes: "the row of key key in the index of key hashes", tableKeysOf: "the row of key key in the index of keys by account", tableRefs: "references", tableRefsOf: "row of index references by account",
 		tableRefsUploaded: "row of index references by upload", tableRefsExpiring: "row of index references by expiry", tableExpiry: "row of index expiry",
 		tableBlobs: "which the catalogue does not have", tableEntries: "of an account's history is missing", tableEntriesOf: "the index of ledger entries by account",
-		tableDeposits: "the index of deposits", tableRequests: ", which has an answer", tableAnswers: "the index of requests by id",
+		tableDeposits: "the index of deposits", tableRequests: ", which has an answer", tableResults: "the index of requests by id",
 		tablePastes: "paste paste, which holds a reference", tablePastesOf: "paste paste among those of account", tableLinks: "account ann counts 1 pastes and 1 short links",
 		tableLinksOf: "the row of short link link in the index of short links by account", tableClicks: "of a day that is not there",
 		tableVisitors: "day 19675 of short link link counts 2 visitors and has 1", tablePending: "schedules the removal of a record that does not exist",

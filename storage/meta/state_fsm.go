@@ -61,12 +61,12 @@ type FSM struct {
 	parts   *partCache
 
 	// Only the goroutine that applies entries uses these fields.
-	queues answerQueues
+	queues resultQueues
 	halted error
 
 	state   atomic.Pointer[state]
 	waiters table.Waiters
-	answers table.Answers[RequestID, Result]
+	results table.PendingResults[RequestID, Result]
 	watch   watch.List // ticks when the ring, the members or the settings change
 }
 
@@ -127,7 +127,7 @@ func unreadable(op string, err error) error {
 
 // newTx begins to apply a batch of log entries to s, the present state of the database.
 func (f *FSM) newTx(s *state) *tx {
-	queues := answerQueues{f.queues.answers.Next(), f.queues.idem.Next()}
+	queues := resultQueues{f.queues.results.Next(), f.queues.idem.Next()}
 	return &tx{
 		Tx: f.db.Begin(), now: s.now, clocks: s.clocks, queues: queues, newest: f.KnownLevel(), stored: s.counts,
 		outcome: outcome{counts: s.counts, cache: &s.cached},
@@ -137,7 +137,7 @@ func (f *FSM) newTx(s *state) *tx {
 // load fills the in-memory state from a newly opened database. Readers without a
 // lock see the former state until load is complete.
 func (f *FSM) load(r table.Reader, at table.Position, hash [32]byte) error {
-	f.queues = answerQueues{}
+	f.queues = resultQueues{}
 	f.records.clear() // first, so that no reader sees the new log index with old cached records
 	f.parts.clear()
 	return table.Try(func() {
@@ -155,22 +155,22 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // index. Answers to single commands go to the callers of Expect. ApplyBatch returns
 // nothing to Raft, except the error of a node that has halted.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
-	answers := make([]any, len(logs))
+	results := make([]any, len(logs))
 	err := f.halted
 	if err == nil {
 		err = f.applyBatch(logs)
 	}
 	if err == nil {
-		return answers
+		return results
 	}
 	if f.halted == nil {
 		f.halted = err
 		f.opts.OnHalt(err)
 	}
-	for i := range answers {
-		answers[i] = err
+	for i := range results {
+		results[i] = err
 	}
-	return answers
+	return results
 }
 
 func (f *FSM) applyBatch(logs []*raft.Log) error {
@@ -211,7 +211,7 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 		f.opts.OnCondemned(t.condemned)
 	}
 	for _, a := range results {
-		f.answers.Resolve(a.id, a.result)
+		f.results.Resolve(a.id, a.result)
 	}
 	f.waiters.Reached(at.Index)
 	if t.cacheChanged {
@@ -295,7 +295,7 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 		return storage.E(op, storage.KindCorrupt, err)
 	}
 	f.halted = nil
-	f.answers.Settle(f.remembered)
+	f.results.Settle(f.remembered)
 	f.waiters.Reached(f.AppliedIndex())
 	f.watch.Tick()
 	if f.opts.OnCommitted != nil {
@@ -361,7 +361,7 @@ type Pending = table.Pending[RequestID, Result]
 
 // Expect returns a future for the result of the command with this id. Call Expect before proposing the command, and
 // cancel the future if the result is no longer needed.
-func (f *FSM) Expect(id RequestID) *Pending { return f.answers.Expect(id) }
+func (f *FSM) Expect(id RequestID) *Pending { return f.results.Expect(id) }
 
 // StateHash returns the hash of the replicated state and the index that it belongs to. Two nodes at
 // the same index must have the same hash (invariant I10).

@@ -359,7 +359,7 @@ func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err
 	return blobs, err
 }
 
-// IdempotentResult returns the answer that is stored under a client's Idempotency-Key.
+// IdempotentResult returns the result that is stored under a client's Idempotency-Key.
 // It also returns the fingerprint of the request that was answered, so that the caller
 // can detect a different request with the same key.
 func (f *FSM) IdempotentResult(scope string, k [32]byte) (fingerprint [32]byte, res Result, found bool, err error) {
@@ -381,7 +381,7 @@ func (f *FSM) IdempotentResult(scope string, k [32]byte) (fingerprint [32]byte, 
 func (f *FSM) remembered(id RequestID) (res Result, found bool) {
 	err := f.view("remembered", func(r table.Reader) {
 		var s storedResult
-		if s, found = answeredAt(r, id); found {
+		if s, found = storedResultAt(r, id); found {
 			res = s.result()
 		}
 	})

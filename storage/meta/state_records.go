@@ -80,7 +80,7 @@ type Blob struct {
 	ContentType string
 	Uploaded    int64 // time of the earliest upload that has not expired
 	Expires     int64 // expiry of the upload that expires last
-	Shown       bool  // it has an upload that has not expired; if not, API answers must not reveal that the content exists
+	Shown       bool  // it has an upload that has not expired; if not, API responses must not reveal that the content exists
 	Alive       bool  // it has a reference of any kind that has not expired
 	Blocked     bool  // taken down: neither accepted nor served
 	Condemned   uint64

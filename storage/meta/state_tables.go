@@ -25,10 +25,10 @@ const (
 	tableEntries      byte = 0x0c // entry id -> Entry
 	tableEntriesOf    byte = 0x0d // account, index, ordinal -> entry id
 	tableDeposits     byte = 0x0e // kind, reference of a deposit -> entry id
-	tableRequests     byte = 0x0f // request id -> log index and place of its answer
-	tableAnswers      byte = 0x10 // log index -> time from which the row may be dropped, request ids and answers of the entry
+	tableRequests     byte = 0x0f // request id -> log index and place of its result
+	tableResults      byte = 0x10 // log index -> time from which the row may be dropped, request ids and results of the entry
 	tableIdem         byte = 0x11 // scope, key -> storedResult
-	tableIdemAge      byte = 0x12 // time from which the answer may be dropped, scope, key
+	tableIdemAge      byte = 0x12 // time from which the result may be dropped, scope, key
 	tableNodes        byte = 0x13 // node id -> Node
 	tableRemoved      byte = 0x14 // node id -> time
 	tableSingles      byte = 0x15 // name -> one record

@@ -17,8 +17,8 @@ type tx struct {
 	newest Level  // the highest level that this program knows
 	stored Counts // the counts as last written to the database
 
-	answers []table.Reply // answers to the commands of the entry that is being applied
-	queues  answerQueues
+	results []table.Result // results to the commands of the entry that is being applied
+	queues  resultQueues
 }
 
 // outcome is the in-memory state that commands change in addition to the database rows. If a command

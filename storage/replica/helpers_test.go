@@ -35,9 +35,9 @@ type fault struct {
 	down bool // it can't be reached
 	full bool // it has no room
 
-	takes  int64         // bytes that it accepts of a put before it waits for gate
-	gate   chan struct{} // nil: no waiting
-	answer chan struct{} // a put is stored, but its receipt waits for this; nil: no waiting
+	takes   int64         // bytes that it accepts of a put before it waits for gate
+	gate    chan struct{} // nil: no waiting
+	receipt chan struct{} // a put is stored, but its receipt waits for this; nil: no waiting
 
 	stallOpen bool          // a read is never answered
 	openAfter time.Duration // a read is answered after this time
@@ -423,8 +423,8 @@ func (c *testCluster) PutBlob(ctx context.Context, to storage.NodeID, cid storag
 		body = &gatedBody{ctx: ctx, r: body, left: f.takes, gate: f.gate}
 	}
 	receipt, err := n.owner.ReceiveFramed(ctx, cid, body)
-	if err == nil && f.answer != nil {
-		if err := waitFor(ctx, f.answer); err != nil {
+	if err == nil && f.receipt != nil {
+		if err := waitFor(ctx, f.receipt); err != nil {
 			return storage.Receipt{}, err
 		}
 	}
@@ -447,8 +447,8 @@ func (c *testCluster) PutBlobs(ctx context.Context, to storage.NodeID, blobs []s
 		return slices.Repeat([]storage.PutReply{{Err: full}}, len(blobs)), nil
 	}
 	verdicts := n.owner.ReceiveAll(ctx, blobs)
-	if f.answer != nil {
-		if err := waitFor(ctx, f.answer); err != nil {
+	if f.receipt != nil {
+		if err := waitFor(ctx, f.receipt); err != nil {
 			return nil, err
 		}
 	}

@@ -33,8 +33,8 @@ func (l *lateOwners) add(id storage.NodeID, upload bool) {
 	l.seen[id] = lateness{at: time.Now(), upload: upload || l.seen[id].upload}
 }
 
-// answered records that an owner has replied, and is not late any more.
-func (l *lateOwners) answered(id storage.NodeID) {
+// recordReply records that an owner has replied, and is not late any more.
+func (l *lateOwners) recordReply(id storage.NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.seen, id)

@@ -294,7 +294,7 @@ func (p *put) record(s *send) {
 	p.got[s.to] = s.receipt
 	delete(p.failed, s.to)
 	if p.framer != nil {
-		p.late.answered(s.to)
+		p.late.recordReply(s.to)
 	}
 }
 

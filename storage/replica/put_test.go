@@ -97,7 +97,7 @@ func TestPutReturnsWithTheWthReceipt(t *testing.T) {
 		gates := map[storage.NodeID]chan struct{}{}
 		for _, id := range c.ids()[1:] {
 			gates[id] = make(chan struct{})
-			c.set(id, fault{answer: gates[id]})
+			c.set(id, fault{receipt: gates[id]})
 		}
 		b := content(1, 700<<10)
 		cid := storage.SumCID(b)
@@ -448,8 +448,8 @@ func TestPutDecidesInTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
-		c.set("n2", fault{answer: make(chan struct{})})
-		c.set("n3", fault{answer: make(chan struct{})})
+		c.set("n2", fault{receipt: make(chan struct{})})
+		c.set("n3", fault{receipt: make(chan struct{})})
 		b := content(1, 1<<20)
 		o := <-c.start(t.Context(), storage.SumCID(b), bytes.NewReader(b))
 		if storage.CodeOf(o.err) != "not_enough_replicas" || o.took != decideTimeout {

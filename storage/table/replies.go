@@ -5,17 +5,17 @@ import (
 	"math"
 )
 
-// A Raft log entry contains several requests, and one database row stores the answers to all of them.
+// A Raft log entry contains several requests, and one database row stores the results to all of them.
 // Other rows refer to a single answer by its [Place].
 
-// Reply is the encoded answer to one request of a log entry.
-type Reply struct {
-	ID     [16]byte // of the request
-	Answer []byte
+// Result is the encoded result of one request of a log entry.
+type Result struct {
+	ID   [16]byte // of the request
+	Data []byte
 }
 
-// Place locates the stored answer to a request. Index is the Raft log entry that contained the request, and
-// N is the answer's position among the answers for that entry.
+// Place locates the stored result of a request. Index is the Raft log entry that contained the request, and
+// N is the result's position among the results for that entry.
 type Place struct {
 	Index uint64
 	N     uint32
@@ -34,31 +34,31 @@ func ParsePlace(b []byte) Place {
 	return Place{Index: binary.BigEndian.Uint64(b), N: binary.BigEndian.Uint32(b[8:])}
 }
 
-// PackReplies encodes the answers of a log entry as one row. The row begins with `forget`, the time
-// from which the row may be deleted. Each request id follows with its answer.
-func PackReplies(forget int64, all []Reply) []byte {
+// EncodeResults encodes the results of a log entry as one row. The row begins with `forget`, the time
+// from which the row may be deleted. Each request id follows with its result.
+func EncodeResults(forget int64, all []Result) []byte {
 	b := binary.BigEndian.AppendUint64(nil, uint64(forget))
 	for _, a := range all {
 		b = append(b, a.ID[:]...)
-		b = binary.AppendUvarint(b, uint64(len(a.Answer)))
-		b = append(b, a.Answer...)
+		b = binary.AppendUvarint(b, uint64(len(a.Data)))
+		b = append(b, a.Data...)
 	}
 	return b
 }
 
-// UnpackReplies reads what [PackReplies] has returned.
-func UnpackReplies(b []byte) (forget int64, all []Reply) {
+// DecodeResults reads what [EncodeResults] has returned.
+func DecodeResults(b []byte) (forget int64, all []Result) {
 	if len(b) < 8 {
 		Damaged("answers of %d bytes", len(b))
 	}
 	forget = int64(binary.BigEndian.Uint64(b))
 	for b = b[8:]; len(b) > 0; {
-		var a Reply
+		var a Result
 		if len(b) < len(a.ID) {
 			Damaged("answers are cut short")
 		}
 		var err error
-		if a.Answer, b, err = CutBytes(b[copy(a.ID[:], b):]); err != nil {
+		if a.Data, b, err = CutBytes(b[copy(a.ID[:], b):]); err != nil {
 			Damaged("answers: %w", err)
 		}
 		all = append(all, a)
@@ -66,13 +66,13 @@ func UnpackReplies(b []byte) (forget int64, all []Reply) {
 	return forget, all
 }
 
-// ReplyAt returns the answer to the request `id`. The argument `row` holds all answers of the request's log entry.
-func ReplyAt(row []byte, p Place, id [16]byte) []byte {
-	_, all := UnpackReplies(row)
+// ResultAt returns the result of the request `id`. The argument `row` holds all results of the request's log entry.
+func ResultAt(row []byte, p Place, id [16]byte) []byte {
+	_, all := DecodeResults(row)
 	if uint64(p.N) >= uint64(len(all)) || all[p.N].ID != id {
 		Damaged("entry %d has no answer %d to the request that points there", p.Index, p.N)
 	}
-	return all[p.N].Answer
+	return all[p.N].Data
 }
 
 // Queue caches the key and expiry time of the oldest row in a table whose rows expire in key order. It saves

@@ -45,22 +45,22 @@ func (w *Waiters) Drop(ch chan struct{}) {
 	delete(w.all, ch)
 }
 
-// Answers tracks the callers that wait for the answer to a request, by request id. The zero value
+// PendingResults tracks the callers that wait for the result of a request, by request id. The zero value
 // is ready for use.
-type Answers[ID comparable, A any] struct {
+type PendingResults[ID comparable, A any] struct {
 	mu  sync.Mutex // protects the field all
 	all map[ID]*Pending[ID, A]
 }
 
-// Pending is the future answer to one request.
+// Pending is the future result of one request.
 type Pending[ID comparable, A any] struct {
-	of   *Answers[ID, A]
+	of   *PendingResults[ID, A]
 	id   ID
 	done chan A
 }
 
-// Expect returns the future answer to a request.
-func (w *Answers[ID, A]) Expect(id ID) *Pending[ID, A] {
+// Expect returns the future result of a request.
+func (w *PendingResults[ID, A]) Expect(id ID) *Pending[ID, A] {
 	p := &Pending[ID, A]{of: w, id: id, done: make(chan A, 1)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -71,10 +71,10 @@ func (w *Answers[ID, A]) Expect(id ID) *Pending[ID, A] {
 	return p
 }
 
-// Done returns a channel that yields the answer once.
+// Done returns a channel that yields the result once.
 func (p *Pending[ID, A]) Done() <-chan A { return p.done }
 
-// Cancel ends the wait for the answer.
+// Cancel ends the wait for the result.
 func (p *Pending[ID, A]) Cancel() {
 	p.of.mu.Lock()
 	defer p.of.mu.Unlock()
@@ -84,7 +84,7 @@ func (p *Pending[ID, A]) Cancel() {
 }
 
 // Resolve answers a request, if anybody waits for it.
-func (w *Answers[ID, A]) Resolve(id ID, a A) {
+func (w *PendingResults[ID, A]) Resolve(id ID, a A) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if p := w.all[id]; p != nil {
@@ -93,10 +93,10 @@ func (w *Answers[ID, A]) Resolve(id ID, a A) {
 	}
 }
 
-// Settle calls `known` for each waiting request, and delivers the answer if there is one. Call it after restoring
+// Settle calls `known` for each waiting request, and delivers the result if there is one. Call it after restoring
 // a Raft snapshot. This node never applies the log entries that the snapshot covers, so their requests would
 // otherwise get no answer.
-func (w *Answers[ID, A]) Settle(known func(ID) (A, bool)) {
+func (w *PendingResults[ID, A]) Settle(known func(ID) (A, bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, p := range w.all {

@@ -144,9 +144,9 @@ func matches(pattern, path string) bool {
 	return regexp.MustCompile(`\A` + exact + `\z`).MatchString(path)
 }
 
-// Check validates an answer against the OpenAPI description. If the request is not in the
+// Check validates a response against the OpenAPI description. If the request is not in the
 // description, Check accepts only 404, 405, and 204 to OPTIONS.
-func (d *Dialect) Check(ctx context.Context, q Request, a Answer) error {
+func (d *Dialect) Check(ctx context.Context, q Request, a Response) error {
 	if d.IsForeign != nil && d.IsForeign(q) {
 		return nil
 	}
@@ -189,9 +189,9 @@ func (d *Dialect) Check(ctx context.Context, q Request, a Answer) error {
 	return openapi3filter.ValidateResponse(ctx, in)
 }
 
-// undescribed checks the answer to a request whose method or path is not in the OpenAPI
+// undescribed checks the response to a request whose method or path is not in the OpenAPI
 // description.
-func undescribed(d *Dialect, q Request, a Answer) error {
+func undescribed(d *Dialect, q Request, a Response) error {
 	switch {
 	case a.Status == http.StatusNotFound && (q.Method == http.MethodHead || d.IsUnknown(a)):
 	case a.Status == http.StatusMethodNotAllowed && a.Header.Get("Allow") != "":
@@ -229,7 +229,7 @@ func (d *Dialect) CheckCoverage(t *testing.T, but, notes []string) {
 
 // note records which case a response covers, such as an error code, so that
 // [Dialect.CheckCoverage] can find untested cases.
-func (d *Dialect) note(a Answer) {
+func (d *Dialect) note(a Response) {
 	c, err := d.load()
 	if err != nil || d.Note == nil {
 		return

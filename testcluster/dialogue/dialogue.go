@@ -3,7 +3,7 @@
 // document. Each archive runs on a node of its own.
 //
 // The comment of an archive describes it, and may define variables, each on a
-// line NAME = value. Each section is a request and its answer:
+// line NAME = value. Each section is a request and its response:
 //
 //	-- what it shows --
 //	POST /api/content?retention_months=1
@@ -31,7 +31,7 @@
 //   - !admin-port sends the request to the admin port.
 //   - !s3 ID SECRET signs the request for the S3 API with a key.
 //   - !times N repeats the request N times, with the count from 0 in $N.
-//   - !eventually repeats the request until the answer is as expected, for up to 20 seconds.
+//   - !eventually repeats the request until the response is as expected, for up to 20 seconds.
 //   - !continued and !not-continued, after the status, expect 100 Continue or none.
 //
 // A section may accept one of several statuses, as in "=> 200 or 404". This is for repeated
@@ -42,7 +42,7 @@
 // Expected headers and bodies may contain placeholders:
 //
 //   - <any>, <text> (not empty), <int>, <time>, and those of the [Dialect] match a value.
-//   - <time=NAME> also stores the value in a variable. If an answer has NAME several times, the
+//   - <time=NAME> also stores the value in a variable. If a response has NAME several times, the
 //     values must be equal.
 //   - <NAME+30d> and <NAME+5h> match a stored time plus a duration.
 //   - <absent> as a header's value means that the header is missing.
@@ -101,18 +101,18 @@ type Dialect struct {
 	// with a macro's name, the macro is called with the rest of the text as arg, and returns the full body.
 	Shorthands map[string]func(arg string, vars map[string]string) (string, error)
 	// Rules returns an error if a response breaks a convention that all responses of this API must follow.
-	Rules func(q Request, a Answer) error
+	Rules func(q Request, a Response) error
 	// IsForeign reports whether a request belongs to a different API. The response to such a request
 	// is not validated against this API's OpenAPI description. May be nil.
 	IsForeign func(q Request) bool
 	// IsUnknown reports whether a 404 response means "no such endpoint", as opposed to "no such resource".
-	IsUnknown func(a Answer) bool
+	IsUnknown func(a Response) bool
 	// IsContent reports whether the body is stored content, which the OpenAPI description does not
 	// cover. May be nil.
-	IsContent func(operationID string, a Answer) bool
+	IsContent func(operationID string, a Response) bool
 	// Note returns a label for a response, such as its error code. [Dialect.CheckCoverage] can then
 	// require that the tests produced certain labels. May be nil.
-	Note func(a Answer) string
+	Note func(a Response) string
 
 	once     sync.Once
 	contract *contract

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// compare checks an answer against `want`, the expected status, headers and body from a dialogue.
-func (k *session) compare(t *testing.T, want string, a Answer) error {
+// compare checks a response against `want`, the expected status, headers and body from a dialogue.
+func (k *session) compare(t *testing.T, want string, a Response) error {
 	t.Helper()
 	k.kept = map[string]string{}
 	head, body, _ := strings.Cut(want, "\n\n")
@@ -29,7 +29,7 @@ func (k *session) compare(t *testing.T, want string, a Answer) error {
 	return errors.Join(append(faults, k.compareBody(t, k.expand(t, strings.TrimRight(body, "\n")), a))...)
 }
 
-func (k *session) compareHeader(t *testing.T, line string, a Answer) error {
+func (k *session) compareHeader(t *testing.T, line string, a Response) error {
 	t.Helper()
 	switch line {
 	case "!continued", "!not-continued":
@@ -53,7 +53,7 @@ func (k *session) compareHeader(t *testing.T, line string, a Answer) error {
 	return nil
 }
 
-func (k *session) compareBody(t *testing.T, want string, a Answer) error {
+func (k *session) compareBody(t *testing.T, want string, a Response) error {
 	t.Helper()
 	word, arg, _ := strings.Cut(want, " ")
 	if write := k.dialect.Shorthands[word]; write != nil {

@@ -22,8 +22,8 @@ import (
 
 // Timeouts after which a test fails.
 const (
-	startWait  = 30 * time.Second
-	answerWait = 30 * time.Second
+	startWait    = 30 * time.Second
+	responseWait = 30 * time.Second
 )
 
 // Host is the value of the Host header in requests that do not set one.
@@ -182,8 +182,8 @@ func (q *Request) Encode() (head, body string) {
 	return b.String(), body
 }
 
-// Answer is one response with its complete body.
-type Answer struct {
+// Response is one response with its complete body.
+type Response struct {
 	Status    int
 	Header    http.Header
 	Body      []byte
@@ -199,7 +199,7 @@ func (r *Fixture) Dial(t *testing.T, adminPort bool) *net.TCPConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(answerWait)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(responseWait)); err != nil {
 		t.Fatal(err)
 	}
 	tcp, ok := conn.(*net.TCPConn)
@@ -209,19 +209,19 @@ func (r *Fixture) Dial(t *testing.T, adminPort bool) *net.TCPConn {
 	return tcp
 }
 
-// Send writes a request as raw bytes, so that a test can send invalid ones. It checks the answer
-// with [Fixture.CheckAnswer].
-func (r *Fixture) Send(t *testing.T, q Request) Answer {
+// Send writes a request as raw bytes, so that a test can send invalid ones. It checks the response
+// with [Fixture.CheckResponse].
+func (r *Fixture) Send(t *testing.T, q Request) Response {
 	t.Helper()
 	a, err := r.exchange(t, q)
 	if err != nil {
 		t.Fatalf("%s %s: %v", q.Method, q.Target, err)
 	}
-	r.CheckAnswer(t, q, a)
+	r.CheckResponse(t, q, a)
 	return a
 }
 
-func (r *Fixture) exchange(t *testing.T, q Request) (Answer, error) {
+func (r *Fixture) exchange(t *testing.T, q Request) (Response, error) {
 	t.Helper()
 	conn := r.Dial(t, q.AdminPort)
 	defer func() { _ = conn.Close() }()
@@ -231,60 +231,60 @@ func (r *Fixture) exchange(t *testing.T, q Request) (Answer, error) {
 		head, wire = head+wire, ""
 	}
 	if _, err := io.WriteString(conn, head); err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	if q.HangUp {
 		if err := conn.CloseWrite(); err != nil {
-			return Answer{}, err
+			return Response{}, err
 		}
 	}
-	a, err := ReadAnswer(in, q.Method)
+	a, err := ReadResponse(in, q.Method)
 	if err == nil && a.Status == http.StatusContinue {
 		if _, err := io.WriteString(conn, wire); err != nil {
-			return Answer{}, err
+			return Response{}, err
 		}
-		a, err = ReadAnswer(in, q.Method)
+		a, err = ReadResponse(in, q.Method)
 		a.Continued = true
 	}
 	return a, err
 }
 
-// ReadAnswer reads the next response of a connection.
-func ReadAnswer(in *bufio.Reader, method string) (Answer, error) {
+// ReadResponse reads the next response of a connection.
+func ReadResponse(in *bufio.Reader, method string) (Response, error) {
 	resp, err := http.ReadResponse(in, &http.Request{Method: method})
 	if err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	if resp.StatusCode == http.StatusContinue {
-		return Answer{Status: resp.StatusCode}, nil
+		return Response{Status: resp.StatusCode}, nil
 	}
 	body, err := io.ReadAll(resp.Body)
 	if err := errors.Join(err, resp.Body.Close()); err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
-	return Answer{Status: resp.StatusCode, Header: resp.Header, Body: body}, nil
+	return Response{Status: resp.StatusCode, Header: resp.Header, Body: body}, nil
 }
 
-// CheckAnswer checks an answer against the OpenAPI description, the rules of its API, and the rules
+// CheckResponse checks a response against the OpenAPI description, the rules of its API, and the rules
 // that all APIs share.
-func (r *Fixture) CheckAnswer(t *testing.T, q Request, a Answer) {
+func (r *Fixture) CheckResponse(t *testing.T, q Request, a Response) {
 	t.Helper()
 	if err := errors.Join(r.dialect.Check(t.Context(), q, a), commonRules(a), r.dialect.Rules(q, a)); err != nil {
 		t.Errorf("%s %s: %d %s: %v", q.Method, q.Target, a.Status, bytes.TrimSpace(a.Body), err)
 	}
 }
 
-// commonRules checks the rules that apply to the answers of all HTTP APIs.
-func commonRules(a Answer) error {
+// commonRules checks the rules that apply to the responses of all HTTP APIs.
+func commonRules(a Response) error {
 	if h := a.Header; h.Get("X-Request-Id") == "" || h.Get("X-Content-Type-Options") != "nosniff" {
 		return fmt.Errorf("an answer without request id or nosniff: %v", h)
 	}
 	return nil
 }
 
-// Call sends a JSON request with a token and returns the answer. The test fails
+// Call sends a JSON request with a token and returns the response. The test fails
 // unless the status is below 300.
-func (r *Fixture) Call(t *testing.T, method, target, token, body string) Answer {
+func (r *Fixture) Call(t *testing.T, method, target, token, body string) Response {
 	t.Helper()
 	a := r.Send(t, Request{Method: method, Target: target, Header: []string{"Authorization: Bearer " + token}, Body: body})
 	if a.Status >= http.StatusMultipleChoices {
@@ -294,7 +294,7 @@ func (r *Fixture) Call(t *testing.T, method, target, token, body string) Answer 
 }
 
 // Member returns a member of a JSON answer. The test fails unless it is a string.
-func (a Answer) Member(t *testing.T, name string) string {
+func (a Response) Member(t *testing.T, name string) string {
 	t.Helper()
 	v, _ := decode(t, string(a.Body)).(map[string]any)
 	s, ok := v[name].(string)

@@ -24,7 +24,7 @@ var data = &dialogue.Dialect{
 	Open:      true,
 	Kinds:     map[string]string{"word": `[^/"<>;\s]+`},
 	Begin:     func(*testing.T, *dialogue.Fixture, map[string]string) {},
-	Rules:     func(dialogue.Request, dialogue.Answer) error { return nil },
+	Rules:     func(dialogue.Request, dialogue.Response) error { return nil },
 	IsForeign: func(dialogue.Request) bool { return true },
 }
 

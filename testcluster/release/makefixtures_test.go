@@ -80,7 +80,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	const condemnedWithin = 4 * time.Second // the grace that fill sets; after it, the table of condemned content has rows, which the released API does not show
 	time.Sleep(condemnedWithin)
 	data.RunFile(t, r, f.script("fill-late"), f.Vars)
-	f.keepAnswers(t, p)
+	f.keepResponses(t, p)
 	p.Stop(0) // stopping writes its usage counters to the log
 	p.Start(0)
 	p.WaitReady()
@@ -147,9 +147,9 @@ func run(t *testing.T, bin string, args ...string) string {
 
 var verifyToken = regexp.MustCompile(`verify.token=([0-9a-f]+)`)
 
-// keepAnswers stores complete answers that later versions must repeat, and a
+// keepResponses stores complete answers that later versions must repeat, and a
 // token that only the node's log contains.
-func (f *fixture) keepAnswers(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) keepResponses(t *testing.T, p *testcluster.Processes) {
 	t.Helper()
 	upload := storage.SumCID([]byte(repeat("Ann's first upload. ", 40))).String()
 	for name, path := range map[string]string{

@@ -97,7 +97,7 @@ func (a *Auditor) CheckBuckets(how string) {
 			}
 			for _, look := range looks {
 				g.Go(func() error {
-					err := answered(func() error { return look(b.Client(a.w.factory, i)) })
+					err := retryUntilResponse(func() error { return look(b.Client(a.w.factory, i)) })
 					if err != nil {
 						wrong.Add(1)
 						err = fmt.Errorf("node %d%s: %w", i, how, err)
@@ -113,11 +113,11 @@ func (a *Auditor) CheckBuckets(how string) {
 	a.ObjectsWrong += int(wrong.Load())
 }
 
-// answered retries the function `ask` for up to 30 seconds while it fails with ErrNoAnswer. Any
+// retryUntilResponse retries the function `ask` for up to 30 seconds while it fails with ErrNoResponse. Any
 // other error is returned at once.
-func answered(ask func() error) (err error) {
+func retryUntilResponse(ask func() error) (err error) {
 	_ = persist(func() error { // the outcome is in err
-		if err = ask(); errors.Is(err, ErrNoAnswer) {
+		if err = ask(); errors.Is(err, ErrNoResponse) {
 			return err
 		}
 		return nil

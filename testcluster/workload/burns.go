@@ -140,7 +140,7 @@ func (race BurnRace) read(b *OpenBurn, k int, r *rand.Rand) error {
 		}
 		time.Sleep(tryPause) // pause before the retry
 	}
-	return fmt.Errorf("a paste that burns: %w", ErrNoAnswer)
+	return fmt.Errorf("a paste that burns: %w", ErrNoResponse)
 }
 
 // record records an answer to a reader. It reports whether the answer was final.

@@ -260,7 +260,7 @@ func (cl *worker) check(b *Bucket, look func(*client.Client) error) error {
 	}
 	c := b.Client(cl.w.factory, i)
 	c.Patience = patience
-	if err := look(c); err != nil && !errors.Is(err, ErrNoAnswer) {
+	if err := look(c); err != nil && !errors.Is(err, ErrNoResponse) {
 		return fmt.Errorf("node %d: %w", i, err)
 	}
 	return nil
@@ -273,11 +273,11 @@ func (b *Bucket) Client(f *client.Factory, i int) *client.Client {
 	return c
 }
 
-// get sends one request. It returns ErrNoAnswer if the node gives no final answer.
+// get sends one request. It returns ErrNoResponse if the node gives no final answer.
 func (b *Bucket) get(c *client.Client, path string) (client.Answer, error) {
 	a, err := c.Do(http.MethodGet, "/"+b.Name+path, nil, nil)
 	if err != nil || !final(a) {
-		return a, fmt.Errorf("%w: %w %d %s", ErrNoAnswer, err, a.Status, a.Body)
+		return a, fmt.Errorf("%w: %w %d %s", ErrNoResponse, err, a.Status, a.Body)
 	}
 	return a, nil
 }

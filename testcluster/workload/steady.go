@@ -120,10 +120,10 @@ func (inv Inventory) Check(f *client.Factory, i int) error {
 	}
 	for _, it := range inv.items {
 		g.Go(func() error {
-			return answered(func() error {
+			return retryUntilResponse(func() error {
 				a, err := it.get(f.Client(i, it.key))
 				if err != nil || !final(a) {
-					return errors.Join(ErrNoAnswer, err, it.checkLive(a))
+					return errors.Join(ErrNoResponse, err, it.checkLive(a))
 				}
 				return it.checkLive(a)
 			})

@@ -59,9 +59,9 @@ func (w *Clients) clientOf(i int, key string) *client.Client {
 	return w.factory.Client(i, key)
 }
 
-// ErrNoAnswer means that no node gave a final answer. A client that retries returns it after 90
+// ErrNoResponse means that no node gave a final answer. A client that retries returns it after 90
 // seconds (giveUpAfter).
-var ErrNoAnswer = errors.New("nobody answered")
+var ErrNoResponse = errors.New("nobody answered")
 
 // untilFinal sends the same request to one node after another until a node gives
 // a final answer. It returns the answer and the node's index. The request must
@@ -94,7 +94,7 @@ func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answ
 		}
 		time.Sleep(tryPause) // clients can't know when a node will answer
 	}
-	return client.Answer{}, -1, ErrNoAnswer
+	return client.Answer{}, -1, ErrNoResponse
 }
 
 // drawn returns a random duration below d.

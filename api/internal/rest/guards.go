@@ -45,7 +45,7 @@ func AdmitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// AllowListedOrigin lets a page read the answer if the setting cors_origins has the page's origin.
+// AllowListedOrigin lets a page read the response if the setting cors_origins has the page's origin.
 // It reports whether the origin is allowed.
 func AllowListedOrigin(s *node.Service, w http.ResponseWriter, r *http.Request) bool {
 	h := w.Header()

@@ -18,9 +18,9 @@ const (
 	charsMax = 1024
 	nodesMax = 1_000_000
 	// Matches may be nested, so together they may be larger than the record. Their total size is
-	// limited to answerFactor times the record's size, or answerFree bytes if that is more.
-	answerFactor = 8
-	answerFree   = 64 << 10
+	// limited to resultFactor times the record's size, or resultFree bytes if that is more.
+	resultFactor = 8
+	resultFree   = 64 << 10
 )
 
 // Units in which an evaluation counts and reserves its memory, in bytes.
@@ -43,7 +43,7 @@ type Path struct{ steps []step }
 func (p *Path) Find(ctx context.Context, record []byte, reserve func(int64) error) ([][]byte, error) {
 	w := &walk{
 		record: record, meter: rawjson.NewMeter(ctx), reserve: reserve, memory: memoryStep,
-		left: max(answerFactor*len(record), answerFree),
+		left: max(resultFactor*len(record), resultFree),
 	}
 	w.follow(record, p.steps)
 	if !w.spend(0) { // the context may have ended in the middle of a script

@@ -31,7 +31,7 @@ func found(t *testing.T, record, path string) (string, error) {
 }
 
 // The matches are those of the npm package jsonpath.
-func TestAnswersOfNPM(t *testing.T) {
+func TestResultsOfNPM(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("testdata/npm.json")
 	if err != nil {
@@ -137,7 +137,7 @@ func TestNodesAreLimited(t *testing.T) {
 }
 
 // Matches that lie inside each other repeat the record. The list of them is limited.
-func TestAnswersAreLimited(t *testing.T) {
+func TestStoredResultsAreLimited(t *testing.T) {
 	t.Parallel()
 	nested := func(depth, length int) string {
 		return strings.Repeat("[", depth) + `"` + strings.Repeat("x", length) + `"` + strings.Repeat("]", depth)
@@ -147,8 +147,8 @@ func TestAnswersAreLimited(t *testing.T) {
 		want   error
 	}{
 		{nested(rawjson.DepthMax, 70_000), ErrPath},
-		{nested(answerFactor+1, answerFree), ErrPath},
-		{nested(answerFactor-1, answerFree), nil},
+		{nested(resultFactor+1, resultFree), ErrPath},
+		{nested(resultFactor-1, resultFree), nil},
 		{nested(50, 1000), nil}, // a small record repeats itself more often
 	} {
 		if got, err := found(t, tt.record, "$..*"); !errors.Is(err, tt.want) {
@@ -243,7 +243,7 @@ func TestTextsOfScriptsAreLimited(t *testing.T) {
 	}
 }
 
-// FuzzJSONPath checks what is true of every answer: all matches are values of the record,
+// FuzzJSONPath checks what is true of every response: all matches are values of the record,
 // or lengths.
 func FuzzJSONPath(f *testing.F) {
 	for _, path := range []string{

@@ -352,7 +352,7 @@ func TestFetchLimits(t *testing.T) {
 	}
 }
 
-// drips answers with a body that never ends.
+// drips responds with a body that never ends.
 func drips(conn net.Conn, head string, pause time.Duration) {
 	defer func() { _ = conn.Close() }()
 	if _, err := http.ReadRequest(bufio.NewReader(conn)); err != nil {

@@ -300,7 +300,7 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	return p.frame.Show(w, r, framed)
 }
 
-// ShowProblem answers with the page of an error.
+// ShowProblem responds with the page of an error.
 func (p *Pages) ShowProblem(w http.ResponseWriter, r *http.Request, at Site, status int, message string, err error) error {
 	return p.frame.ShowProblem(w, r, at, site.Problem{Status: status, Message: message}, err)
 }

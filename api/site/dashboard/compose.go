@@ -35,7 +35,7 @@ func (d *Dashboard) Compose(w http.ResponseWriter, r *http.Request) {
 	if err := d.compose(w, r); err != nil {
 		rec.Err = err
 		if sent, ok := w.(*web.Response); ok && sent.Status() != 0 {
-			panic(http.ErrAbortHandler) // part of the answer was sent already
+			panic(http.ErrAbortHandler) // part of the response was sent already
 		}
 		d.WriteError(w, r, err)
 	}

@@ -51,10 +51,10 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	if !forms.WantsJSON(v.R) {
 		return nil
 	}
-	answer := map[string]any{"success": true, "url": v.URL("/" + made.CID.String()), "page": v.Path(v.Next), "balance": made.BalanceCents}
+	body := map[string]any{"success": true, "url": v.URL("/" + made.CID.String()), "page": v.Path(v.Next), "balance": made.BalanceCents}
 	v.Next = ""
 	v.W.Header().Set("Cache-Control", "no-store")
-	return web.WriteJSON(v.W, http.StatusOK, answer)
+	return web.WriteJSON(v.W, http.StatusOK, body)
 }
 
 // readUpload parses an upload form and stops at the file part, which it returns unread. The page's

@@ -24,7 +24,7 @@ const (
 	zipBytesMax = 10 << 30
 )
 
-// zipSelected answers with a ZIP file of the ticked files and folders. It writes the file while it
+// zipSelected responds with a ZIP file of the ticked files and folders. It writes the file while it
 // reads the objects, and does not compress them: most large files are compressed already.
 func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	found, more, err := d.selected(v, zipFilesMax)

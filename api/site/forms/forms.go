@@ -103,7 +103,7 @@ func (h *Handler) visit(w http.ResponseWriter, r *http.Request, p httprouter.Par
 }
 
 // receive handles a submitted form. If the form fails and its page can't be shown again, for example because
-// there is no Raft leader, receive answers with an error page that repeats all input.
+// there is no Raft leader, receive responds with an error page that repeats all input.
 func (h *Handler) receive(v *Visit, p Page) error {
 	if !v.At.IsOwn(v.R) {
 		return &storage.Error{Op: "forms.receive", Kind: storage.KindForbidden, Text: site.CrossSite}
@@ -205,7 +205,7 @@ func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
 	return site.Redirect(v.W, http.StatusSeeOther, next)
 }
 
-// WriteError answers with an error page, or with JSON if the page's script sent the request. If a form was
+// WriteError responds with an error page, or with JSON if the page's script sent the request. If a form was
 // refused before it was read, for example by a rate limit, the error page repeats the input.
 func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	if WantsJSON(r) {
@@ -260,7 +260,7 @@ type Visit struct {
 	Numbers map[string]int64
 	Next    string // path to open after a form; at first the page itself; "": the form was answered
 	Wrong   string // why the form was refused; "": it was not, or there was none
-	Asks    bool   // Wrong is a question, and the page offers to send the form with the answer
+	Asks    bool   // Wrong is a question, and the page offers to send the form with the response
 	Script  string // of the page, as in [site.Page]
 
 	status int
@@ -361,10 +361,10 @@ type view struct {
 // Spends reports whether the logged-in user has permission to spend the account's balance.
 func (v view) Spends() bool { return v.Caller.May(accounts.Spend) }
 
-// Show answers with a page.
+// Show responds with a page.
 func (v *Visit) Show(name, title string, body any) error { return v.show(name, title, body, false) }
 
-// ShowSecret answers with a page that contains a key. The page is neither cached nor compressed, see [site.Page].
+// ShowSecret responds with a page that contains a key. The page is neither cached nor compressed, see [site.Page].
 func (v *Visit) ShowSecret(name, title string, body any) error {
 	return v.show(name, title, body, true)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/go-enry/go-enry/v2/data"
 )
 
-// TestAnswersOfLibrary checks that names and extensions have the languages that the library gives them.
-func TestAnswersOfLibrary(t *testing.T) {
+// TestResultsOfLibrary checks that names and extensions have the languages that the library gives them.
+func TestResultsOfLibrary(t *testing.T) {
 	t.Parallel()
 	extensions := []string{"", "tar.gz", "x.GO", "blade.php", "a.b.c"}
 	for extension := range data.LanguagesByExtension {

@@ -22,7 +22,7 @@ type Room struct{ bytes *fairshare.Pool }
 // NewRoom returns a Room with all of its memory free.
 func NewRoom() *Room { return &Room{fairshare.New(roomMax, roomEach)} }
 
-// Take reserves memory for a text of size bytes. The caller must call release when the answer is
+// Take reserves memory for a text of size bytes. The caller must call release when the response is
 // sent. If no memory becomes free within 5 s, the error is KindUnavailable (overloaded).
 func (r *Room) Take(ctx context.Context, size int64) (release func(), err error) {
 	if size <= roomFree {

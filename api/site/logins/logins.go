@@ -174,7 +174,7 @@ func (p *Pages) site(r *http.Request, visitor site.Visitor) site.Site {
 	return site.Site{Base: p.address(r).Base, Now: p.s.Now(), Contact: p.s.Settings().Contact, Visitor: visitor}
 }
 
-// WriteError answers with the page of an error.
+// WriteError responds with the page of an error.
 func (p *Pages) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	if p.refuse(w, r, accounts.Ticket{}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)

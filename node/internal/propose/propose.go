@@ -480,7 +480,7 @@ func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (
 func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 	raft, ok := p.Raft()
 	if !ok {
-		answer(packs, packResult{err: state.NoLeader("node.commit", nil)})
+		deliverResult(packs, packResult{err: state.NoLeader("node.commit", nil)})
 		return
 	}
 	// Refuse batches that were sent for another Raft term. Their senders will retry, perhaps with another
@@ -490,7 +490,7 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 	var live []*queuedPack
 	for _, r := range packs {
 		if r.term != term {
-			answer([]*queuedPack{r}, packResult{err: &storage.Error{Op: "node.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
+			deliverResult([]*queuedPack{r}, packResult{err: &storage.Error{Op: "node.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
 			continue
 		}
 		live = append(live, r)
@@ -504,7 +504,7 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 	// leader would then take its own clock for the cluster's running time, and a wrong clock could erase content.
 	if p.appliedBefore != term {
 		if err := raft.Barrier(ctx); err != nil {
-			answer(live, packResult{err: err})
+			deliverResult(live, packResult{err: err})
 			return
 		}
 		p.appliedBefore = term
@@ -514,7 +514,7 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 		p.committed.entries.Add(1)
 		p.committed.commands.Add(int64(len(commands)))
 	}
-	answer(live, packResult{index: index, err: err})
+	deliverResult(live, packResult{index: index, err: err})
 	if err == nil && len(p.queue) == 0 {
 		raft.AnnounceCommit(index)
 	}
@@ -524,14 +524,14 @@ func (p *Proposer) failQueue() {
 	for {
 		select {
 		case r := <-p.queue:
-			answer([]*queuedPack{r}, packResult{err: state.NoLeader("node.failQueue", errors.New("closing"))})
+			deliverResult([]*queuedPack{r}, packResult{err: state.NoLeader("node.failQueue", errors.New("closing"))})
 		default:
 			return
 		}
 	}
 }
 
-func answer(packs []*queuedPack, res packResult) {
+func deliverResult(packs []*queuedPack, res packResult) {
 	for _, r := range packs {
 		r.done <- res
 	}

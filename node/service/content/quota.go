@@ -212,7 +212,7 @@ func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, id
 		return nil
 	}
 	s := in.s
-	if answered, err := s.answered(idem); err != nil || answered {
+	if replayed, err := s.hasResult(idem); err != nil || replayed {
 		return err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {

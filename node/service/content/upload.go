@@ -116,7 +116,7 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	}
 	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
 	if days == 0 {
-		if answered, err := s.answered(idem); err != nil || answered {
+		if replayed, err := s.hasResult(idem); err != nil || replayed {
 			return err // Commit checks that it is the same request
 		}
 	} else if r, found, err := state.Replay[meta.UploadResult](s.state, idem); err != nil {
@@ -141,8 +141,8 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	})
 }
 
-// answered reports whether a result is already stored for this Idempotency-Key.
-func (s *Service) answered(idem *meta.Idempotency) (bool, error) {
+// hasResult reports whether a result is already stored for this Idempotency-Key.
+func (s *Service) hasResult(idem *meta.Idempotency) (bool, error) {
 	if idem == nil {
 		return false, nil
 	}

@@ -86,7 +86,7 @@ func (n *windowNode) wall() int64 { return time.Now().Add(n.skew).UnixMilli() }
 
 func (n *windowNode) ask(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error) {
 	n.asked = true
-	reply, err := n.answer(ctx, peer.WindowRequest{Key: key, Limit: limit, Want: want})
+	reply, err := n.reply(ctx, peer.WindowRequest{Key: key, Limit: limit, Want: want})
 	n.failed = err != nil
 	if err == nil {
 		n.window = reply.Window
@@ -95,8 +95,8 @@ func (n *windowNode) ask(ctx context.Context, key string, limit, want int64) (pe
 	return reply, err
 }
 
-// answer does what CountWindow does on the node that is asked.
-func (n *windowNode) answer(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
+// reply does what CountWindow does on the node that is asked.
+func (n *windowNode) reply(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
 	to := n.r.nodes[n.knows.counter]
 	switch {
 	case !to.up, to != n && (n.cut || to.cut):

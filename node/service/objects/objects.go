@@ -205,7 +205,7 @@ func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, 
 	if err != nil {
 		return err
 	}
-	known, err := s.state.Applied.AnsweredCall(w.call())
+	known, err := s.state.Applied.HasCallResult(w.call())
 	if err == nil && !known {
 		err = w.Condition.match().Check(found)
 	}

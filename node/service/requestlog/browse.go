@@ -142,7 +142,7 @@ func (s *Service) wasCursor(id ulid.ULID) bool {
 func (s *Service) askLogs(ctx context.Context, nodes []meta.Node, q apilog.Query, limit int, page *Page) ([]apilog.Merged, []meta.Node, ulid.ULID) {
 	q.Limit = limit
 	var answered []meta.Node
-	var answers []apilog.QueryResult
+	var results []apilog.QueryResult
 	for i, a := range peer.FanOut(ctx, idsOf(nodes), logsAskedMax, func(ctx context.Context, id storage.NodeID) (apilog.QueryResult, error) {
 		ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
@@ -153,10 +153,10 @@ func (s *Service) askLogs(ctx context.Context, nodes []meta.Node, q apilog.Query
 			page.Missing = append(page.Missing, nodes[i].Name)
 			continue
 		}
-		answered, answers = append(answered, nodes[i]), append(answers, a.Value)
+		answered, results = append(answered, nodes[i]), append(results, a.Value)
 	}
 	slices.Sort(page.Missing)
-	merged, next := apilog.Merge(answers, limit)
+	merged, next := apilog.Merge(results, limit)
 	return merged, answered, next
 }
 
@@ -179,11 +179,11 @@ func (s *Service) askLog(ctx context.Context, id storage.NodeID, q apilog.Query)
 	if err != nil {
 		return found, storage.E(op, storage.KindInternal, err)
 	}
-	answer, err := s.peers.RequestLogs(ctx, id, query)
+	result, err := s.peers.RequestLogs(ctx, id, query)
 	if err != nil {
 		return found, err
 	}
-	if err := cbor.Unmarshal(answer, &found); err != nil {
+	if err := cbor.Unmarshal(result, &found); err != nil {
 		return found, storage.E(op, storage.KindInternal, err)
 	}
 	return found, nil
@@ -200,8 +200,8 @@ func (s *Service) Answer(ctx context.Context, query []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := cbor.Marshal(found)
-	return answer, storage.Wrap(op, storage.KindInternal, err)
+	result, err := cbor.Marshal(found)
+	return result, storage.Wrap(op, storage.KindInternal, err)
 }
 
 func (s *Service) logEntry(e apilog.Entry, of meta.Node) Found {

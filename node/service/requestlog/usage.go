@@ -101,7 +101,7 @@ func (s *Service) UsageDays(ctx context.Context, c accounts.Caller) ([]int64, er
 }
 
 // askUsage sends a query to several nodes. The answers are in the order of the nodes.
-func (s *Service) askUsage(ctx context.Context, nodes []meta.Node, q apilog.UsageQuery) []peer.Answer[apilog.UsageResult] {
+func (s *Service) askUsage(ctx context.Context, nodes []meta.Node, q apilog.UsageQuery) []peer.NodeResult[apilog.UsageResult] {
 	return peer.FanOut(ctx, idsOf(nodes), logsAskedMax, func(ctx context.Context, id storage.NodeID) (apilog.UsageResult, error) {
 		ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()

@@ -155,8 +155,8 @@ func (p *replayer) run(l runLog, want [32]byte) error {
 			break
 		}
 		n := min(len(rest), 1+p.r.IntN(batchMax))
-		for _, answer := range p.fsm.ApplyBatch(rest[:n]) {
-			if err, ok := answer.(error); ok && err != nil {
+		for _, result := range p.fsm.ApplyBatch(rest[:n]) {
+			if err, ok := result.(error); ok && err != nil {
 				return errors.Join(err, p.fsm.Close())
 			}
 		}

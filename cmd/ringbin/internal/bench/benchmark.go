@@ -59,7 +59,7 @@ type Options struct {
 	Workloads   []string
 	Sizes       []string      // of content, such as 64KiB; 65 bytes to 1 GiB
 	Duration    time.Duration // how long each workload runs for each size
-	Rate        float64       // requests a second; 0: a closed loop, each request follows an answer
+	Rate        float64       // requests a second; 0: a closed loop, each request follows a response
 	Concurrency int           // concurrent requests; 0: a default that falls as the size grows
 	Reads       int           // percentage of gets in the mixed workload
 	Keys        string        // which content is read: uniform or zipf

@@ -71,7 +71,7 @@ type newHost struct {
 	months []string // of the uploads that came
 }
 
-func (h *newHost) answer(w http.ResponseWriter, r *http.Request, _ int) {
+func (h *newHost) respond(w http.ResponseWriter, r *http.Request, _ int) {
 	switch query := r.URL.Query(); {
 	case r.Method == http.MethodPost:
 		if h.months = append(h.months, query.Get("retention_months")); h.nameless {
@@ -95,7 +95,7 @@ func (h *newHost) imports(t *testing.T, files map[string]string) (Report, error)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &service{answer: h.answer}
+	s := &service{respond: h.respond}
 	return Import(t.Context(), ImportOptions{Options: Options{Dir: dir, Client: c.Through(func(http.RoundTripper) http.RoundTripper { return s })}})
 }
 

@@ -170,7 +170,7 @@ func (n *number) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// wizardTime is a time in an answer of PasteWizard.
+// wizardTime is a time in a response of PasteWizard.
 type wizardTime struct{ at time.Time }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -195,7 +195,7 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	if status := statusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
 		return refused
 	}
-	answer, err := get[struct {
+	response, err := get[struct {
 		Paste struct {
 			Title, Content, Language, Privacy string
 			ShortURL                          string     `json:"short_url"`
@@ -208,7 +208,7 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	if err != nil {
 		return err
 	}
-	p := answer.Paste
+	p := response.Paste
 	if p.Content == "" {
 		return leaveOutf("the answer has no content")
 	}
@@ -300,7 +300,7 @@ func listBins(ctx context.Context, c *client.Client, collection string) (all []e
 func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item transfer.Item) error {
 	e := entry{Item: item}
 	return r.take(e, r.thisPass, func() error {
-		answer, err := get[struct {
+		response, err := get[struct {
 			Record   json.RawMessage
 			Metadata struct {
 				Name      string
@@ -311,11 +311,11 @@ func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, i
 		if err != nil {
 			return err
 		}
-		e.Name, e.Created = answer.Metadata.Name, answer.Metadata.CreatedAt
+		e.Name, e.Created = response.Metadata.Name, response.Metadata.CreatedAt
 		if e.XL {
-			e.Privacy = transfer.PrivacyOf(answer.Metadata.Private)
+			e.Privacy = transfer.PrivacyOf(response.Metadata.Private)
 		}
-		return r.dir.save(e, bytes.NewReader(answer.Record), nil)
+		return r.dir.save(e, bytes.NewReader(response.Record), nil)
 	})
 }
 
@@ -325,11 +325,11 @@ func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error 
 	route, versions := "/v3/b/"+url.PathEscape(base.ID), r.savedVersions(base)
 	if was, found := r.dir.earlier(base); !found || !r.thisPass(was) {
 		type count struct{ VersionCount int64 }
-		answer, err := get[struct{ Metadata count }](ctx, c, route+"/versions/count")
+		response, err := get[struct{ Metadata count }](ctx, c, route+"/versions/count")
 		if err != nil {
 			return r.missBin(base, versions, err)
 		}
-		versions = min(answer.Metadata.VersionCount, entriesMax)
+		versions = min(response.Metadata.VersionCount, entriesMax)
 	}
 	for n := versions; n >= 0; n-- {
 		e, request := base, client.Request{Path: route, Header: map[string]string{"X-Bin-Meta": "false"}}

@@ -333,14 +333,14 @@ func (im *importer) putItem(ctx context.Context, operator *client.Client, e entr
 	if err != nil {
 		return false, leaveOutf("%w", err)
 	}
-	answer, err := callJSON[struct{ Created bool }](ctx, operator, client.Request{
+	response, err := callJSON[struct{ Created bool }](ctx, operator, client.Request{
 		Method: http.MethodPost, Path: "/api/admin/accounts/" + url.PathEscape(im.limits.Account) + "/items",
 		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.body(append(line, '\n'), e, 0, e.CID.Size()),
 	})
 	if statusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
 		return false, exitcode.With(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
 	}
-	return answer.Created, err
+	return response.Created, err
 }
 
 func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) error {
@@ -357,7 +357,7 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
 		header["Content-Type"] = e.ContentType
 	}
-	answer, err := callJSON[struct {
+	response, err := callJSON[struct {
 		Cents    int64 `json:"cost_cents"`
 		Filename string
 	}](ctx, c, client.Request{
@@ -365,8 +365,8 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 	})
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	im.report.CostCents += answer.Cents
-	if err == nil && answer.Filename != e.Name {
+	im.report.CostCents += response.Cents
+	if err == nil && response.Filename != e.Name {
 		return leaveOutf("it is stored without its name, because a node still runs an older version: repeat the import after the upgrade")
 	}
 	return err

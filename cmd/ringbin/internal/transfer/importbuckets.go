@@ -241,10 +241,10 @@ func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums
 	path := objectPath(e, url.Values{"uploadId": {begun.ID}})
 	if err == nil {
 		text, _ := xml.Marshal(complete) // numbers and strings never fail
-		var answer struct{ ETag, Message string }
-		answer, err = callXML[struct{ ETag, Message string }](ctx, s3, client.Request{Method: http.MethodPost, Path: path, Header: once, Body: bodyOf(text)})
-		if err == nil && answer.ETag != sums.etag() { // S3 can report an error with status 200
-			err = leaveOutf("%s", cmp.Or(answer.Message, "the upload has ended with another ETag"))
+		var response struct{ ETag, Message string }
+		response, err = callXML[struct{ ETag, Message string }](ctx, s3, client.Request{Method: http.MethodPost, Path: path, Header: once, Body: bodyOf(text)})
+		if err == nil && response.ETag != sums.etag() { // S3 can report an error with status 200
+			err = leaveOutf("%s", cmp.Or(response.Message, "the upload has ended with another ETag"))
 		}
 	}
 	if err != nil {

@@ -61,7 +61,7 @@ func TestParseIDs(t *testing.T) {
 
 // service is a hosted service in memory. It records the requests that it gets.
 type service struct {
-	answer func(w http.ResponseWriter, r *http.Request, n int) // n counts the requests for r's URL from 1
+	respond func(w http.ResponseWriter, r *http.Request, n int) // n counts the requests for r's URL from 1
 
 	mu    sync.Mutex
 	urls  []string
@@ -73,7 +73,7 @@ func (s *service) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer s.mu.Unlock()
 	s.urls, s.times = append(s.urls, r.URL.String()), append(s.times, time.Now())
 	w := httptest.NewRecorder()
-	s.answer(w, r, len(slices.DeleteFunc(slices.Clone(s.urls), func(u string) bool { return u != r.URL.String() })))
+	s.respond(w, r, len(slices.DeleteFunc(slices.Clone(s.urls), func(u string) bool { return u != r.URL.String() })))
 	return w.Result(), nil
 }
 
@@ -110,7 +110,7 @@ func wantCounts(t *testing.T, r Report, err error, want ...Count) {
 func TestPace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &service{answer: func(w http.ResponseWriter, r *http.Request, n int) {
+		s := &service{respond: func(w http.ResponseWriter, r *http.Request, n int) {
 			switch {
 			case strings.HasSuffix(r.URL.Path, "/list"):
 				listOf(w, r, 5, "aaa", "bbb", "ccc", "ddd", "eee")
@@ -135,7 +135,7 @@ func TestPace(t *testing.T) {
 // TestFaultsOfSingleItems: a list that shifts is read again, wrong bytes are not kept, and the others go on.
 func TestFaultsOfSingleItems(t *testing.T) {
 	t.Parallel()
-	s := &service{answer: func(w http.ResponseWriter, r *http.Request, n int) {
+	s := &service{respond: func(w http.ResponseWriter, r *http.Request, n int) {
 		switch path, first := r.URL.Path, r.URL.Query().Get("page") == "1"; {
 		case strings.HasSuffix(path, "/list") && n == 1 && first:
 			listOf(w, r, 4, "ends", "cut")
@@ -161,7 +161,7 @@ func TestFaultsOfSingleItems(t *testing.T) {
 
 func TestNoRedirectIsFollowed(t *testing.T) {
 	t.Parallel()
-	s := &service{answer: func(w http.ResponseWriter, r *http.Request, _ int) {
+	s := &service{respond: func(w http.ResponseWriter, r *http.Request, _ int) {
 		http.Redirect(w, r, "https://other.example/v3/c", http.StatusMovedPermanently)
 	}}
 	_, err := s.fetch(t, JSONBin, t.TempDir(), 0)
@@ -174,7 +174,7 @@ func TestNoRedirectIsFollowed(t *testing.T) {
 func TestFetchGoesOn(t *testing.T) {
 	t.Parallel()
 	var left int
-	s := &service{answer: func(w http.ResponseWriter, r *http.Request, _ int) {
+	s := &service{respond: func(w http.ResponseWriter, r *http.Request, _ int) {
 		switch left--; {
 		case left < 0:
 			w.WriteHeader(http.StatusForbidden)

@@ -54,14 +54,14 @@ func (r *run) withS3(ctx context.Context, c *client.Client, scopes []string, use
 
 // listBuckets returns the buckets of an account, without their settings.
 func listBuckets(ctx context.Context, c *client.Client) ([]entry, error) {
-	answer, err := get[struct {
+	response, err := get[struct {
 		Buckets []struct {
 			Name    string
 			Created time.Time
 		}
 	}](ctx, c, "/api/buckets")
 	var all []entry
-	for _, b := range answer.Buckets {
+	for _, b := range response.Buckets {
 		all = append(all, entry{Item: transfer.Item{Kind: kindBucket, ID: b.Name, Created: b.Created}})
 	}
 	return all, err

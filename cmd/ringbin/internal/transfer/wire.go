@@ -20,8 +20,8 @@ import (
 
 // Limits of answers that are read into memory, in bytes.
 const (
-	answerMax = 256 << 20 // PasteWizard and JSONBin put content into their JSON
-	errorMax  = 64 << 10
+	responseMax = 256 << 20 // PasteWizard and JSONBin put content into their JSON
+	errorMax    = 64 << 10
 )
 
 // pacer keeps a minimum gap between the requests of a move, retries included.
@@ -161,19 +161,19 @@ func (d download) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// call sends a request, and returns the body and the header of the answer.
+// call sends a request, and returns the body and the header of the response.
 func call(ctx context.Context, c *client.Client, r client.Request) (text []byte, h http.Header, err error) {
 	err = send(ctx, c, r, func(resp *http.Response, body io.Reader) error {
 		h = resp.Header
-		if text, err = io.ReadAll(io.LimitReader(body, answerMax+1)); len(text) > answerMax {
-			return leaveOutf("the answer has more than %d bytes", answerMax)
+		if text, err = io.ReadAll(io.LimitReader(body, responseMax+1)); len(text) > responseMax {
+			return leaveOutf("the answer has more than %d bytes", responseMax)
 		}
 		return err
 	})
 	return text, h, err
 }
 
-// callJSON sends a request, and decodes the answer.
+// callJSON sends a request, and decodes the response.
 func callJSON[T any](ctx context.Context, c *client.Client, r client.Request) (v T, err error) {
 	text, _, err := call(ctx, c, r)
 	if err != nil {
