@@ -95,11 +95,11 @@ type FormOptions struct {
 // the given founders, or join an existing one. Exactly one field is set.
 type FormResult struct {
 	Bootstrap []Candidate
-	Member    *JoinTarget
+	Member    *JoinableCluster
 }
 
-// JoinTarget is a cluster that a blank node can join.
-type JoinTarget struct {
+// JoinableCluster is a cluster that a blank node can join.
+type JoinableCluster struct {
 	Via       string // RPC address of a member
 	ClusterID string
 }
@@ -204,7 +204,7 @@ func (f *Formation) foundAlone() (FormResult, error) {
 type roundResult struct {
 	replies map[storage.NodeID]HelloReply // from nodes without a cluster, including this node
 	known   map[storage.NodeID]Candidate  // all nodes that replied, including members
-	members []JoinTarget                  // one for each cluster
+	members []JoinableCluster             // one for each cluster
 	failed  []string                      // address: reason
 	asked   int                           // how many addresses were asked, excluding this node's own
 	foreign []string                      // addresses of nodes with another cluster secret
@@ -364,15 +364,15 @@ func (f *Formation) ask(ctx context.Context) roundResult {
 		case a.err != nil:
 			m.failed = append(m.failed, a.addr+": "+a.err.Error())
 		case a.reply.ClusterID != "" && a.reply.Self.ID != self.ID:
-			m.members = append(m.members, JoinTarget{Via: a.addr, ClusterID: a.reply.ClusterID})
+			m.members = append(m.members, JoinableCluster{Via: a.addr, ClusterID: a.reply.ClusterID})
 		case a.reply.Self.ID != self.ID:
 			m.replies[a.reply.Self.ID] = a.reply
 		}
 	}
 	slices.Sort(m.failed)
 	slices.Sort(m.foreign)
-	slices.SortFunc(m.members, func(a, b JoinTarget) int { return strings.Compare(a.ClusterID+a.Via, b.ClusterID+b.Via) })
-	m.members = slices.CompactFunc(m.members, func(a, b JoinTarget) bool { return a.ClusterID == b.ClusterID })
+	slices.SortFunc(m.members, func(a, b JoinableCluster) int { return strings.Compare(a.ClusterID+a.Via, b.ClusterID+b.Via) })
+	m.members = slices.CompactFunc(m.members, func(a, b JoinableCluster) bool { return a.ClusterID == b.ClusterID })
 	return m
 }
 
@@ -397,7 +397,7 @@ func joinIDs(ids []storage.NodeID) string {
 	return strings.Join(text, " ")
 }
 
-func joinMemberships(members []JoinTarget) string {
+func joinMemberships(members []JoinableCluster) string {
 	text := make([]string, len(members))
 	for i, m := range members {
 		text[i] = m.ClusterID + " at " + m.Via

@@ -233,7 +233,7 @@ func TestFormMeetsAMember(t *testing.T) {
 			w.former(1, 3, nil)
 			w.runFor(time.Minute, nil, nil, w.former(2, expect, addrsOf(3)))
 			res := w.found[nodeID(2)]
-			if res.Member == nil || *res.Member != (JoinTarget{Via: addrOf(0), ClusterID: "there"}) || res.Bootstrap != nil {
+			if res.Member == nil || *res.Member != (JoinableCluster{Via: addrOf(0), ClusterID: "there"}) || res.Bootstrap != nil {
 				t.Errorf("%+v", res)
 			}
 			if len(w.promises) > 0 {

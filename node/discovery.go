@@ -341,7 +341,7 @@ func (d *discovery) keep(inJoin func(addr string) bool) {
 
 // next returns the address to try after a join attempt through the address m.Via. It cycles through the
 // --join addresses at which members of the same cluster have answered.
-func (d *discovery) next(m cluster.JoinTarget) string {
+func (d *discovery) next(m cluster.JoinableCluster) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var members []string

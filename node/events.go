@@ -40,7 +40,7 @@ type targetDeliveries struct {
 	url   string
 	pause time.Duration // after the last delivery; 0: it succeeded
 	next  time.Time     // of the next delivery
-	lost  int64         // number of dropped events that was last logged, see [meta.EventTarget]
+	lost  int64         // number of dropped events that was last logged, see [meta.Webhook]
 }
 
 // runEvents posts events while this node is the leader. It returns when ctx ends.
@@ -63,14 +63,14 @@ func (p *eventPoster) look(ctx context.Context) {
 	if p.n.leaderDuties.waitTick(ticking, p.raft.Term()) != nil {
 		return
 	}
-	all, err := p.n.fsm.EventTargets()
+	all, err := p.n.fsm.Webhooks()
 	if err != nil {
 		return // the node halts
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for number, d := range p.targets {
-		if !d.busy && !slices.ContainsFunc(all, func(t meta.EventTarget) bool { return t.Number == number }) {
+		if !d.busy && !slices.ContainsFunc(all, func(t meta.Webhook) bool { return t.Number == number }) {
 			delete(p.targets, number)
 		}
 	}
@@ -96,7 +96,7 @@ func (p *eventPoster) look(ctx context.Context) {
 // deliver posts events to a target until none is left or a delivery fails.
 func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliveries) {
 	for ctx.Err() == nil && p.raft.IsLeader() {
-		t, waiting, err := p.n.fsm.EventTarget(name, eventsBatch)
+		t, waiting, err := p.n.fsm.Webhook(name, eventsBatch)
 		if err != nil || len(waiting) == 0 {
 			return
 		}
@@ -128,7 +128,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 }
 
 // postAll posts events to a webhook one by one, and then removes the accepted ones from the webhook's queue.
-func (p *eventPoster) postAll(ctx context.Context, t meta.EventTarget, waiting []meta.Event) error {
+func (p *eventPoster) postAll(ctx context.Context, t meta.Webhook, waiting []meta.Event) error {
 	token, err := p.n.eventToken(t)
 	if err != nil {
 		return err
@@ -153,16 +153,16 @@ func (p *eventPoster) postAll(ctx context.Context, t meta.EventTarget, waiting [
 
 // eventMetrics registers metrics of the events of all targets.
 func (n *Node) eventMetrics(gauge gaugeFunc) {
-	sum := func(of func(meta.EventTarget) int64) func() float64 {
+	sum := func(of func(meta.Webhook) int64) func() float64 {
 		return func() float64 {
 			var total int64
-			all, _ := n.fsm.EventTargets() // after an error the node halts
+			all, _ := n.fsm.Webhooks() // after an error the node halts
 			for _, t := range all {
 				total += of(t)
 			}
 			return float64(total)
 		}
 	}
-	gauge("events_waiting", "Events of buckets that their targets have not accepted yet.", sum(func(t meta.EventTarget) int64 { return t.Waiting }))
-	gauge("events_lost", "Events of buckets that were dropped, because too many waited for their target or for too long. Removed targets do not count.", sum(func(t meta.EventTarget) int64 { return t.Lost }))
+	gauge("events_waiting", "Events of buckets that their targets have not accepted yet.", sum(func(t meta.Webhook) int64 { return t.Waiting }))
+	gauge("events_lost", "Events of buckets that were dropped, because too many waited for their target or for too long. Removed targets do not count.", sum(func(t meta.Webhook) int64 { return t.Lost }))
 }

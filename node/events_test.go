@@ -140,9 +140,9 @@ func TestEventsArrive(t *testing.T) {
 	}
 }
 
-// TestPausedTargetGetsNoEvents checks that a target which a restore has paused gets its events only after the operator
+// TestPausedWebhookGetsNoEvents checks that a target which a restore has paused gets its events only after the operator
 // has resumed it, while a target that was added later gets them immediately.
-func TestPausedTargetGetsNoEvents(t *testing.T) {
+func TestPausedWebhookGetsNoEvents(t *testing.T) {
 	t.Parallel()
 	r, paused, later := newBinRig(t, 1), newHook(t), newHook(t)
 	waitUntil(t, "newest cluster level", func() bool {

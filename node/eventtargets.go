@@ -26,16 +26,16 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	u, err := url.Parse(to)
 	unprintable := func(r rune) bool { return r < ' ' || r > '~' }
 	switch {
-	case !meta.IsEventTargetName(name):
+	case !meta.IsWebhookName(name):
 		return storage.Invalid(op, "invalid_parameter", "name", "1 to 64 letters, digits, hyphens and underscores")
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(to) > meta.EventTargetURLMax:
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(to) > meta.WebhookURLMax:
 		return storage.Invalid(op, "invalid_parameter", "url", "an absolute http or https URL without a user, at most 1024 bytes")
 	case len(token) > eventTokenMax || strings.ContainsFunc(token, unprintable):
 		return storage.Invalid(op, "invalid_parameter", "token", "at most 512 printable ASCII characters")
 	}
-	set := meta.SetEventTarget{Name: name, URL: to}
+	set := meta.SetWebhook{Name: name, URL: to}
 	if token != "" {
-		sealer, err := s.n.sealer(cluster.SealTargets)
+		sealer, err := s.n.sealer(cluster.SealWebhooks)
 		if err != nil {
 			return err
 		}
@@ -45,14 +45,14 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 }
 
 // EventTargets returns all targets, sorted by name. Only the operator may call it.
-func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]meta.EventTarget, error) {
+func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]meta.Webhook, error) {
 	if err := accounts.RequireOperator("node.EventTargets", c); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	return s.state.Applied.EventTargets()
+	return s.state.Applied.Webhooks()
 }
 
 // RemoveEventTarget removes a target, and the events that wait for it. It returns KindNotFound (not_found) if there is none of
@@ -61,7 +61,7 @@ func (s *Service) RemoveEventTarget(ctx context.Context, c accounts.Caller, name
 	if err := accounts.RequireOperator("node.RemoveEventTarget", c); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.RemoveEventTarget{Name: name})
+	return s.state.RunFor(ctx, c, meta.RemoveWebhook{Name: name})
 }
 
 // ResumeEvents resumes the delivery to the targets that a restore has paused, and returns their names. Only the
@@ -75,7 +75,7 @@ func (s *Service) ResumeEvents(ctx context.Context, c accounts.Caller) ([]string
 
 // pausedTargets returns the names of the targets that a restore has paused.
 func (n *Node) pausedTargets() (names []string) {
-	all, _ := n.fsm.EventTargets() // after an error the node halts
+	all, _ := n.fsm.Webhooks() // after an error the node halts
 	for _, t := range all {
 		if t.Paused {
 			names = append(names, t.Name)
@@ -85,11 +85,11 @@ func (n *Node) pausedTargets() (names []string) {
 }
 
 // eventToken returns the token of a target, or "".
-func (n *Node) eventToken(t meta.EventTarget) (string, error) {
+func (n *Node) eventToken(t meta.Webhook) (string, error) {
 	if len(t.Sealed) == 0 {
 		return "", nil
 	}
-	sealer, err := n.sealer(cluster.SealTargets)
+	sealer, err := n.sealer(cluster.SealWebhooks)
 	if err != nil {
 		return "", err
 	}
@@ -99,7 +99,7 @@ func (n *Node) eventToken(t meta.EventTarget) (string, error) {
 
 // staleEventTokens finds the webhooks whose authorization tokens are encrypted with an old key.
 func (n *Node) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
-	all, err := n.fsm.EventTargets()
+	all, err := n.fsm.Webhooks()
 	for _, t := range all {
 		if len(t.Sealed) == 0 {
 			continue
@@ -109,7 +109,7 @@ func (n *Node) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err e
 		case err != nil:
 			old.unopened++
 		case !current:
-			old.again = append(old.again, meta.SetEventTarget{Name: t.Name, URL: t.URL, Sealed: sealer.Seal(token, []byte(t.Name)), Was: t.Sealed})
+			old.again = append(old.again, meta.SetWebhook{Name: t.Name, URL: t.URL, Sealed: sealer.Seal(token, []byte(t.Name)), Was: t.Sealed})
 		}
 	}
 	return old, err

@@ -51,13 +51,13 @@ func (n *Node) LoseNote(hash string) (lost bool, err error) {
 func (n *Node) NoteRecord(hash string) (meta.Note, bool, error) { return n.fsm.Note(hash) }
 
 // WaitingEvents returns a target with its oldest events.
-func WaitingEvents(n *Node, target string) (meta.EventTarget, []meta.Event, error) {
-	return n.fsm.EventTarget(target, eventsBatch)
+func WaitingEvents(n *Node, target string) (meta.Webhook, []meta.Event, error) {
+	return n.fsm.Webhook(target, eventsBatch)
 }
 
 // EventToken returns the token of a target.
 func EventToken(n *Node, target string) (string, error) {
-	t, _, err := n.fsm.EventTarget(target, 0)
+	t, _, err := n.fsm.Webhook(target, 0)
 	if err != nil {
 		return "", err
 	}

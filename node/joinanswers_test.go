@@ -11,7 +11,7 @@ import (
 func TestNext(t *testing.T) {
 	t.Parallel()
 	a := newDiscovery()
-	m := cluster.JoinTarget{Via: "a:1", ClusterID: "one"}
+	m := cluster.JoinableCluster{Via: "a:1", ClusterID: "one"}
 	if got := a.next(m); got != "a:1" {
 		t.Errorf("nobody else is known: %s", got)
 	}

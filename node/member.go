@@ -89,7 +89,7 @@ func (n *Node) promise(ids []storage.NodeID) error {
 	return n.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
 }
 
-func (n *Node) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinTarget) error {
+func (n *Node) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.Watch()
 	defer stop()
 	for ; ; m.Via = n.discovery.next(m) { // the node at the first address may be gone by now

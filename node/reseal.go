@@ -48,7 +48,7 @@ func (n *Node) sealedKinds() []sealedKind {
 		{"JSONBin access keys", cluster.SealAccessKeys, n.staleAccessKeys},
 		{"S3 keys", cluster.SealS3Keys, n.staleS3Keys},
 		{"burn-after-read pastes", cluster.SealNotes, n.staleNotes},
-		{"tokens of event targets", cluster.SealTargets, n.staleEventTokens},
+		{"tokens of event targets", cluster.SealWebhooks, n.staleEventTokens},
 	}
 }
 

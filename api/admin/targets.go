@@ -10,8 +10,8 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-// targetJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.
-type targetJSON struct {
+// webhookJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.
+type webhookJSON struct {
 	Name    string `json:"name"`
 	URL     string `json:"url"`
 	Token   bool   `json:"token"`            // whether the target has a token
@@ -20,19 +20,19 @@ type targetJSON struct {
 	Paused  bool   `json:"paused,omitempty"` // since a restore
 }
 
-func (d *dialect) listTargets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	all, err := d.s.EventTargets(r.Context(), c)
 	if err != nil {
 		return err
 	}
-	targets := make([]targetJSON, len(all))
+	webhooks := make([]webhookJSON, len(all))
 	for i, t := range all {
-		targets[i] = targetJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused}
+		webhooks[i] = webhookJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused}
 	}
-	return rest.Respond(w, http.StatusOK, map[string]any{"targets": targets})
+	return rest.Respond(w, http.StatusOK, map[string]any{"targets": webhooks})
 }
 
-func (d *dialect) setTarget(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err
@@ -48,14 +48,14 @@ func (d *dialect) setTarget(w http.ResponseWriter, r *http.Request, p httprouter
 	return rest.Respond(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
 }
 
-func (d *dialect) removeTarget(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+func (d *dialect) removeWebhook(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	if err := d.s.RemoveEventTarget(r.Context(), c, p.ByName("name")); err != nil {
 		return err
 	}
 	return rest.Respond(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
 }
 
-func (d *dialect) resumeTargets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) resumeWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	names, err := d.s.ResumeEvents(r.Context(), c)
 	if err != nil {
 		return err

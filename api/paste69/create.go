@@ -65,12 +65,12 @@ type create struct {
 	src     fields.Reader    // fields of the body; nil for a raw body, and after the last field
 	kept    *spool.TwiceRead // copy of a body that is read twice; otherwise nil
 
-	source   string // name of the field with the content; "" for a raw body
-	value    io.Reader
-	declared int64
-	target   string    // URL to fetch the content from
-	fetch    io.Closer // closes the fetched content
-	partName string    // file name from the part or from the fetched URL
+	source    string // name of the field with the content; "" for a raw body
+	value     io.Reader
+	declared  int64
+	sourceURL string    // URL to fetch the content from
+	fetch     io.Closer // closes the fetched content
+	partName  string    // file name from the part or from the fetched URL
 
 	read int64
 	utf8 naming.UTF8
@@ -247,9 +247,9 @@ func (c *create) advance() error {
 // notInBody handles a body without content: the content must come from a URL or from the query.
 func (c *create) notInBody() error {
 	switch {
-	case c.target != "" && c.query != "":
+	case c.sourceURL != "" && c.query != "":
 		return tooManySources()
-	case c.target != "":
+	case c.sourceURL != "":
 		return nil
 	case c.query == "":
 		return invalid("no_file", textNoFile, nil)
@@ -293,7 +293,7 @@ func (c *create) file(f *fields.Field) error {
 		return nil
 	case c.source == fileField:
 		return invalid("too_many_files", textOneFile, nil)
-	case c.source != "" || c.target != "" || c.query != "":
+	case c.source != "" || c.sourceURL != "" || c.query != "":
 		return tooManySources()
 	case !some:
 		value = strings.NewReader("")
@@ -312,7 +312,7 @@ func (c *create) content(f *fields.Field) error {
 		return err
 	case !some || c.source == contentField: // of several content fields, the first one counts
 		return nil
-	case c.source != "" || c.target != "":
+	case c.source != "" || c.sourceURL != "":
 		return tooManySources()
 	}
 	if c.o.Typed {
@@ -362,12 +362,12 @@ func (c *create) url(f *fields.Field) error {
 	switch {
 	case err != nil:
 		return err
-	case text == "" || c.target != "":
+	case text == "" || c.sourceURL != "":
 		return nil
 	case c.source != "":
 		return tooManySources()
 	}
-	c.target = text
+	c.sourceURL = text
 	return nil
 }
 
@@ -389,7 +389,7 @@ func (c *create) Read(p []byte) (int, error) {
 }
 
 // URL returns the URL to fetch the content from, or "" if the request has its own content.
-func (c *create) URL() string { return c.target }
+func (c *create) URL() string { return c.sourceURL }
 
 // fetched sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
 func (c *create) fetched(body io.ReadCloser, name string) {

@@ -15,7 +15,7 @@ import (
 )
 
 // putLink adds the fields of a short link to a JSON response. The field "url" appears twice. Inside the "data"
-// object it is the link's target. At the top level, where "url" always means the URL to share, it is the short URL.
+// object it is the link's destination. At the top level, where "url" always means the URL to share, it is the short URL.
 func putLink(u *union, l meta.Link, deleteKey string) {
 	short := "/u/" + l.ID
 	u.put("id", l.ID)
@@ -51,13 +51,13 @@ func (c *call) shorten() error {
 
 // ShortenFor makes a short link from a form on a page, for the user who is logged in. The argument
 // `customID` is a custom id for the link. It may be empty, and so may expiresIn.
-func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, target, title, customID, expiresIn string) (l meta.Link, err error) {
+func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, destination, title, customID, expiresIn string) (l meta.Link, err error) {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.admit(limits.RateWrites); err != nil {
 		return l, err
 	}
 	in := shortenForm{Title: naming.Title(title), Ending: customID}
-	if in.URL, err = weburl.Read(target); err != nil {
+	if in.URL, err = weburl.Read(destination); err != nil {
 		return l, err
 	}
 	if expiresIn != "" {
@@ -86,20 +86,20 @@ func (c *call) createLink(in shortenForm) (l meta.Link, deleteKey string, err er
 	})
 }
 
-// refuseOwn refuses a target that is itself a short link of this server.
+// refuseOwn refuses a destination that is itself a short link of this server.
 func (c *call) refuseOwn(target string) error {
 	return weburl.RefuseOwn(target, c.base(), ownOrigin(c.r, c.service().Config()))
 }
 
 func (c *call) updateLink() error {
-	target, title, err := readLink(c.r)
-	if err == nil && target != nil {
-		err = c.refuseOwn(*target)
+	destination, title, err := readLink(c.r)
+	if err == nil && destination != nil {
+		err = c.refuseOwn(*destination)
 	}
 	if err != nil {
 		return err
 	}
-	l, err := c.service().Pastes.UpdateLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKey(), target, title)
+	l, err := c.service().Pastes.UpdateLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKey(), destination, title)
 	if err := c.byDeleteKey(c.named(err, noLink)); err != nil {
 		return err
 	}
@@ -108,25 +108,25 @@ func (c *call) updateLink() error {
 	return c.send(u, "")
 }
 
-// RedirectFor changes the target and the title of a short link, for the user who is logged in.
-func (d *Dialect) RedirectFor(r *http.Request, user accounts.Caller, id, target, title string) error {
+// RedirectFor changes the destination and the title of a short link, for the user who is logged in.
+func (d *Dialect) RedirectFor(r *http.Request, user accounts.Caller, id, destination, title string) error {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.admit(limits.RateWrites); err != nil {
 		return err
 	}
-	target, err := weburl.Read(target)
+	destination, err := weburl.Read(destination)
 	if err == nil {
-		err = c.refuseOwn(target)
+		err = c.refuseOwn(destination)
 	}
 	if err != nil {
 		return err
 	}
 	title = naming.Title(title)
-	_, err = d.s.Pastes.UpdateLink(r.Context(), user, id, "", &target, &title)
+	_, err = d.s.Pastes.UpdateLink(r.Context(), user, id, "", &destination, &title)
 	return err
 }
 
-// follow redirects to the target of a short link. It counts the click without waiting for the
+// follow redirects to the destination of a short link. It counts the click without waiting for the
 // counter.
 func (c *call) follow() error {
 	l, err := c.service().Pastes.Link(c.r.Context(), c.params.ByName("id"))
@@ -176,7 +176,7 @@ func (c *call) listLinks() error {
 }
 
 // putListed adds the fields of a short link to one item of a list response. Unlike in the response
-// for a single link, "url" is always the link's target; the short URL is in "short_url".
+// for a single link, "url" is always the link's destination; the short URL is in "short_url".
 func putListed(u *union, l meta.Link) {
 	u.put("id", l.ID)
 	u.put("url", l.Target)

@@ -37,7 +37,7 @@ type shortenForm struct {
 	Expiry             pastes.Expiry
 }
 
-// readShorten reads the input of POST /u and validates the target URL. The caller must also check that the
+// readShorten reads the input of POST /u and validates the destination URL. The caller must also check that the
 // target is not a short link of this server (weburl.RefuseOwn).
 func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	var form shortenForm
@@ -45,11 +45,11 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	if err != nil {
 		return form, err
 	}
-	target, err := w.text(urlField)
+	destination, err := w.text(urlField)
 	if err != nil {
 		return form, err
 	}
-	if form.URL, err = weburl.Read(target); err != nil {
+	if form.URL, err = weburl.Read(destination); err != nil {
 		return form, err
 	}
 	if form.Title, err = w.text("title"); err != nil {
@@ -66,8 +66,8 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	return form, err
 }
 
-// readLink reads the new target and title of a short link. An empty field gives nil, which changes nothing.
-func readLink(r *http.Request) (target, title *string, err error) {
+// readLink reads the new destination and title of a short link. An empty field gives nil, which changes nothing.
+func readLink(r *http.Request) (destination, title *string, err error) {
 	w, err := readSmall(r, linkFields)
 	if err != nil {
 		return nil, nil, err
@@ -84,15 +84,15 @@ func readLink(r *http.Request) (target, title *string, err error) {
 		if wanted, err = weburl.Read(wanted); err != nil {
 			return nil, nil, err
 		}
-		target = &wanted
+		destination = &wanted
 	}
 	if name = naming.Title(name); name != "" {
 		title = &name
 	}
-	if target == nil && title == nil {
+	if destination == nil && title == nil {
 		_, err = weburl.Read("") // the error for a missing URL
 	}
-	return target, title, err
+	return destination, title, err
 }
 
 // readExpiry reads the new expiry of a paste or short link.

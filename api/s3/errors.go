@@ -79,7 +79,7 @@ var errorResponses = map[string]errorResponse{
 	"invalid_grants":      {400, "MalformedPolicy", "The policy is not valid"},
 	"invalid_bucket_name": {400, "InvalidBucketName", "A bucket's name has 3 to 63 of the characters a-z, 0-9, . and -, and begins and ends with a letter or digit"},
 	"invalid_key":         {400, "InvalidArgument", "A key must be UTF-8 without NUL"},
-	codeUnknownTarget:     {400, "InvalidArgument", "Queue must be arn:minio:sqs::NAME:webhook, with the name of a target that the operator has added"},
+	codeUnknownWebhook:    {400, "InvalidArgument", "Queue must be arn:minio:sqs::NAME:webhook, with the name of a target that the operator has added"},
 	"invalid_tag":         {400, "InvalidTag", "A tag is not valid"},
 	"invalid_part":        {400, "InvalidPart", "A part is missing or has another ETag: upload it again"},
 	codeNoPart:            {416, "InvalidPartNumber", "The object has no part of this number"},
@@ -205,7 +205,7 @@ const (
 	codeNoPart         = "no_such_part"
 	codeNotConfigured  = "not_configured"
 	codeStorageClass   = "invalid_storage_class"
-	codeUnknownTarget  = "unknown_target"
+	codeUnknownWebhook = "unknown_target"
 )
 
 // invalid returns the error for an invalid header, parameter or XML element. `want` describes a valid value.

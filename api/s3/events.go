@@ -51,7 +51,7 @@ func (q queueRule) rule() (out meta.EventRule, err error) {
 	out.Target, _ = strings.CutSuffix(name, ":webhook")
 	switch {
 	case !is || out.Target == name:
-		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeUnknownTarget}
+		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeUnknownWebhook}
 	case len(q.ID) > ruleIDMax:
 		return out, invalid("Id", "must have at most 255 bytes")
 	case len(q.Events) == 0:

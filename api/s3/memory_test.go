@@ -218,7 +218,7 @@ func (m *memory) SetText(_ context.Context, c accounts.Caller, name, kind string
 // SetEvents knows only the target thumbs.
 func (m *memory) SetEvents(ctx context.Context, c accounts.Caller, name string, text []byte, rules []meta.EventRule) error {
 	if slices.ContainsFunc(rules, func(r meta.EventRule) bool { return r.Target != "thumbs" }) {
-		return memoryError(storage.KindInvalid, codeUnknownTarget)
+		return memoryError(storage.KindInvalid, codeUnknownWebhook)
 	}
 	return m.SetText(ctx, c, name, meta.TextEvents, text)
 }

@@ -331,9 +331,9 @@ they were.` + aboutPlaces,
 			for _, cid := range r.Lost {
 				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
 			}
-			if len(r.PausedTargets) > 0 {
+			if len(r.PausedWebhooks) > 0 {
 				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
-					strings.Join(r.PausedTargets, ", "))
+					strings.Join(r.PausedWebhooks, ", "))
 			}
 		})
 	}

@@ -28,7 +28,7 @@ func getCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
 		Use: "get WHAT", Short: "Download a file, a folder or a paste, verified as it is written", Args: cobra.ExactArgs(1),
-		Long: targetHelp + `
+		Long: operandHelp + `
 
 A link is fetched from the host that it names. Every byte is checked against the CID:
 with -o, a wrong or incomplete file is never left behind. An encrypted paste is
@@ -44,7 +44,7 @@ download that broke off.`,
 	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
 	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default: standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, err := o.target(args[0])
+		t, err := o.resolveOperand(args[0])
 		switch {
 		case err != nil:
 			return err
@@ -64,7 +64,7 @@ download that broke off.`,
 
 // baseName returns the local file name for downloading t into a folder. It is the last path element of
 // t's file name in the cluster, or of t's URL. If t has neither, it is the CID.
-func (t target) baseName() string {
+func (t operand) baseName() string {
 	switch {
 	case t.files != nil:
 		return path.Base(t.files[0].Filename)
@@ -128,7 +128,7 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 }
 
 // getFile downloads to the path that the user gave: a file, a device or a folder.
-func getFile(ctx context.Context, t target, name string, counted *task) error {
+func getFile(ctx context.Context, t operand, name string, counted *task) error {
 	old, err := os.Stat(name)
 	switch {
 	case err == nil && old.IsDir(), name != "" && os.IsPathSeparator(name[len(name)-1]):

@@ -24,7 +24,7 @@ func openFolder(dir string) (*os.Root, error) {
 }
 
 // getFolder downloads the files in t.files into the local directory dir.
-func getFolder(o *clientOptions, t target, dir string, parallel int) error {
+func getFolder(o *clientOptions, t operand, dir string, parallel int) error {
 	root, err := openFolder(dir)
 	if err != nil {
 		return err

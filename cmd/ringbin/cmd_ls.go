@@ -167,12 +167,12 @@ func listPastes(o *clientOptions) error {
 }
 
 func statCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: targetHelp, Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: operandHelp, Args: cobra.ExactArgs(1)}
 	o := bindClient(cmd)
 	o.bindPasteKey()
 	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, err := o.target(args[0])
+		t, err := o.resolveOperand(args[0])
 		switch {
 		case err != nil:
 			return err
@@ -196,7 +196,7 @@ func printMetadata(w io.Writer, m metadata) {
 	}
 }
 
-func statFolder(cmd *cobra.Command, t target) error {
+func statFolder(cmd *cobra.Command, t operand) error {
 	first := slices.MinFunc(t.files, func(a, b metadata) int { return a.Expires.Compare(b.Expires) })
 	v := struct {
 		Files   int       `json:"files"`
@@ -208,7 +208,7 @@ func statFolder(cmd *cobra.Command, t target) error {
 	})
 }
 
-func statPaste(cmd *cobra.Command, t target) error {
+func statPaste(cmd *cobra.Command, t operand) error {
 	id, _, err := t.paste()
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func rmCommand() *cobra.Command {
 	var recursive bool
 	cmd := &cobra.Command{
 		Use: "rm WHAT...", Short: "Remove your files, folders or pastes", Args: cobra.MinimumNArgs(1),
-		Long: targetHelp + `
+		Long: operandHelp + `
 
 A name removes that name, and the content only if it has no other name. A CID removes
 your content with all its names. Nothing is refunded. A paste needs your key for pastes,
@@ -96,7 +96,7 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 		}
 	}
 	for _, arg := range args {
-		t, err := o.target(arg)
+		t, err := o.resolveOperand(arg)
 		switch {
 		case err != nil:
 			return nil, err

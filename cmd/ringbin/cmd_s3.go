@@ -11,10 +11,10 @@ import (
 	"ringbin/api/client"
 )
 
-const targetsPath = "/api/admin/s3/targets"
+const webhooksPath = "/api/admin/s3/targets"
 
-// eventTarget is an address to which the cluster posts events of buckets, as the API returns it.
-type eventTarget struct {
+// webhook is an address to which the cluster posts events of buckets, as the API returns it.
+type webhook struct {
 	Name    string `json:"name"`
 	URL     string `json:"url"`
 	Token   bool   `json:"token"`
@@ -24,11 +24,11 @@ type eventTarget struct {
 }
 
 func s3Command() *cobra.Command {
-	targets := group("target", "Addresses to which the cluster posts events of buckets (operator)", targetAdd(), targetList(), targetRemove(), targetResume())
-	return group("s3", "What the operator sets up for the S3 API", targets)
+	webhooks := group("target", "Addresses to which the cluster posts events of buckets (operator)", webhookAdd(), webhookList(), webhookRemove(), webhookResume())
+	return group("s3", "What the operator sets up for the S3 API", webhooks)
 }
 
-func targetAdd() *cobra.Command {
+func webhookAdd() *cobra.Command {
 	var tokenFile string
 	cmd := &cobra.Command{
 		Use: "add NAME URL", Short: "Add a target for events of buckets, or change the one of this name", Args: cobra.ExactArgs(2),
@@ -44,7 +44,7 @@ an address of their own. Events that wait for a target stay when it is changed.`
 			return err
 		}
 		in := map[string]string{"url": args[1], "token": token}
-		return printResponse(cmd, c, http.MethodPut, targetsPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t struct {
+		return printResponse(cmd, c, http.MethodPut, webhooksPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t struct {
 			Name string `json:"name"`
 			URL  string `json:"url"`
 		},
@@ -55,24 +55,24 @@ an address of their own. Events that wait for a target stay when it is changed.`
 	return cmd
 }
 
-func targetList() *cobra.Command {
+func webhookList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the targets, and how many events wait for each", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct {
-			Targets []eventTarget `json:"targets"`
+			Targets []webhook `json:"targets"`
 		}
-		if err := c.Call(cmd.Context(), http.MethodGet, targetsPath, nil, &all); err != nil {
+		if err := c.Call(cmd.Context(), http.MethodGet, webhooksPath, nil, &all); err != nil {
 			return err
 		}
-		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED", func(t eventTarget) []any {
+		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED", func(t webhook) []any {
 			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost, t.Paused}
 		})
 	})
 	return cmd
 }
 
-func targetRemove() *cobra.Command {
+func webhookRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a target, and the events that wait for it", Args: cobra.ExactArgs(1),
 		Long: `Remove a target, and the events that wait for it. Buckets that name it keep their
@@ -80,7 +80,7 @@ configuration, which has no effect until there is a target of this name again.`,
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return printResponse(cmd, c, http.MethodDelete, targetsPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
+		return printResponse(cmd, c, http.MethodDelete, webhooksPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
 			Name    string `json:"name"`
 			Removed bool   `json:"removed"`
 		},
@@ -91,7 +91,7 @@ configuration, which has no effect until there is a target of this name again.`,
 	return cmd
 }
 
-func targetResume() *cobra.Command {
+func webhookResume() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Resume event delivery after a restore", Args: cobra.NoArgs,
 		Long: `Resume event delivery after a restore. A cluster that was restored from a backup

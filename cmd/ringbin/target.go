@@ -18,12 +18,12 @@ import (
 	"ringbin/storage/meta"
 )
 
-// targetHelp explains the arguments that get, stat and rm have in common.
-const targetHelp = `WHAT is a CID, a link to content or to a paste, or the name of a file or folder as
+// operandHelp explains the arguments that get, stat and rm have in common.
+const operandHelp = `WHAT is a CID, a link to content or to a paste, or the name of a file or folder as
 "ringbin ls" shows it. A dot stands for all files that have a name.`
 
-// target is what an argument of get, stat or rm names: content, a paste, or files of the account.
-type target struct {
+// operand is what an argument of get, stat or rm names: content, a paste, or files of the account.
+type operand struct {
 	download // of the content, the paste or the one file
 
 	client *client.Client
@@ -47,27 +47,27 @@ func downloadOf(cid storage.CID) download {
 	return download{path: "/api/content/" + cid.String(), cid: cid, named: true}
 }
 
-// target resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
+// resolveOperand resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
 // name looks like a CID, the user must write ./NAME.
-func (o *clientOptions) target(arg string) (target, error) {
+func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	if strings.HasPrefix(arg, "http://") || strings.HasPrefix(arg, "https://") {
 		return o.linked(arg)
 	}
 	c, err := o.client()
 	if err != nil {
-		return target{}, err
+		return operand{}, err
 	}
 	cid, err := storage.ParseCID(arg)
 	if err == nil {
-		return target{download: downloadOf(cid), client: c}, nil
+		return operand{download: downloadOf(cid), client: c}, nil
 	}
 	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
 	// which would send the decryption key after the # to the node.
 	if link, key, _ := strings.Cut(arg, "#"); encrypted.IsKey(key) && !strings.HasPrefix(arg, "./") {
-		return target{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
+		return operand{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
 	}
 	if c.Key == "" {
-		return target{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
+		return operand{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
 	}
 	t, missing := named(o.cmd.Context(), c, arg)
 	if exitcode.Of(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
@@ -80,12 +80,12 @@ func (o *clientOptions) target(arg string) (target, error) {
 var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
 
 // linked resolves an argument that is a URL. The result has a client for the host in that URL.
-func (o *clientOptions) linked(link string) (target, error) {
+func (o *clientOptions) linked(link string) (operand, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
-		return target{}, exitcode.Usagef("%q is no URL", link)
+		return operand{}, exitcode.Usagef("%q is no URL", link)
 	}
-	t := target{download: download{path: u.EscapedPath()}, link: u}
+	t := operand{download: download{path: u.EscapedPath()}, link: u}
 	if u.RawQuery != "" {
 		t.path += "?" + u.RawQuery
 	}
@@ -108,7 +108,7 @@ func (o *clientOptions) linked(link string) (target, error) {
 }
 
 // paste returns the paste id in the target's link. For a deletion link it also returns the delete key.
-func (t target) paste() (id, deleteKey string, err error) {
+func (t operand) paste() (id, deleteKey string, err error) {
 	parts := strings.Split(strings.Trim(t.link.Path, "/"), "/")
 	if len(parts) > 1 && slices.Contains([]string{"p", "raw", "download", "share", "delete"}, parts[0]) {
 		parts = parts[1:]
@@ -127,8 +127,8 @@ func (t target) paste() (id, deleteKey string, err error) {
 
 // named resolves a name to one of the account's files, or else to the files in the folder with
 // that name. A name that ends in a slash always means the folder.
-func named(ctx context.Context, c *client.Client, arg string) (target, error) {
-	t, name := target{client: c}, path.Clean(arg)
+func named(ctx context.Context, c *client.Client, arg string) (operand, error) {
+	t, name := operand{client: c}, path.Clean(arg)
 	if arg == "" || name != "." && !meta.ValidFilename(name) {
 		return t, exitcode.Usagef("%q: %w", arg, errBadName)
 	}

@@ -47,8 +47,8 @@ type RestoreReport struct {
 	BlobBytes int64          `json:"blob_bytes"`
 	Lost      []storage.CID  `json:"lost"`
 	Skipped   []string       `json:"skipped,omitempty"` // as in [VerifyReport]
-	// PausedTargets are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
-	PausedTargets []string `json:"paused_targets"`
+	// PausedWebhooks are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
+	PausedWebhooks []string `json:"paused_targets"`
 }
 
 // restoring is the suffix of a data directory that is being filled.
@@ -108,7 +108,7 @@ func (r *restore) run(ctx context.Context) error {
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 	r.report = RestoreReport{
 		Node: self.ID, Cluster: cluster.IDOf([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
-		Skipped: v.Skipped, PausedTargets: []string{},
+		Skipped: v.Skipped, PausedWebhooks: []string{},
 	}
 	err = r.fill(ctx, fsm, self)
 	if err = errors.Join(err, fsm.Close()); err != nil {
@@ -136,13 +136,13 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 		return err
 	}
 	r.level, r.report.Epoch = fsm.Level(), epoch.Number // a new epoch raises the level
-	targets, err := fsm.EventTargets()
+	webhooks, err := fsm.Webhooks()
 	if err != nil {
 		return err
 	}
-	for _, t := range targets {
+	for _, t := range webhooks {
 		if t.Paused {
-			r.report.PausedTargets = append(r.report.PausedTargets, t.Name)
+			r.report.PausedWebhooks = append(r.report.PausedWebhooks, t.Name)
 		}
 	}
 	state, err := fsm.Snapshot()

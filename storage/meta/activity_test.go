@@ -74,7 +74,7 @@ func TestCommandsRecord(t *testing.T) {
 		{"left online", DismissReports{Items: []Item{paste}}, "report_dismissed|p1.txt||0"},
 		{"a takedown", BlockContent{CID: cid, Name: "guard.go", Block: true, Reason: "reported"}, "takedown|guard.go|reported|0"},
 		{"allowed again", BlockContent{CID: cid}, "allowed_again|" + cid.String() + "||0"},
-		{"a target", BlockTarget{Target: "https://example.org/", Block: true, Reason: "phishing"}, "takedown|https://example.org/|phishing|0"},
+		{"a target", BlockDestination{Target: "https://example.org/", Block: true, Reason: "phishing"}, "takedown|https://example.org/|phishing|0"},
 		{"a setting", settings("ann@example.org"), "settings||contact|0"},
 		{"the same setting", settings("ann@example.org"), ""},
 		{"no setting", SetSettings{}, ""},

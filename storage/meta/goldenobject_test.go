@@ -63,8 +63,8 @@ func goldenObjectCommands() []Command {
 			Tags: &[]Tag{{Key: "team", Value: "a"}}, Access: new(AccessPrivate), Bypass: true,
 		},
 		SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("<CORSConfiguration/>")},
-		SetEventTarget{Name: "thumbs", URL: "https://thumbs.example.net/hook", Sealed: []byte{1, 2, 3}, Was: []byte{4}},
-		RemoveEventTarget{Name: "thumbs"},
+		SetWebhook{Name: "thumbs", URL: "https://thumbs.example.net/hook", Sealed: []byte{1, 2, 3}, Was: []byte{4}},
+		RemoveWebhook{Name: "thumbs"},
 		PassEvents{Target: "thumbs", Number: 300, Through: EventPlace{Index: 70_000, N: 300}, Lost: true, Told: 5},
 	}
 }

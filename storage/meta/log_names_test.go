@@ -101,7 +101,7 @@ func TestNoFieldNameIsStored(t *testing.T) {
 		Bucket{},
 		BucketText{},
 		Event{},
-		EventTarget{},
+		Webhook{},
 		Identity{},
 		Object{},
 		Observed{},

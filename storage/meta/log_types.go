@@ -80,7 +80,7 @@ var specs = index(
 	define(89, "CloseSession", (*tx).closeSession),
 	define(90, "RenameKey", (*tx).renameKey).from(LevelBuckets),
 
-	define(100, "BlockTarget", (*tx).blockTarget).from(LevelBuckets),
+	define(100, "BlockTarget", (*tx).blockDestination).from(LevelBuckets),
 	define(101, "AddReport", (*tx).addReport).from(LevelBuckets),
 	define(102, "DismissReports", (*tx).dismissReports).from(LevelBuckets),
 
@@ -102,8 +102,8 @@ var specs = index(
 	define(125, "UpdateObject", (*tx).updateObject).from(LevelDates),
 	define(126, "UpdateLink", (*tx).updateLink).from(LevelDates),
 
-	define(145, "SetEventTarget", (*tx).setEventTarget).from(LevelDates),
-	define(146, "RemoveEventTarget", (*tx).removeEventTarget).from(LevelDates),
+	define(145, "SetEventTarget", (*tx).setWebhook).from(LevelDates),
+	define(146, "RemoveEventTarget", (*tx).removeWebhook).from(LevelDates),
 	define(147, "PassEvents", (*tx).passEvents).from(LevelDates),
 	define(148, "ResumeEvents", (*tx).resumeEvents).from(Level4),
 

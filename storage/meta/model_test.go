@@ -307,7 +307,7 @@ func (m *model) carryOut(h Header, c Command) modelResult {
 		m.level = max(m.level, c.Level)
 		m.limits = m.level >= LevelBuckets
 		return modelResult{value: m.level}
-	case BlockTarget, AddReport, DismissReports:
+	case BlockDestination, AddReport, DismissReports:
 		return m.carryOutReport(c)
 	}
 	return m.carryOutPaste(c)

@@ -82,7 +82,7 @@ func (m *model) carryOutPaste(c Command) modelResult {
 	case SetLinkExpiry:
 		l := m.liveLink(c.ID)
 		switch {
-		case l == nil || m.targets[l.Target]:
+		case l == nil || m.destinations[l.Target]:
 			return modelResult{code: "not_found"}
 		case !m.ahead(c.Expires):
 			return modelResult{code: "expiry_not_future"}
@@ -94,9 +94,9 @@ func (m *model) carryOutPaste(c Command) modelResult {
 	case UpdateLink:
 		l, item := m.liveLink(c.ID), Item{Kind: ItemLink, ID: c.ID}
 		switch {
-		case l == nil || m.targets[l.Target]:
+		case l == nil || m.destinations[l.Target]:
 			return modelResult{code: "not_found"}
-		case m.targets[*c.Target] && *c.Target != l.Target:
+		case m.destinations[*c.Target] && *c.Target != l.Target:
 			return modelResult{code: "content_blocked"}
 		case m.reports[item] != nil && len(m.reports[item].Reports) > 0 && *c.Target != l.Target:
 			return modelResult{code: "link_reported"}
@@ -197,7 +197,7 @@ func (m *model) createLink(c CreateLink) modelResult {
 		return modelResult{code: "expiry_not_future"}
 	case a == nil:
 		return modelResult{code: "not_found"}
-	case m.targets[c.Target]:
+	case m.destinations[c.Target]:
 		return modelResult{code: "content_blocked"}
 	}
 	references := int64(0)
@@ -394,7 +394,7 @@ func (s *script) pasteCommand(account string) Command {
 	case 1:
 		return SetPasteExpiry{ID: paste, Expires: expires}
 	case 2, 3, 12:
-		return CreateLink{ID: s.newer("link", &s.links, true), Account: account, Target: s.target(), Title: strings.Repeat("t", 1500*s.pick(2)), Created: s.w.now, Expires: expires}
+		return CreateLink{ID: s.newer("link", &s.links, true), Account: account, Target: s.destination(), Title: strings.Repeat("t", 1500*s.pick(2)), Created: s.w.now, Expires: expires}
 	case 4:
 		return DeleteLink{ID: link}
 	case 5:
@@ -413,7 +413,7 @@ func (s *script) pasteCommand(account string) Command {
 		return s.redeem()
 	case 11, 14:
 		if s.w.f.Level() >= LevelDates {
-			return UpdateLink{ID: link, Target: new(s.target()), Title: new(strings.Repeat("t", 1500*s.pick(2)))}
+			return UpdateLink{ID: link, Target: new(s.destination()), Title: new(strings.Repeat("t", 1500*s.pick(2)))}
 		}
 	}
 	c := CreatePaste{ID: s.newer("paste", &s.pastes, true), Account: account, CID: s.cid(), Created: s.w.now, Expires: expires}
@@ -462,7 +462,7 @@ func (m *model) comparePastes(rt *rapid.T, w *world) {
 		}
 		link, found, err := w.f.Link(id, now)
 		l := m.liveLink(id)
-		if err != nil || found != (l != nil && !m.targets[l.Target]) {
+		if err != nil || found != (l != nil && !m.destinations[l.Target]) {
 			rt.Errorf("short link %s is found: %t, %v", id, found, err)
 		}
 		if found {
@@ -509,7 +509,7 @@ func (m *model) compareLists(rt *rapid.T, w *world, account string, now int64) {
 		}
 	}
 	for _, l := range m.links {
-		if l.Account == account && m.ahead(l.Expires) && !m.targets[l.Target] {
+		if l.Account == account && m.ahead(l.Expires) && !m.destinations[l.Target] {
 			links = append(links, Listed{ID: []byte(l.ID), Expires: cmp.Or(l.Expires, never), Uses: l.Clicks, Filename: []byte(l.Title + " " + l.Target)})
 		}
 	}

@@ -11,12 +11,12 @@ import (
 
 // modelReports is the part of the model for reports of abuse and blocked targets.
 type modelReports struct {
-	targets map[string]bool // blocked
-	reports map[Item]*Reported
+	destinations map[string]bool // blocked
+	reports      map[Item]*Reported
 }
 
 func newModelReports() modelReports {
-	return modelReports{targets: map[string]bool{}, reports: map[Item]*Reported{}}
+	return modelReports{destinations: map[string]bool{}, reports: map[Item]*Reported{}}
 }
 
 // shows returns the content of an item, and whether strangers could see it if it
@@ -29,7 +29,7 @@ func (m *model) shows(i Item) (cid storage.CID, shown bool) {
 		}
 	case ItemLink:
 		l := m.liveLink(i.ID)
-		return cid, l != nil && !m.targets[l.Target]
+		return cid, l != nil && !m.destinations[l.Target]
 	case ItemContent:
 		for k, r := range m.refs {
 			if k.cid.String() == i.ID && k.kind == refUpload && r.Expires > m.time {
@@ -49,8 +49,8 @@ func (m *model) carryOutReport(c Command) modelResult {
 		return m.addReport(c)
 	case DismissReports:
 		return m.dismissReports(c)
-	case BlockTarget:
-		m.targets[c.Target] = c.Block
+	case BlockDestination:
+		m.destinations[c.Target] = c.Block
 		m.happens(map[bool]string{true: ActivityTakedown, false: ActivityAllowed}[c.Block], 0)
 	}
 	return modelResult{value: none{}}
@@ -99,7 +99,7 @@ func (m *model) dismissReports(c DismissReports) modelResult {
 	return modelResult{value: dismissed}
 }
 
-func (s *script) target() string { return fmt.Sprintf("https://%d.example/", s.pick(3)) }
+func (s *script) destination() string { return fmt.Sprintf("https://%d.example/", s.pick(3)) }
 
 // item returns an item to report, most often the last one again. It looks for one
 // that shows something.
@@ -121,7 +121,7 @@ func (s *script) item() Item {
 func (s *script) reportCommand() Command {
 	switch s.pick(8) {
 	case 0:
-		return BlockTarget{Target: s.target(), Block: s.pick(2) == 0, Reason: "phishing"}
+		return BlockDestination{Target: s.destination(), Block: s.pick(2) == 0, Reason: "phishing"}
 	case 1:
 		return DismissReports{Items: []Item{s.item(), s.item()}, Gone: s.pick(3) == 0}
 	}

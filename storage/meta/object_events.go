@@ -11,33 +11,38 @@ import (
 	"ringbin/storage/table"
 )
 
-// The owner of a bucket can have changes to its objects posted to webhooks, called targets, that
+// The owner of a bucket can have changes to its objects posted to webhooks that
 // the operator has configured:
 //
-//   1. Apply queues an event in tableEvents for each target whose rule matches the change.
-//   2. The leader posts each target's events in order.
-//   3. A PassEvents command removes the events that the target has accepted.
+//   1. Apply queues an event in tableEvents for each webhook whose rule matches the change.
+//   2. The leader posts each webhook's events in order.
+//   3. A PassEvents command removes the events that the webhook has accepted.
 //
-// So a write never waits for a target.
+// So a write never waits for a webhook.
 
-// EventTarget is a webhook to which the cluster posts events about changes to S3 objects.
-type EventTarget struct {
+// Webhook is a webhook to which the cluster posts events about changes to S3 objects.
+type Webhook struct {
 	Name   string `cbor:"1,keyasint"`
 	URL    string `cbor:"2,keyasint"`
 	Sealed []byte `cbor:"3,keyasint,omitempty"` // the encrypted token; empty: none
-	// Number identifies the target in the rows of its events. It is never reused, so a new
-	// target inherits no events from a removed one of the same name.
+	// Number identifies the webhook in the rows of its events. It is never reused, so a new
+	// webhook inherits no events from a removed one of the same name.
 	Number  int64      `cbor:"4,keyasint"`
 	Waiting int64      `cbor:"5,keyasint,omitempty"` // events that it has not accepted yet
 	Passed  EventPlace `cbor:"6,keyasint,omitzero"`  // all events up to here are removed
-	Lost    int64      `cbor:"7,keyasint,omitempty"` // events that were removed before the target accepted them, ever
-	Told    int64      `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the target
-	// Paused is set by a restore, until [ResumeEvents]. Events are queued for a paused target, but not posted.
+	Lost    int64      `cbor:"7,keyasint,omitempty"` // events that were removed before the webhook accepted them, ever
+	Told    int64      `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the webhook
+	// Paused is set by a restore, until [ResumeEvents]. Events are queued for a paused webhook, but not posted.
 	Paused bool `cbor:"9,keyasint,omitempty"`
 }
 
+// EventTarget is the former name of [Webhook].
+//
+// Deprecated: Use [Webhook].
+type EventTarget = Webhook
+
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
-func (EventTarget) Plain() {}
+func (Webhook) Plain() {}
 
 // EventPlace is an event's position in the Raft log: the entry's index, and the event's number in that entry, from 0.
 type EventPlace struct {
@@ -59,7 +64,7 @@ const (
 
 func (c EventChange) removes() bool { return c == EventDelete || c == EventMarker }
 
-// Event is a notification about a change to an S3 object, queued for delivery to a webhook ([EventTarget]).
+// Event is a notification about a change to an S3 object, queued for delivery to a webhook ([Webhook]).
 type Event struct {
 	Place       EventPlace  `cbor:"-"` // part of the key of the stored record
 	Change      EventChange `cbor:"1,keyasint"`
@@ -80,7 +85,7 @@ type Event struct {
 // Sequencer returns 24 hexadecimal digits that increase with each event, also across restores and recoveries.
 func (e Event) Sequencer() string { return fmt.Sprintf("%016X%08X", e.Offset+e.Place.Index, e.Place.N) }
 
-// EventRule selects which changes to a bucket's objects are posted to a webhook ([EventTarget]).
+// EventRule selects which changes to a bucket's objects are posted to a webhook ([Webhook]).
 type EventRule struct {
 	Target  string `cbor:"1,keyasint"`
 	Created bool   `cbor:"2,keyasint,omitempty"` // objects that were written
@@ -97,100 +102,102 @@ func (r EventRule) wants(c EventChange, name string) bool {
 	return is && strings.HasPrefix(name, r.Prefix) && strings.HasSuffix(name, r.Suffix)
 }
 
-// Limits of events and targets.
+// Limits of events and webhooks.
 const (
-	EventTargetsMax   = 100       // of the cluster
-	EventTargetURLMax = 1024      // bytes
-	EventsMax         = 1_000_000 // events queued for one target; beyond that, the oldest are dropped
-	EventsPassedMax   = 1000      // events that one command removes
-	eventTargetMax    = 64        // bytes of a name
-	eventTypeMax      = 100       // bytes of [Event].ContentType; small, because every node stores each event
+	WebhooksMax     = 100       // of the cluster
+	WebhookURLMax   = 1024      // bytes
+	EventsMax       = 1_000_000 // events queued for one webhook; beyond that, the oldest are dropped
+	EventsPassedMax = 1000      // events that one command removes
+	webhookMax      = 64        // bytes of a name
+	eventTypeMax    = 100       // bytes of [Event].ContentType; small, because every node stores each event
 )
 
-// SetEventTarget creates or updates the target of this name, and keeps its queued events. Applying it returns nothing.
-type SetEventTarget struct {
+// SetWebhook creates or updates the webhook of this name, and keeps its queued events. Applying it returns nothing.
+type SetWebhook struct {
 	Name   string `cbor:"1,keyasint"`
 	URL    string `cbor:"2,keyasint"`
 	Sealed []byte `cbor:"3,keyasint,omitempty"`
-	// Was is set only when the target's token is being re-encrypted, and holds the previous value of Sealed. The
+	// Was is set only when the webhook's token is being re-encrypted, and holds the previous value of Sealed. The
 	// command is refused if the stored value differs, because the token has changed in the meantime.
 	Was []byte `cbor:"4,keyasint,omitempty"`
 }
 
-// RemoveEventTarget removes a target with its events. Rules of buckets that name it stay, and have no effect until there
-// is a target of this name again. Applying it returns nothing.
-type RemoveEventTarget struct {
+// RemoveWebhook removes a webhook with its events. Rules of buckets that name it stay, and have no effect until there
+// is a webhook of this name again. Applying it returns nothing.
+type RemoveWebhook struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-// PassEvents removes the oldest events from the delivery queue of a webhook ([EventTarget]). It stops after the
+// PassEvents removes the oldest events from the delivery queue of a webhook ([Webhook]). It stops after the
 // position Through, or after EventsPassedMax events. Applying it returns nothing.
 type PassEvents struct {
 	Target  string     `cbor:"1,keyasint"`
-	Number  int64      `cbor:"2,keyasint"` // of the target; the command has no effect on another one of the same name
+	Number  int64      `cbor:"2,keyasint"` // of the webhook; the command has no effect on another one of the same name
 	Through EventPlace `cbor:"3,keyasint"`
-	Lost    bool       `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the target never accepted them
-	Told    int64      `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the target
+	Lost    bool       `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the webhook never accepted them
+	Told    int64      `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the webhook
 }
 
-// ResumeEvents resumes the delivery to all targets that a restore has paused. Applying it returns their names.
+// ResumeEvents resumes the delivery to all webhooks that a restore has paused. Applying it returns their names.
 type ResumeEvents struct{}
 
-// IsEventTargetName reports whether name is a valid name for an [EventTarget]: 1 to 64 characters from a-z, A-Z,
+// IsWebhookName reports whether name is a valid name for an [Webhook]: 1 to 64 characters from a-z, A-Z,
 // 0-9, hyphen and underscore.
-func IsEventTargetName(name string) bool {
-	return name != "" && len(name) <= eventTargetMax && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") == ""
+func IsWebhookName(name string) bool {
+	return name != "" && len(name) <= webhookMax && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") == ""
 }
 
-var eventTargets = declare(records[EventTarget]{
-	Table: table.Table[EventTarget]{
-		Name: "target of events", Letter: tableTargets, ID: func(v EventTarget) string { return v.Name },
-		Key:  func(name string) []byte { return key(tableTargets).str(name) },
-		Rows: func(EventTarget) []table.Row { return nil },
+var webhooks = declare(records[Webhook]{
+	Table: table.Table[Webhook]{
+		Name: "target of events", Letter: tableWebhooks, ID: func(v Webhook) string { return v.Name },
+		Key:  func(name string) []byte { return key(tableWebhooks).str(name) },
+		Rows: func(Webhook) []table.Row { return nil },
 	},
 })
 
-func eventsOf(target int64) keyBuilder { return key(tableEvents).u64(uint64(target)) }
+func eventsOf(webhook int64) keyBuilder { return key(tableEvents).u64(uint64(webhook)) }
 
-func eventKey(target int64, p EventPlace) []byte { return eventsOf(target).raw(table.Place(p).Bytes()) }
+func eventKey(webhook int64, p EventPlace) []byte {
+	return eventsOf(webhook).raw(table.Place(p).Bytes())
+}
 
 // placeIn extracts an event's position in the Raft log from a key of tableEvents.
 func placeIn(k []byte) EventPlace { return EventPlace(table.ParsePlace(k[1+8:])) }
 
-func (t *tx) setEventTarget(_ Header, c SetEventTarget) none {
-	invalidIf(!IsEventTargetName(c.Name), "name", "1 to 64 letters, digits, hyphens and underscores")
-	invalidIf(c.URL == "" || len(c.URL) > EventTargetURLMax, "url", "1 to 1024 bytes")
+func (t *tx) setWebhook(_ Header, c SetWebhook) none {
+	invalidIf(!IsWebhookName(c.Name), "name", "1 to 64 letters, digits, hyphens and underscores")
+	invalidIf(c.URL == "" || len(c.URL) > WebhookURLMax, "url", "1 to 1024 bytes")
 	invalidIf(len(c.Sealed) > sealedMax, "sealed", "at most 1024 bytes")
-	v, ok := eventTargets.Get(t, c.Name)
+	v, ok := webhooks.Get(t, c.Name)
 	refuseIf(len(c.Was) > 0 && !bytes.Equal(v.Sealed, c.Was), storage.KindConflict, "target_changed")
 	if !ok {
-		all := []byte{tableTargets}
-		invalidIf(len(table.Keys(t, all, table.Past(all), EventTargetsMax)) == EventTargetsMax, "name", "there are 100 targets: remove one first")
-		v.Name, v.Number = c.Name, t.nextNumber(singleTargetNumber)
+		all := []byte{tableWebhooks}
+		invalidIf(len(table.Keys(t, all, table.Past(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")
+		v.Name, v.Number = c.Name, t.nextNumber(singleWebhookNumber)
 	}
 	v.URL, v.Sealed = c.URL, c.Sealed
-	eventTargets.put(t, v)
+	webhooks.put(t, v)
 	return none{}
 }
 
-func (t *tx) removeEventTarget(_ Header, c RemoveEventTarget) none {
-	v, ok := eventTargets.Get(t, c.Name)
+func (t *tx) removeWebhook(_ Header, c RemoveWebhook) none {
+	v, ok := webhooks.Get(t, c.Name)
 	missingIf(!ok)
 	if v.Waiting > 0 {
 		t.scheduleRemoval(t.now.Settled, dueEvents, bucketID(v.Number))
 	}
-	eventTargets.remove(t, c.Name)
+	webhooks.remove(t, c.Name)
 	return none{}
 }
 
 func (t *tx) resumeEvents(Header, ResumeEvents) []string { return t.setPaused(false) }
 
-// setPaused pauses or resumes all targets, and returns the names of those that it has changed.
+// setPaused pauses or resumes all webhooks, and returns the names of those that it has changed.
 func (t *tx) setPaused(paused bool) (changed []string) {
-	for _, v := range eventTargetsIn(t) {
+	for _, v := range webhooksIn(t) {
 		if v.Paused != paused {
 			v.Paused = paused
-			eventTargets.put(t, v)
+			webhooks.put(t, v)
 			changed = append(changed, v.Name)
 		}
 	}
@@ -198,7 +205,7 @@ func (t *tx) setPaused(paused bool) (changed []string) {
 }
 
 func (t *tx) passEvents(_ Header, c PassEvents) none {
-	v, ok := eventTargets.Get(t, c.Target)
+	v, ok := webhooks.Get(t, c.Target)
 	if !ok || v.Number != c.Number { // removed by now
 		return none{}
 	}
@@ -207,14 +214,14 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 		v.Lost += n
 	}
 	v.Told = max(v.Told, c.Told)
-	eventTargets.put(t, v)
+	webhooks.put(t, v)
 	return none{}
 }
 
 // dropEvents removes the oldest queued events of the webhook v and returns their number; the caller must store v. It
 // stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the last event
 // removed before, to skip the tombstones that would slow it down until the next compaction.
-func (t *tx) dropEvents(v *EventTarget, through EventPlace) int64 {
+func (t *tx) dropEvents(v *Webhook, through EventPlace) int64 {
 	from, to := table.Past(eventKey(v.Number, v.Passed)), table.Past(eventKey(v.Number, through))
 	if bytes.Compare(from, to) >= 0 {
 		return 0
@@ -235,7 +242,7 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 		if !r.wants(c, o.Key) || slices.ContainsFunc(b.Events[:i], again) {
 			continue
 		}
-		v, ok := eventTargets.Get(t, r.Target)
+		v, ok := webhooks.Get(t, r.Target)
 		if !ok {
 			continue
 		}
@@ -255,7 +262,7 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 		table.Put(t, eventKey(v.Number, EventPlace{Index: t.index, N: t.events}), e)
 		t.events++
 		v.Waiting++
-		eventTargets.put(t, v)
+		webhooks.put(t, v)
 	}
 }
 
@@ -265,30 +272,30 @@ func (t *tx) checkEventRules(rules []EventRule) {
 	for _, r := range rules {
 		text += len(r.Target) + len(r.Prefix) + len(r.Suffix)
 		invalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
-		_, ok := eventTargets.Get(t, r.Target)
+		_, ok := webhooks.Get(t, r.Target)
 		refuseIf(!ok, storage.KindInvalid, "unknown_target")
 	}
 	invalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }
 
-// EventTargets returns all webhooks for S3 events, sorted by name.
-func (f *FSM) EventTargets() (all []EventTarget, err error) {
-	err = f.view("EventTargets", func(r table.Reader) { all = eventTargetsIn(r) })
+// Webhooks returns all webhooks for S3 events, sorted by name.
+func (f *FSM) Webhooks() (all []Webhook, err error) {
+	err = f.view("EventTargets", func(r table.Reader) { all = webhooksIn(r) })
 	return all, err
 }
 
-func eventTargetsIn(r table.Reader) (all []EventTarget) {
-	table.Scan(r, []byte{tableTargets}, func(k, v []byte) bool {
-		all = append(all, table.Decode[EventTarget](k, v))
+func webhooksIn(r table.Reader) (all []Webhook) {
+	table.Scan(r, []byte{tableWebhooks}, func(k, v []byte) bool {
+		all = append(all, table.Decode[Webhook](k, v))
 		return true
 	})
 	return all
 }
 
-// EventTarget returns the webhook with this name, and up to limit of its undelivered events, oldest first.
-func (f *FSM) EventTarget(name string, limit int) (v EventTarget, waiting []Event, err error) {
+// Webhook returns the webhook with this name, and up to limit of its undelivered events, oldest first.
+func (f *FSM) Webhook(name string, limit int) (v Webhook, waiting []Event, err error) {
 	err = f.viewAtOnce("EventTarget", func(r table.Reader) {
-		v, _ = eventTargets.Get(r, name)
+		v, _ = webhooks.Get(r, name)
 		if v.Waiting == 0 || limit == 0 {
 			return
 		}
@@ -302,14 +309,14 @@ func (f *FSM) EventTarget(name string, limit int) (v EventTarget, waiting []Even
 	return v, waiting, err
 }
 
-// events checks each target's count of queued events, and that events of removed targets are scheduled for removal.
+// events checks each webhook's count of queued events, and that events of removed webhooks are scheduled for removal.
 func (c *check) events() {
-	waiting := map[int64]int64{} // by the number of the target
+	waiting := map[int64]int64{} // by the number of the webhook
 	c.scan(tableEvents, func(k, v []byte) {
 		table.Decode[Event](k, v)
 		waiting[int64(binary.BigEndian.Uint64(k[1:]))]++
 	})
-	each(c, tableTargets, func(_ []byte, v EventTarget) {
+	each(c, tableWebhooks, func(_ []byte, v Webhook) {
 		if n := waiting[v.Number]; n != v.Waiting {
 			c.report("target %s counts %d events and has %d", v.Name, v.Waiting, n)
 		}

@@ -8,13 +8,13 @@ import (
 	"ringbin/storage"
 )
 
-// newEvents returns a cluster in which ann has the bucket "one", and in which there are the targets "a" and "b".
+// newEvents returns a cluster in which ann has the bucket "one", and in which there are the webhooks "a" and "b".
 func newEvents(t *testing.T) *world {
 	t.Helper()
 	w := newStore(t)
 	w.must(w.raise(LevelDates))
 	for _, name := range []string{"a", "b"} {
-		w.must(SetEventTarget{Name: name, URL: "https://example.org/" + name, Sealed: []byte{1}})
+		w.must(SetWebhook{Name: name, URL: "https://example.org/" + name, Sealed: []byte{1}})
 	}
 	return w
 }
@@ -28,20 +28,20 @@ func (w *world) eventRules(rules ...EventRule) {
 	w.must(c)
 }
 
-// target returns a target with all its events.
-func (w *world) target(name string) (EventTarget, []Event) {
+// webhook returns a webhook with all its events.
+func (w *world) webhook(name string) (Webhook, []Event) {
 	w.t.Helper()
-	v, waiting, err := w.f.EventTarget(name, 100)
+	v, waiting, err := w.f.Webhook(name, 100)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	return v, waiting
 }
 
-// events returns the changes and names of the events that wait for a target. Their places must grow.
+// events returns the changes and names of the events that wait for a webhook. Their places must grow.
 func (w *world) events(name string) (all []string) {
 	w.t.Helper()
-	_, waiting := w.target(name)
+	_, waiting := w.webhook(name)
 	for i, e := range waiting {
 		all = append(all, fmt.Sprint(e.Change, " ", e.Key))
 		if p := waiting[max(i-1, 0)].Place; i > 0 && (e.Place.Index < p.Index || e.Place.Index == p.Index && e.Place.N <= p.N) {
@@ -51,7 +51,7 @@ func (w *world) events(name string) (all []string) {
 	return all
 }
 
-// TestEventRules checks which changes of objects each target gets.
+// TestEventRules checks which changes of objects each webhook gets.
 func TestEventRules(t *testing.T) {
 	t.Parallel()
 	created := []string{"1 in/a.jpg", "1 b.jpg", "2 in/c.png", "3 in/parts.jpg"}
@@ -92,30 +92,30 @@ func TestEventRules(t *testing.T) {
 	}
 }
 
-// TestEventTargets checks how targets come and go, and who can be named in rules.
-func TestEventTargets(t *testing.T) {
+// TestWebhooks checks how webhooks come and go, and who can be named in rules.
+func TestWebhooks(t *testing.T) {
 	t.Parallel()
 	w := newEvents(t)
 	unknown := SetBucketText{Bucket: "one", Kind: TextEvents, Text: []byte("x"), Events: []EventRule{{Target: "c", Created: true}}}
 	w.refused(Header{}, unknown, storage.KindInvalid, "unknown_target")
 	w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextEvents, Text: []byte("x")}, storage.KindInvalid, "invalid_parameter")
-	w.refused(Header{}, SetEventTarget{Name: "a:b", URL: "https://example.org"}, storage.KindInvalid, "invalid_parameter")
-	w.refused(Header{}, SetEventTarget{Name: "a", URL: "x", Sealed: []byte{3}, Was: []byte{2}}, storage.KindConflict, "target_changed")
-	w.refused(Header{}, RemoveEventTarget{Name: "c"}, storage.KindNotFound, "not_found")
+	w.refused(Header{}, SetWebhook{Name: "a:b", URL: "https://example.org"}, storage.KindInvalid, "invalid_parameter")
+	w.refused(Header{}, SetWebhook{Name: "a", URL: "x", Sealed: []byte{3}, Was: []byte{2}}, storage.KindConflict, "target_changed")
+	w.refused(Header{}, RemoveWebhook{Name: "c"}, storage.KindNotFound, "not_found")
 
 	w.eventRules(EventRule{Target: "a", Created: true})
 	for n := range 5 {
 		w.must(w.object(fmt.Sprint(n), 1000))
 	}
-	first, waiting := w.target("a")
-	w.must(SetEventTarget{Name: "a", URL: "https://example.org/other", Sealed: []byte{2}, Was: []byte{1}})
-	changed, _ := w.target("a")
+	first, waiting := w.webhook("a")
+	w.must(SetWebhook{Name: "a", URL: "https://example.org/other", Sealed: []byte{2}, Was: []byte{1}})
+	changed, _ := w.webhook("a")
 	equal(t, "events of a changed target", changed.Waiting, int64(5))
-	w.must(RemoveEventTarget{Name: "a"})
+	w.must(RemoveWebhook{Name: "a"})
 	w.sound(t)
 	w.must(w.object("without a target", 1000))
-	w.must(SetEventTarget{Name: "a", URL: "https://example.org"})
-	w.must(PassEvents{Target: "a", Number: first.Number, Through: waiting[1].Place, Lost: true}) // of the old target
+	w.must(SetWebhook{Name: "a", URL: "https://example.org"})
+	w.must(PassEvents{Target: "a", Number: first.Number, Through: waiting[1].Place, Lost: true}) // of the old webhook
 	w.must(w.object("new", 1000))
 	equal(t, "events of a new target", w.events("a"), []string{"1 new"})
 	w.sweep(2)
@@ -126,7 +126,7 @@ func TestEventTargets(t *testing.T) {
 	w.sound(t)
 }
 
-// TestPassEvents checks that events go from the oldest on, and that those are counted which the target has not got.
+// TestPassEvents checks that events go from the oldest on, and that those are counted which the webhook has not got.
 func TestPassEvents(t *testing.T) {
 	t.Parallel()
 	w := newEvents(t)
@@ -134,16 +134,16 @@ func TestPassEvents(t *testing.T) {
 	for n := range 6 {
 		w.must(w.object(fmt.Sprint(n), 1000))
 	}
-	v, all := w.target("a")
+	v, all := w.webhook("a")
 	for _, through := range []EventPlace{all[1].Place, all[1].Place, all[0].Place} { // a former leader may repeat it
 		w.must(PassEvents{Target: "a", Number: v.Number, Through: through})
 	}
 	equal(t, "after two", w.events("a"), []string{"1 2", "1 3", "1 4", "1 5"})
 	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[2].Place, Lost: true})
-	v, _ = w.target("a")
+	v, _ = w.webhook("a")
 	equal(t, "lost, told, waiting", []int64{v.Lost, v.Told, v.Waiting}, []int64{1, 0, 3})
 	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[3].Place, Told: 1})
-	v, _ = w.target("a")
+	v, _ = w.webhook("a")
 	equal(t, "lost, told, waiting", []int64{v.Lost, v.Told, v.Waiting}, []int64{1, 1, 2})
 	equal(t, "events of the other", len(w.events("b")), 6)
 	w.sound(t)
@@ -151,16 +151,16 @@ func TestPassEvents(t *testing.T) {
 	// As if as many events waited as may.
 	count := func(by int64) {
 		w.poke(func(t *tx) {
-			v, _ := eventTargets.Get(t, "b")
+			v, _ := webhooks.Get(t, "b")
 			v.Waiting += by
-			eventTargets.put(t, v)
+			webhooks.put(t, v)
 		})
 	}
 	count(EventsMax - 6)
 	w.must(w.object("one more", 1000))
 	count(6 - EventsMax)
 	equal(t, "events", w.events("b"), []string{"1 one more"})
-	v, _ = w.target("b")
+	v, _ = w.webhook("b")
 	equal(t, "lost and waiting", []int64{v.Lost, v.Waiting}, []int64{6, 1})
 	w.sound(t)
 }

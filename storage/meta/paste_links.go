@@ -100,7 +100,7 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	t.requireFutureExpiry(c.Expires)
 	a, ok := t.account(c.Account)
 	missingIf(!ok)
-	refuseIf(targetBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
+	refuseIf(destinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
 	withinOwned(a.Links)
 	l := Link{
 		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.made(),
@@ -115,7 +115,7 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	return l
 }
 
-// link returns a short link that has not expired, even if its target is taken down.
+// link returns a short link that has not expired, even if its destination is taken down.
 func (t *tx) link(id string) (Link, bool) {
 	l, ok := links.Get(t, id)
 	return l, ok && l.live(t.now.Date)
@@ -130,10 +130,10 @@ func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
 
 func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	l, ok := t.link(c.ID)
-	missingIf(!ok || targetBlocked(t, l.Target))
+	missingIf(!ok || destinationBlocked(t, l.Target))
 	t.countLink(l, -1)
 	if c.Target != nil && *c.Target != l.Target {
-		refuseIf(targetBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
+		refuseIf(destinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
 		// The target can't change while abuse reports are pending. If the operator dismissed earlier reports, forget
 		// that decision: it was about the old target.
 		reported := Item{Kind: ItemLink, ID: l.ID}.reportKey()
@@ -157,7 +157,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 
 func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
 	l, ok := t.link(c.ID)
-	missingIf(!ok || targetBlocked(t, l.Target))
+	missingIf(!ok || destinationBlocked(t, l.Target))
 	t.requireFutureExpiry(c.Expires)
 	l.Expires = c.Expires
 	links.put(t, l)
@@ -175,7 +175,7 @@ func (f *FSM) Link(id string, now int64) (l Link, found bool, err error) {
 
 func linkAt(r table.Reader, id string, now int64) (Link, bool) {
 	l, ok := links.Get(r, id)
-	if !ok || !l.live(now) || targetBlocked(r, l.Target) {
+	if !ok || !l.live(now) || destinationBlocked(r, l.Target) {
 		return Link{}, false
 	}
 	return l, true

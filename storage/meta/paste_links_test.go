@@ -139,9 +139,9 @@ func TestLinkLeadsElsewhere(t *testing.T) {
 		t.Errorf("the decision on the old target holds for the new one: %+v, %v", r, err)
 	}
 
-	w.must(BlockTarget{Target: "https://evil.example/", Block: true, Reason: "phishing"})
+	w.must(BlockDestination{Target: "https://evil.example/", Block: true, Reason: "phishing"})
 	w.refused(none, UpdateLink{ID: "my-talk", Target: new("https://evil.example/")}, storage.KindForbidden, "content_blocked")
-	w.must(BlockTarget{Target: *third.Target, Block: true, Reason: "phishing"})
+	w.must(BlockDestination{Target: *third.Target, Block: true, Reason: "phishing"})
 	w.refused(none, second, storage.KindNotFound, "not_found")
 	w.sound(t)
 }

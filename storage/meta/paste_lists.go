@@ -49,7 +49,7 @@ func listRow(letter byte, record []byte) (k, v []byte) {
 	case tableLinks:
 		l := table.Decode[Link](nil, record)
 		k = listKey(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
-		return k, listValue(l.Expires, 0, l.Clicks, targetKey(l.Target)[1:], l.Title+" "+l.Target)
+		return k, listValue(l.Expires, 0, l.Clicks, destinationKey(l.Target)[1:], l.Title+" "+l.Target)
 	case tableNotes:
 		if n := table.Decode[Note](nil, record); n.HasContent() {
 			k = listKey(letter, n.Account).timeDesc(n.Created).u64(0).str(n.Hash)
@@ -65,7 +65,7 @@ func listRow(letter byte, record []byte) (k, v []byte) {
 }
 
 // listValue encodes the value of a row of the list index. `content` is the key by which the item can
-// be taken down: the CID of a paste or note, or the hash of a short link's target.
+// be taken down: the CID of a paste or note, or the hash of a short link's destination.
 func listValue(expires, size, uses int64, content []byte, filename string) []byte {
 	expires = cmp.Or(expires, never)
 	v := make([]byte, 0, listedBytes+len(filename))
@@ -77,7 +77,7 @@ func listValue(expires, size, uses int64, content []byte, filename string) []byt
 
 var takedownTable = crc64.MakeTable(crc64.ECMA)
 
-// takedownTag returns a 64-bit checksum of a CID, or of the hash of a link's target. Listings compare these checksums
+// takedownTag returns a 64-bit checksum of a CID, or of the hash of a link's destination. Listings compare these checksums
 // to find the entries that may have been taken down.
 func takedownTag(content []byte) uint64 { return crc64.Checksum(content, takedownTable) }
 

@@ -7,33 +7,33 @@ import (
 	"ringbin/storage/table"
 )
 
-// BlockTarget takes the target of short links down, or allows it again. Links to a
+// BlockDestination takes the destination of short links down, or allows it again. Links to a
 // target that was taken down are reported as not found, and new ones are refused. The
-// records of the links stay until they expire. So the links work again once the target
+// records of the links stay until they expire. So the links work again once the destination
 // is allowed again. Applying it returns nothing.
-type BlockTarget struct {
+type BlockDestination struct {
 	Target string `cbor:"1,keyasint"`
 	Block  bool   `cbor:"2,keyasint"`
 	Reason string `cbor:"3,keyasint"`
 }
 
-// Limits of a BlockTarget, in bytes.
+// Limits of a BlockDestination, in bytes.
 const (
-	targetMax = 8192
-	reasonMax = 4000 // 1000 characters
+	destinationMax = 8192
+	reasonMax      = 4000 // 1000 characters
 )
 
-// targetHash returns the hash that identifies a short link's target URL in takedowns. URLs that lead to the same
+// destinationHash returns the hash that identifies a short link's destination URL in takedowns. URLs that lead to the same
 // page should have the same hash. So it ignores the scheme, the case of the host, a default port, user
 // information and the fragment.
-func targetHash(target string) [32]byte {
-	target, _, _ = strings.Cut(target, "#")
-	if _, rest, ok := strings.Cut(target, "://"); ok {
-		target = rest
+func destinationHash(destination string) [32]byte {
+	destination, _, _ = strings.Cut(destination, "#")
+	if _, rest, ok := strings.Cut(destination, "://"); ok {
+		destination = rest
 	}
-	host, path := target, "/"
-	if i := strings.IndexAny(target, "/?\\"); i >= 0 {
-		host, path = target[:i], "/"+strings.TrimLeft(target[i:], "/\\")
+	host, path := destination, "/"
+	if i := strings.IndexAny(destination, "/?\\"); i >= 0 {
+		host, path = destination[:i], "/"+strings.TrimLeft(destination[i:], "/\\")
 	}
 	host = asciiLower(host[strings.LastIndexByte(host, '@')+1:])
 	host = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(host, ":80"), ":443"), ".")
@@ -51,19 +51,21 @@ func asciiLower(s string) string {
 	}, s)
 }
 
-func targetKey(target string) []byte {
-	hash := targetHash(target)
-	return key(tableBlockedTargets).raw(hash[:])
+func destinationKey(destination string) []byte {
+	hash := destinationHash(destination)
+	return key(tableBlockedDestinations).raw(hash[:])
 }
 
-// targetBlocked reports whether the operator has blocked short links to the URL `target`.
-func targetBlocked(r table.Reader, target string) bool { return table.Has(r, targetKey(target)) }
+// destinationBlocked reports whether the operator has blocked short links to the URL `destination`.
+func destinationBlocked(r table.Reader, destination string) bool {
+	return table.Has(r, destinationKey(destination))
+}
 
-// blockTarget blocks or unblocks short links to a URL, and records the decision in tableTakedowns.
-func (t *tx) blockTarget(_ Header, c BlockTarget) none {
-	invalidIf(c.Target == "" || len(c.Target) > targetMax, "target", "1 to 8192 bytes")
+// blockDestination blocks or unblocks short links to a URL, and records the decision in tableTakedowns.
+func (t *tx) blockDestination(_ Header, c BlockDestination) none {
+	invalidIf(c.Target == "" || len(c.Target) > destinationMax, "target", "1 to 8192 bytes")
 	invalidIf(len(c.Reason) > reasonMax, "reason", "at most 4000 bytes")
-	k := targetKey(c.Target)
+	k := destinationKey(c.Target)
 	if !c.Block {
 		t.Del(k)
 	} else {

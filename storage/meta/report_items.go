@@ -141,7 +141,7 @@ func linkShown(r table.Reader, i Item, now int64) (Shown, bool) {
 	if !ok || !l.live(now) {
 		return Shown{}, false
 	}
-	blocked := targetBlocked(r, l.Target)
+	blocked := destinationBlocked(r, l.Target)
 	return Shown{
 		Item: i, Target: l.Target, Name: l.Title, Account: l.Account, Created: l.Created, Expires: l.Expires, Blocked: blocked,
 	}, true

@@ -15,7 +15,7 @@ import (
 func goldenReportCommands() []Command {
 	item := Item{Kind: ItemPaste, ID: "abc12345"}
 	return []Command{
-		BlockTarget{Target: "https://evil.example/?ä", Block: true, Reason: "phishing"},
+		BlockDestination{Target: "https://evil.example/?ä", Block: true, Reason: "phishing"},
 		AddReport{Item: item, From: [16]byte{1, 15: 0xff}, Reason: "This is Änn's\n", Contact: "ann@example.org"},
 		DismissReports{Items: []Item{item, {Kind: ItemBin, ID: "665c6a0e4f3a2b1c0d9e8f7a/300"}}, Gone: true},
 	}
@@ -47,11 +47,11 @@ func newLimits(t *testing.T) *world {
 	return w
 }
 
-// TestTargetHash checks which spellings of a target count as one. The hash itself is
+// TestDestinationHash checks which spellings of a destination count as one. The hash itself is
 // stored, so it never changes.
-func TestTargetHash(t *testing.T) {
+func TestDestinationHash(t *testing.T) {
 	t.Parallel()
-	hash := targetHash("https://evil.example/Login?a=B")
+	hash := destinationHash("https://evil.example/Login?a=B")
 	equal(t, "hash", hex.EncodeToString(hash[:]), "6065b5ec7be1ce5052d4cf3f4b470bf442900046276faedcde6406f49db0f1c2")
 	for target, same := range map[string]bool{
 		"http://evil.example/Login?a=B": true, "HTTPS://EVIL.example/Login?a=B#top": true, "https://evil.example:443/Login?a=B": true,
@@ -59,25 +59,25 @@ func TestTargetHash(t *testing.T) {
 		"https://evil.example/login?a=B": false, "https://evil.example/Login": false, "https://evil.example:8443/Login?a=B": false,
 		"https://www.evil.example/Login?a=B": false, "https://evil.example": false,
 	} {
-		if (targetHash(target) == hash) != same {
+		if (destinationHash(target) == hash) != same {
 			t.Errorf("%s counts as the same: %t", target, !same)
 		}
 	}
-	equal(t, "without a path", targetHash("https://evil.example"), targetHash("http://evil.example/#x"))
+	equal(t, "without a path", destinationHash("https://evil.example"), destinationHash("http://evil.example/#x"))
 }
 
-func TestBlockTarget(t *testing.T) {
+func TestBlockDestination(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	evil, good := w.link("evil", "ann"), w.link("good", "ann")
 	evil.Target = "https://evil.example/"
-	block := BlockTarget{Target: "http://EVIL.example", Block: true, Reason: "phishing"}
+	block := BlockDestination{Target: "http://EVIL.example", Block: true, Reason: "phishing"}
 	w.must(evil)
 	w.must(good)
 	w.refused(Header{}, block, storage.KindUnavailable, CodeUpgradeUnfinished)
 	w.must(w.raise(LevelBuckets))
-	w.refused(Header{}, BlockTarget{Block: true}, storage.KindInvalid, "invalid_parameter")
-	w.refused(Header{}, BlockTarget{Target: "x", Reason: strings.Repeat("x", reasonMax+1)}, storage.KindInvalid, "invalid_parameter")
+	w.refused(Header{}, BlockDestination{Block: true}, storage.KindInvalid, "invalid_parameter")
+	w.refused(Header{}, BlockDestination{Target: "x", Reason: strings.Repeat("x", reasonMax+1)}, storage.KindInvalid, "invalid_parameter")
 
 	w.must(block)
 	again := evil
@@ -93,7 +93,7 @@ func TestBlockTarget(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.must(BlockTarget{Target: "https://evil.example/"})
+	w.must(BlockDestination{Target: "https://evil.example/"})
 	_, found := w.linkNow("evil")
 	equal(t, "found once allowed", found, true)
 	w.must(again)

@@ -31,7 +31,7 @@ func (w *world) issue(bin string) map[string]string {
 	w.t.Helper()
 	id := fmt.Sprint("id", w.ids)
 	written := valueOf[ObjectWritten](w.t, w.must(PutObject{Bucket: "one", Key: "a", CID: sized(1, 1), ETag: "e"}))
-	_, events := w.target("a")
+	_, events := w.webhook("a")
 	account := valueOf[Account](w.t, w.must(CreateAccount{ID: id, Email: id + "@example.org", Numbered: true, BalanceCents: 1, EntryID: id}))
 	token := valueOf[Key](w.t, w.must(CreateToken{ID: id, Account: id, Name: id, Hash: secret(byte(w.ids)), Scopes: []string{TokenRead}}))
 	renamed := valueOf[Bin](w.t, w.must(RenameBin{ID: bin, Name: id}))
@@ -70,7 +70,7 @@ func TestNumbersGrowAcrossRestores(t *testing.T) {
 		}
 		o, err := c.f.Object("one", "a", first["version id"], c.now)
 		equal(t, "the first version is found", []any{o.Found, err}, []any{true, error(nil)})
-		_, events := c.target("a")
+		_, events := c.webhook("a")
 		equal(t, "sequencer of the event that was queued before", events[0].Sequencer(), first["sequencer"])
 		c.sound(t)
 	}
@@ -83,20 +83,20 @@ func TestUpgradeKeepsNumbers(t *testing.T) {
 	w.eventRules(EventRule{Target: "a", Created: true})
 	w.must(w.raise(Level4))
 	w.must(w.object("a", 1))
-	target, events := w.target("a")
-	equal(t, "paused", target.Paused, false)
+	webhook, events := w.webhook("a")
+	equal(t, "paused", webhook.Paused, false)
 	equal(t, "sequencer", events[0].Sequencer(), fmt.Sprintf("%016X00000000", w.f.AppliedIndex()))
 }
 
-// TestRestorePausesTargets checks that a restore pauses the targets until the operator resumes them, and that a
+// TestRestorePausesWebhooks checks that a restore pauses the targets until the operator resumes them, and that a
 // recovery does not.
-func TestRestorePausesTargets(t *testing.T) {
+func TestRestorePausesWebhooks(t *testing.T) {
 	t.Parallel()
 	w, now := newEvents(t), time.UnixMilli(testStart)
 	equal(t, "paused by a recovery", w.restored(t, "", now).must(ResumeEvents{}), []string(nil))
 	c := w.restored(t, "former", now)
-	c.must(SetEventTarget{Name: "a", URL: "https://example.org/changed"})
-	c.must(SetEventTarget{Name: "new", URL: "https://example.org/new"})
+	c.must(SetWebhook{Name: "a", URL: "https://example.org/changed"})
+	c.must(SetWebhook{Name: "new", URL: "https://example.org/new"})
 	c = c.restored(t, "", now)
 	equal(t, "paused by a restore", c.must(ResumeEvents{}), []string{"a", "b"})
 	equal(t, "paused after resuming", c.must(ResumeEvents{}), []string(nil))

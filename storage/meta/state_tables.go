@@ -73,8 +73,8 @@ const (
 	tableIdentities   byte = 0x5c // issuer, subject -> Identity
 	tableIdentitiesOf byte = 0x5d // account, issuer, subject
 
-	tableBlockedTargets byte = 0x60 // hash of a target that was taken down -> time
-	tableReports        byte = 0x61 // kind of item, its id -> Reported
+	tableBlockedDestinations byte = 0x60 // hash of a target that was taken down -> time
+	tableReports             byte = 0x61 // kind of item, its id -> Reported
 
 	tableActivities byte = 0x68 // kind and slot -> Activity
 
@@ -90,7 +90,7 @@ const (
 	tableNulls        byte = 0x79 // number of the bucket, key -> Sequence of a version in tableVersions whose id is "null"
 	tableBucketTexts  byte = 0x7a // number of the bucket, kind -> BucketText
 	tableEvents       byte = 0x7b // number of the target, log index, place in the entry -> Event
-	tableTargets      byte = 0x7c // name -> EventTarget
+	tableWebhooks     byte = 0x7c // name -> Webhook
 )
 
 // Keys of the table tableSingles, which holds records that exist only once in the cluster, such as the settings.
@@ -114,7 +114,7 @@ const (
 	singleAccountNumber = "account-number" // the last account number that was given
 	singleTokenNumber   = "token-number"   // the last token number that was given
 	singleBucketNumber  = "bucket-number"  // the last bucket number that was given
-	singleTargetNumber  = "target-number"  // the last number that was given to a target of events
+	singleWebhookNumber = "target-number"  // the last number that was given to a target of events
 	singleFilenameSet   = "filename-set"   // the last number that was given to a set of filenames
 
 	singleActivityNumber = "activity-number" // number of the last Activity; "activity-number-KIND" counts one kind

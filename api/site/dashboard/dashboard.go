@@ -33,9 +33,9 @@ type services struct {
 type APIs struct {
 	// CreatePaste makes a paste from the form for new pastes, and answers the request.
 	CreatePaste func(w http.ResponseWriter, r *http.Request, c accounts.Caller) error
-	Shorten     func(r *http.Request, c accounts.Caller, target, title, customID, expiresIn string) (meta.Link, error)
+	Shorten     func(r *http.Request, c accounts.Caller, destination, title, customID, expiresIn string) (meta.Link, error)
 	// Redirect changes the target of a short link.
-	Redirect func(r *http.Request, c accounts.Caller, id, target, title string) error
+	Redirect func(r *http.Request, c accounts.Caller, id, destination, title string) error
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
 	// still have the revision b.Revision.
 	SaveBin func(r *http.Request, c accounts.Caller, b meta.Bin, record []byte) (meta.Bin, error)

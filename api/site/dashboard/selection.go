@@ -105,7 +105,7 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		return invalid(fmt.Sprintf("More than %s files can't be moved at once: tick fewer, or use an S3 client", site.Count(objects.MovedMax)))
 	}
 	// target returns the new name of a ticked file or folder.
-	target := func(name string) string {
+	destination := func(name string) string {
 		switch {
 		case intoFolder:
 			return to + lastName(name)
@@ -115,14 +115,14 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		return to
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, "/") && strings.HasPrefix(target(name), name) && target(name) != name {
+		if strings.HasSuffix(name, "/") && strings.HasPrefix(destination(name), name) && destination(name) != name {
 			return invalid("A folder can't be moved into itself")
 		}
 	}
 	err = d.s.Objects.Move(v.R.Context(), v.Caller, found, func(key string) string {
 		for _, name := range names {
 			if key == name || strings.HasSuffix(name, "/") && strings.HasPrefix(key, name) {
-				return target(name) + strings.TrimPrefix(key, name)
+				return destination(name) + strings.TrimPrefix(key, name)
 			}
 		}
 		return key

@@ -48,7 +48,7 @@ type Service struct{ o Options }
 func New(o Options) *Service { return &Service{o: o} }
 
 // Block takes down the item that a link points to, or allows it again if `block` is false. While the item is
-// blocked, no node serves or accepts its bytes or, for a short link, its target. Taking an item down requires
+// blocked, no node serves or accepts its bytes or, for a short link, its destination. Taking an item down requires
 // a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
 // (not_found) if the link points to nothing. A CID can be blocked even if no such content is stored.
 func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.Shown, error) {
@@ -73,7 +73,7 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 		}
 		_, err = s.o.Content.BlockContent(ctx, c, shown.CID, name, block, reason)
 	} else {
-		err = s.blockTarget(ctx, op, shown.Target, block, reason)
+		err = s.blockDestination(ctx, op, shown.Target, block, reason)
 	}
 	if err != nil {
 		return meta.Shown{}, err
@@ -117,14 +117,14 @@ func (s *Service) object(ctx context.Context, op, link string) (shown meta.Shown
 	return shown, true, err
 }
 
-func (s *Service) blockTarget(ctx context.Context, op, target string, block bool, reason string) error {
+func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {
 	if block || reason != "" {
 		var err error
 		if reason, err = accounts.CleanText(op, "reason", reason, ReasonMax); err != nil {
 			return err
 		}
 	}
-	return s.o.State.Run(ctx, meta.BlockTarget{Target: target, Block: block, Reason: reason})
+	return s.o.State.Run(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
 }
 
 // contentOf returns the CID that a link names.
@@ -267,4 +267,3 @@ func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (
 	}
 	return shown, err
 }
-

@@ -144,14 +144,14 @@ func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, dele
 	return state.Submit[meta.Link](ctx, s.state, c, meta.SetLinkExpiry{ID: id, Expires: expires})
 }
 
-// UpdateLink changes a short link's target and title; a nil argument leaves its field unchanged. It returns
+// UpdateLink changes a short link's destination and title; a nil argument leaves its field unchanged. It returns
 // KindConflict (link_reported) while an abuse report about the link awaits the operator's decision.
-func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteKey string, target, title *string) (meta.Link, error) {
+func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteKey string, destination, title *string) (meta.Link, error) {
 	const op = "node.UpdateLink"
 	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
 		return meta.Link{}, err
 	}
-	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: target, Title: title})
+	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: destination, Title: title})
 	if storage.CodeOf(err) == "link_reported" {
 		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: "link_reported", Text: "This link was reported: it can change once the operator has decided"}
 	}
