@@ -572,7 +572,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	code(t, "read without a policy", read(1, "in/a"), "access_denied")
 	code(t, "write without a policy", put(1, "in/b"), "access_denied")
 
-	all := meta.Grant{Account: a.ID, Acts: meta.ActsOnObjects | meta.ActList, Prefix: "in/"}
+	all := meta.Grant{Account: a.ID, Acts: meta.ActionsOnObjects | meta.ActionList, Prefix: "in/"}
 	if err := r.s(1).Objects.SetPolicy(t.Context(), owner, "one", []byte("{}"), []meta.Grant{all}); err != nil {
 		t.Fatal(err)
 	}

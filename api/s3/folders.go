@@ -59,7 +59,7 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta
 		}
 		if !shared {
 			all = slices.DeleteFunc(all, func(s oneStatement) bool {
-				return s.isOnly(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActLocate })
+				return s.isOnly(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActionLocate })
 			})
 			all = withoutLocation(all)
 		}
@@ -88,7 +88,7 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta
 		return nil, nil, malformed("Policy", "must have at most 20 KiB")
 	}
 	grants, err := newGrants(text, bucket)
-	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActGet != 0 }) {
+	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActionGet != 0 }) {
 		err = &storage.Error{
 			Op: "s3.withFolder", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
 		}
@@ -132,7 +132,7 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 // grants other public access. MinIO's client adds such a statement whenever it makes a folder public.
 func withoutLocation(all []oneStatement) []oneStatement {
 	for _, s := range all {
-		if slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account == "" && g.Acts != meta.ActLocate }) {
+		if slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account == "" && g.Acts != meta.ActionLocate }) {
 			return all
 		}
 	}

@@ -23,7 +23,7 @@ func TestSharedFolderInPolicy(t *testing.T) {
 			`{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":["s3:GetObject"],"Resource":["arn:aws:s3:::b/2026/*"]}`
 		end = `]}`
 	)
-	everybody := meta.Grant{Acts: meta.ActGet, Prefix: "2026/"}
+	everybody := meta.Grant{Acts: meta.ActionGet, Prefix: "2026/"}
 	for name, tt := range map[string]struct {
 		text, folder string
 		shared       bool

@@ -94,13 +94,13 @@ func (m *memory) bucket(c accounts.Caller, name string) (*memoryBucket, error) {
 	return b, nil
 }
 
-// shared returns a bucket in which the caller may do one of the acts with a name.
-func (m *memory) shared(c accounts.Caller, name string, acts meta.ObjectActs, key string) (*memoryBucket, error) {
+// shared returns a bucket in which the caller may do one of the actions with a name.
+func (m *memory) shared(c accounts.Caller, name string, actions meta.Actions, key string) (*memoryBucket, error) {
 	b := m.buckets[name]
 	switch {
 	case b == nil && c.Account != "":
 		return nil, memoryError(storage.KindNotFound, "no_such_bucket")
-	case b == nil || !b.record(name).Allows(c.Account, acts, key):
+	case b == nil || !b.record(name).Allows(c.Account, actions, key):
 		return nil, memoryError(storage.KindForbidden, "access_denied")
 	}
 	return b, nil
@@ -267,7 +267,7 @@ func (m *memory) DeleteBucket(_ context.Context, c accounts.Caller, name string)
 func (m *memory) List(_ context.Context, c accounts.Caller, l objects.List) (objects.Listing, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, l.Bucket, meta.ActList, l.Prefix)
+	b, err := m.shared(c, l.Bucket, meta.ActionList, l.Prefix)
 	if err != nil {
 		return objects.Listing{}, err
 	}
@@ -297,7 +297,7 @@ func (m *memory) List(_ context.Context, c accounts.Caller, l objects.List) (obj
 func (m *memory) object(c accounts.Caller, bucket, key string) (memoryObject, error) {
 	b := m.buckets[bucket]
 	if b == nil {
-		_, err := m.shared(c, bucket, meta.ActGet, key)
+		_, err := m.shared(c, bucket, meta.ActionGet, key)
 		return memoryObject{}, err
 	}
 	o, ok := b.objects[key]
@@ -390,7 +390,7 @@ const putMax = 64 << 20
 func (m *memory) Check(_ context.Context, c accounts.Caller, w objects.Write, size int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, w.Bucket, meta.ActAdd, w.Key)
+	b, err := m.shared(c, w.Bucket, meta.ActionAdd, w.Key)
 	switch {
 	case err != nil:
 		return err
@@ -406,7 +406,7 @@ func (m *memory) Check(_ context.Context, c accounts.Caller, w objects.Write, si
 
 // set stores an object. The caller holds m.mu.
 func (m *memory) set(c accounts.Caller, w objects.Write, o memoryObject) (objects.Object, error) {
-	b, err := m.shared(c, w.Bucket, meta.ActAdd, w.Key)
+	b, err := m.shared(c, w.Bucket, meta.ActionAdd, w.Key)
 	if err != nil {
 		return objects.Object{}, err
 	}
@@ -472,7 +472,7 @@ func memorySum(algorithm string, b []byte) meta.ObjectChecksum {
 func (m *memory) Delete(_ context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, n.Bucket, meta.ActDelete, n.Key)
+	b, err := m.shared(c, n.Bucket, meta.ActionDelete, n.Key)
 	if err != nil {
 		return objects.Deleted{}, err
 	}
@@ -509,7 +509,7 @@ func (m *memory) Versions(ctx context.Context, c accounts.Caller, l objects.Vers
 func (m *memory) Begin(_ context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.shared(c, w.Bucket, meta.ActAdd, w.Key)
+	b, err := m.shared(c, w.Bucket, meta.ActionAdd, w.Key)
 	if err != nil {
 		return meta.Upload{}, err
 	}
@@ -519,7 +519,7 @@ func (m *memory) Begin(_ context.Context, c accounts.Caller, w objects.Write) (m
 }
 
 func (m *memory) upload(c accounts.Caller, bucket, key, id string) (*memoryUpload, error) {
-	if _, err := m.shared(c, bucket, meta.ActAdd, key); err != nil {
+	if _, err := m.shared(c, bucket, meta.ActionAdd, key); err != nil {
 		return nil, err
 	}
 	u := m.uploads[id]
@@ -615,7 +615,7 @@ func (m *memory) Uploads(
 ) (page []meta.Upload, more bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, err := m.shared(c, bucket, meta.ActListUploads, prefix); err != nil {
+	if _, err := m.shared(c, bucket, meta.ActionListUploads, prefix); err != nil {
 		return nil, false, err
 	}
 	all := slices.SortedFunc(maps.Values(m.uploads), func(a, b *memoryUpload) int {

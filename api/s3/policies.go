@@ -27,22 +27,22 @@ const everyone = "*"
 
 // policyActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions
 // ignore case. Wildcards such as s3:* never grant access to the bucket's settings, which only the owner has.
-var policyActions = map[string]meta.ObjectActs{
-	"s3:getobject":         meta.ActGet,
-	"s3:getobjectversion":  meta.ActGetVersions,
-	"s3:getbucketlocation": meta.ActLocate,
-	"s3:get*":              meta.ActGet | meta.ActGetVersions | meta.ActLocate,
+var policyActions = map[string]meta.Actions{
+	"s3:getobject":         meta.ActionGet,
+	"s3:getobjectversion":  meta.ActionGetVersions,
+	"s3:getbucketlocation": meta.ActionLocate,
+	"s3:get*":              meta.ActionGet | meta.ActionGetVersions | meta.ActionLocate,
 
-	"s3:listbucket":                 meta.ActList,
-	"s3:listbucketversions":         meta.ActListVersions,
-	"s3:listbucketmultipartuploads": meta.ActListUploads,
-	"s3:listmultipartuploadparts":   meta.ActListParts,
-	"s3:list*":                      meta.ActList | meta.ActListVersions | meta.ActListUploads | meta.ActListParts,
+	"s3:listbucket":                 meta.ActionList,
+	"s3:listbucketversions":         meta.ActionListVersions,
+	"s3:listbucketmultipartuploads": meta.ActionListUploads,
+	"s3:listmultipartuploadparts":   meta.ActionListParts,
+	"s3:list*":                      meta.ActionList | meta.ActionListVersions | meta.ActionListUploads | meta.ActionListParts,
 
-	"s3:putobject":            meta.ActAdd | meta.ActReplace,
-	"s3:deleteobject":         meta.ActDelete,
-	"s3:abortmultipartupload": meta.ActAbort,
-	"s3:*":                    meta.ActsOnObjects | meta.ActList | meta.ActListVersions | meta.ActListUploads | meta.ActLocate,
+	"s3:putobject":            meta.ActionAdd | meta.ActionReplace,
+	"s3:deleteobject":         meta.ActionDelete,
+	"s3:abortmultipartupload": meta.ActionAbort,
+	"s3:*":                    meta.ActionsOnObjects | meta.ActionList | meta.ActionListVersions | meta.ActionListUploads | meta.ActionLocate,
 }
 
 // publicActions are the actions that a policy can allow everybody.
@@ -174,7 +174,7 @@ func (p *policyText) statement(at rawjson.Span) error {
 	if err != nil {
 		return err
 	}
-	acts, err := p.actions(m["Action"], slices.Contains(who, ""), len(prefixes) > 0, ofBucket)
+	actions, err := p.actions(m["Action"], slices.Contains(who, ""), len(prefixes) > 0, ofBucket)
 	if err != nil {
 		return err
 	}
@@ -184,15 +184,15 @@ func (p *policyText) statement(at rawjson.Span) error {
 	}
 	if lists == nil {
 		lists = []meta.Grant{{}}
-	} else if acts&(meta.ActsOnObjects|meta.ActLocate) != 0 {
+	} else if actions&(meta.ActionsOnObjects|meta.ActionLocate) != 0 {
 		return unsupported("Condition in a Statement with other actions than lists")
 	}
 	for _, account := range who {
 		for _, prefix := range prefixes {
-			p.add(meta.Grant{Account: account, Acts: acts & meta.ActsOnObjects, Prefix: prefix})
+			p.add(meta.Grant{Account: account, Acts: actions & meta.ActionsOnObjects, Prefix: prefix})
 		}
 		for _, list := range lists {
-			p.add(meta.Grant{Account: account, Acts: acts &^ meta.ActsOnObjects, Prefix: list.Prefix, Exact: list.Exact})
+			p.add(meta.Grant{Account: account, Acts: actions &^ meta.ActionsOnObjects, Prefix: list.Prefix, Exact: list.Exact})
 		}
 	}
 	return nil
@@ -272,7 +272,7 @@ func isPattern(text string) bool {
 
 // actions returns the rights that a statement's Action element grants. Each action must apply to a kind of
 // resource that the statement names: objects (ofObjects) or the bucket (ofBucket).
-func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) (acts meta.ObjectActs, err error) {
+func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) (actions meta.Actions, err error) {
 	all, err := p.texts("Action", at)
 	for _, name := range all {
 		found, known := policyActions[strings.ToLower(name)]
@@ -283,17 +283,17 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 			return 0, unsupported("Action " + name + " for everybody")
 		}
 		if !ofObjects {
-			found &^= meta.ActsOnObjects
+			found &^= meta.ActionsOnObjects
 		}
 		if !ofBucket {
-			found &= meta.ActsOnObjects
+			found &= meta.ActionsOnObjects
 		}
 		if found == 0 {
 			return 0, malformed("Action", name+" is about no Resource of its Statement: add arn:aws:s3:::"+p.bucket+" for the bucket, or arn:aws:s3:::"+p.bucket+"/* for its objects")
 		}
-		acts |= found
+		actions |= found
 	}
-	return acts, err
+	return actions, err
 }
 
 // condition parses a statement's Condition element, which may only restrict the key prefixes that can be listed.

@@ -34,30 +34,30 @@ func TestPolicies(t *testing.T) {
 	const ann, malformed = `{"AWS":"arn:aws:iam::user_ann:root"}`, "MalformedPolicy"
 	const bucketB, both = `"arn:aws:s3:::b"`, `["arn:aws:s3:::b","arn:aws:s3:::b/*"]`
 	prefix := func(operator, value string) string { return `{"` + operator + `":{"s3:prefix":` + value + `}}` }
-	lists := meta.ActList | meta.ActListVersions | meta.ActListUploads
+	lists := meta.ActionList | meta.ActionListVersions | meta.ActionListUploads
 	for name, tt := range map[string]struct {
 		text string
 		want []meta.Grant
 		code string // of the response if the policy is refused
 		says string // part of its message
 	}{
-		"everybody reads": {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActGet}}},
+		"everybody reads": {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActionGet}}},
 		"a folder": {
 			text: statementOf(map[string]string{"Resource": `["arn:aws:s3:::b/pub/*","arn:aws:s3:::b/x*"]`}),
-			want: []meta.Grant{{Acts: meta.ActGet, Prefix: "pub/"}, {Acts: meta.ActGet, Prefix: "x"}},
+			want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "pub/"}, {Acts: meta.ActionGet, Prefix: "x"}},
 		},
-		"one statement without an array": {text: `{"Statement":{"Sid":"1","Effect":"Allow","Principal":{"AWS":"*"},"Action":["S3:getobject"],"Resource":"arn:aws:s3:::b/*"}}`, want: []meta.Grant{{Acts: meta.ActGet}}},
+		"one statement without an array": {text: `{"Statement":{"Sid":"1","Effect":"Allow","Principal":{"AWS":"*"},"Action":["S3:getobject"],"Resource":"arn:aws:s3:::b/*"}}`, want: []meta.Grant{{Acts: meta.ActionGet}}},
 		"everybody reads and lists": {
 			text: statementOf(map[string]string{"Action": `["s3:GetObject","s3:ListBucket","s3:GetBucketLocation"]`, "Resource": both}),
-			want: []meta.Grant{{Acts: meta.ActGet | meta.ActList | meta.ActLocate}},
+			want: []meta.Grant{{Acts: meta.ActionGet | meta.ActionList | meta.ActionLocate}},
 		},
 		"an account writes": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `["s3:PutObject","s3:DeleteObject"]`}),
-			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActAdd | meta.ActReplace | meta.ActDelete}},
+			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActionAdd | meta.ActionReplace | meta.ActionDelete}},
 		},
 		"two accounts do everything": {
 			text: statementOf(map[string]string{"Principal": `{"AWS":["user_ann","user_bob"]}`, "Action": `"s3:*"`}),
-			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActsOnObjects}, {Account: "user_bob", Acts: meta.ActsOnObjects}},
+			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActionsOnObjects}, {Account: "user_bob", Acts: meta.ActionsOnObjects}},
 		},
 		"an account lists by two conditions": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:List*"`, "Resource": bucketB, "Condition": prefix("StringLike", `["a/*","b"]`)}),
@@ -65,7 +65,7 @@ func TestPolicies(t *testing.T) {
 		},
 		"lists of the highest folders": {
 			text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": prefix("StringEquals", `""`)}),
-			want: []meta.Grant{{Acts: meta.ActList, Exact: true}},
+			want: []meta.Grant{{Acts: meta.ActionList, Exact: true}},
 		},
 
 		"no JSON":                    {text: "{", code: malformed},

@@ -199,7 +199,7 @@ func OperatorVisitor(now, expires int64) Visitor {
 func Tabs(c accounts.Caller) []Tab {
 	tabs := []Tab{{DashboardPath, "Overview"}}
 	for _, t := range []struct {
-		need accounts.Act
+		need accounts.Permission
 		tab  Tab
 	}{
 		{accounts.See, Tab{DashboardPath + "/files", "Files and pastes"}},

@@ -69,7 +69,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	invalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
 	invalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
 	for i, s := range c.Scopes {
-		invalidIf(ActsOf(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
+		invalidIf(ActionsOf(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
 	}
 	length := 0
 	for _, place := range c.Buckets {

@@ -26,7 +26,7 @@ func goldenTraits() ObjectTraits {
 }
 
 func goldenGrants() []Grant {
-	return []Grant{{Account: "acc_2", Acts: ActGet | ActAbort, Prefix: "2026/", Exact: true}, {Acts: ActLocate}}
+	return []Grant{{Account: "acc_2", Acts: ActionGet | ActionAbort, Prefix: "2026/", Exact: true}, {Acts: ActionLocate}}
 }
 
 func goldenObjectCommands() []Command {

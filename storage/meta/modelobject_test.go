@@ -460,7 +460,7 @@ func (s *objectScript) command() (Header, Command) {
 		c := SetBucketText{Bucket: bucket, Kind: TextPolicy}
 		if s.m.dates && s.pick(4) > 0 {
 			c.Text = []byte("{}")
-			c.Grants = []Grant{{Account: []string{"", "ann", "bob"}[s.pick(3)], Acts: ActsOnObjects, Prefix: []string{"", "a", "a/", "b"}[s.pick(4)]}}
+			c.Grants = []Grant{{Account: []string{"", "ann", "bob"}[s.pick(3)], Acts: ActionsOnObjects, Prefix: []string{"", "a", "a/", "b"}[s.pick(4)]}}
 		}
 		if s.m.dates {
 			return h, c

@@ -153,12 +153,12 @@ type ObjectDeletion struct {
 	Version string `cbor:"3,keyasint,omitempty"`
 }
 
-// act returns the action that a bucket policy must allow for the deletion.
-func (d ObjectDeletion) act() ObjectActs {
+// action returns the action that a bucket policy must allow for the deletion.
+func (d ObjectDeletion) action() Actions {
 	if d.Version != "" {
-		return ActDeleteVersions
+		return ActionDeleteVersions
 	}
-	return ActDelete
+	return ActionDelete
 }
 
 func (c DeleteObjects) names() []string {
@@ -274,7 +274,7 @@ func (m ObjectMatch) Check(s ObjectState) error {
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
-	b := t.bucketFor(h, ActAdd, c.Bucket, c.Key)
+	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	if known, ok := t.callResult(c.Call); ok {
 		return known
 	}
@@ -331,7 +331,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	from := t.anyBucket(c.FromBucket)
 	source := versionAt(t, from, c.FromKey, c.FromVersion)
 	t.mustShow(h, from, c.FromKey, c.FromVersion, source)
-	b := t.bucketFor(h, ActAdd, c.Bucket, c.Key)
+	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	refuseIf(b.Account != from.Account && h.Actor == (Actor{}), storage.KindForbidden, codeDenied)
 	if known, ok := t.callResult(c.Call); ok {
 		return known
@@ -376,8 +376,8 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 
 func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	invalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
-	b := t.bucketFor(h, ActDelete|ActLocks, c.Bucket)
-	t.mustReach(h, ActDelete|ActLocks, c.Bucket, c.names()...)
+	b := t.bucketFor(h, ActionDelete|ActionLocks, c.Bucket)
+	t.mustReach(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
 	if _, ok := t.callResult(c.Call); ok {
 		return ObjectsDeleted{}
 	}
@@ -393,7 +393,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 			seen = t.visible(b, o)
 		}
 		err := table.Try(func() {
-			h.mustHave(b, d.act(), d.Key)
+			h.mustHave(b, d.action(), d.Key)
 			ObjectMatch{ETag: d.ETag}.check(seen)
 			t.mayDelete(h, seen)
 			if d.Version != "" && o != nil {

@@ -113,7 +113,7 @@ type UpdateObject struct {
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
-	b := t.bucketFor(h, ActReplace|ActLocks, c.Bucket, c.Key)
+	b := t.bucketFor(h, ActionReplace|ActionLocks, c.Bucket, c.Key)
 	h.mustOwn(b)
 	o := versionAt(t, b, c.Key, c.Version)
 	if c.Version == "" {

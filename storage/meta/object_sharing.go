@@ -20,10 +20,10 @@ import (
 // Grant is one permission of a bucket policy: it allows Account the actions Acts on objects whose names begin
 // with Prefix. To list objects, a client needs a grant that covers the prefix in its request.
 type Grant struct {
-	Account string     `cbor:"1,keyasint,omitempty"` // empty: everybody, with or without a key
-	Acts    ObjectActs `cbor:"2,keyasint"`
-	Prefix  string     `cbor:"3,keyasint,omitempty"`
-	Exact   bool       `cbor:"4,keyasint,omitempty"` // only Prefix itself
+	Account string  `cbor:"1,keyasint,omitempty"` // empty: everybody, with or without a key
+	Acts    Actions `cbor:"2,keyasint"`
+	Prefix  string  `cbor:"3,keyasint,omitempty"`
+	Exact   bool    `cbor:"4,keyasint,omitempty"` // only Prefix itself
 }
 
 // PublicBlock is a bucket's public access block: it can suspend the rights that are granted to everybody.
@@ -50,11 +50,11 @@ const (
 	codePublicBlocked = "public_blocked"
 )
 
-// Allows reports whether an account may perform one of the actions in `acts` on the named object. `account` is empty
+// Allows reports whether an account may perform one of the actions in `actions` on the named object. `account` is empty
 // for a client without an API key. For a listing, `name` is the requested prefix.
-func (b Bucket) Allows(account string, acts ObjectActs, name string) bool {
+func (b Bucket) Allows(account string, actions Actions, name string) bool {
 	return b.grants(account, func(g Grant) bool {
-		return g.Acts&acts != 0 && (name == g.Prefix || !g.Exact && strings.HasPrefix(name, g.Prefix))
+		return g.Acts&actions != 0 && (name == g.Prefix || !g.Exact && strings.HasPrefix(name, g.Prefix))
 	})
 }
 
@@ -81,15 +81,15 @@ func (b Bucket) IsPublic(o Object) bool {
 // lets others read by version id: owners do not expect a public bucket to expose old versions.
 func (b Bucket) Shows(account string, o Object, version string) bool {
 	if version != "" {
-		return b.Allows(account, ActGetVersions, o.Key)
+		return b.Allows(account, ActionGetVersions, o.Key)
 	}
-	return b.IsPublic(o) && !b.refusesPublic(true) || b.Allows(account, ActGet, o.Key)
+	return b.IsPublic(o) && !b.refusesPublic(true) || b.Allows(account, ActionGet, o.Key)
 }
 
-// AllowsUpload reports whether a client may do one of `acts` on an unfinished multipart upload. The API key that
+// AllowsUpload reports whether a client may do one of `actions` on an unfinished multipart upload. The API key that
 // began the upload may also list its parts and abort it, as long as it has the right to add the object.
-func (b Bucket) AllowsUpload(a Actor, acts ObjectActs, u Upload) bool {
-	return b.Allows(a.Account, acts, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActAdd, u.Key)
+func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {
+	return b.Allows(a.Account, actions, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActionAdd, u.Key)
 }
 
 // refusesPublic reports whether the bucket's public access block forbids a grant or ACL. `everybody` is true if that
@@ -115,15 +115,15 @@ func (h Header) mustOwn(b Bucket) {
 	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != b.Account, storage.KindForbidden, codeDenied)
 }
 
-// mustHave refuses a command unless the client's account may do one of `acts` with the named object.
-func (h Header) mustHave(b Bucket, acts ObjectActs, name string) {
-	refuseIf(h.Actor != (Actor{}) && !b.Allows(h.Actor.Account, acts, name), storage.KindForbidden, codeDenied)
+// mustHave refuses a command unless the client's account may do one of `actions` with the named object.
+func (h Header) mustHave(b Bucket, actions Actions, name string) {
+	refuseIf(h.Actor != (Actor{}) && !b.Allows(h.Actor.Account, actions, name), storage.KindForbidden, codeDenied)
 }
 
 // mustShow refuses a command that copies an object which the client can't read. o is nil if there is no
 // object of this name.
 func (t *tx) mustShow(h Header, b Bucket, name, version string, o *Object) {
-	t.mustReach(h, ActGet, b.Name, name)
+	t.mustReach(h, ActionGet, b.Name, name)
 	if h.Actor == (Actor{}) || h.Actor.Account == b.Account {
 		return
 	}

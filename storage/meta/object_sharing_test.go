@@ -70,7 +70,7 @@ func TestSharedBucket(t *testing.T) {
 	for _, c := range commands[:4] {
 		refused("bob", c)
 	}
-	share(Grant{Account: "bob", Acts: ActGet | ActAdd | ActReplace | ActDelete, Prefix: "in/"})
+	share(Grant{Account: "bob", Acts: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
 	for _, c := range commands {
 		if r := w.do(by("bob"), c); r.Err != nil {
 			t.Fatalf("%T: %v", c, r.Err)
@@ -114,7 +114,7 @@ func TestSharedBucket(t *testing.T) {
 // TestRightsToRead checks for whom policies, ACLs and the public access block open an object.
 func TestRightsToRead(t *testing.T) {
 	t.Parallel()
-	everybody, bob := Grant{Acts: ActGet, Prefix: "in/"}, Grant{Account: "bob", Acts: ActGet, Prefix: "in/"}
+	everybody, bob := Grant{Acts: ActionGet, Prefix: "in/"}, Grant{Account: "bob", Acts: ActionGet, Prefix: "in/"}
 	for name, tt := range map[string]struct {
 		bucket Bucket
 		access ObjectAccess
@@ -127,8 +127,8 @@ func TestRightsToRead(t *testing.T) {
 		"policy for everybody":             {bucket: Bucket{Grants: []Grant{everybody}}, want: [3]bool{true, true, true}},
 		"a private object under it":        {bucket: Bucket{Grants: []Grant{everybody}}, access: AccessPrivate, want: [3]bool{true, true, true}},
 		"policy for bob":                   {bucket: Bucket{Grants: []Grant{bob}}, want: [3]bool{false, true, false}},
-		"policy for other names":           {bucket: Bucket{Grants: []Grant{{Acts: ActGet, Prefix: "in/b"}, {Acts: ActGet, Prefix: "in/", Exact: true}}}},
-		"policy for other acts":            {bucket: Bucket{Grants: []Grant{{Acts: ^ActGet}}}},
+		"policy for other names":           {bucket: Bucket{Grants: []Grant{{Acts: ActionGet, Prefix: "in/b"}, {Acts: ActionGet, Prefix: "in/", Exact: true}}}},
+		"policy for other acts":            {bucket: Bucket{Grants: []Grant{{Acts: ^ActionGet}}}},
 		"everything public, and the block": {bucket: Bucket{Public: true, Grants: []Grant{everybody}, Block: BlockPublic}, access: AccessPublic},
 		"the block and a policy for bob":   {bucket: Bucket{Public: true, Grants: []Grant{everybody, bob}, Block: BlockPublic}, want: [3]bool{false, true, false}},
 		"the block was switched off":       {bucket: Bucket{Public: true, Block: BlockNothing}, want: [3]bool{true, true, true}},
@@ -145,20 +145,20 @@ func TestRightsToRead(t *testing.T) {
 func TestGrantsAreBounded(t *testing.T) {
 	t.Parallel()
 	w, share := newSharing(t)
-	old := Grant{Account: "bob", Acts: ActGet}
+	old := Grant{Account: "bob", Acts: ActionGet}
 	share(old)
 	refused := func(code string, kind storage.Kind, grants ...Grant) {
 		t.Helper()
 		w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("new"), Grants: grants}, kind, code)
 	}
-	refused(codeInvalidGrants, storage.KindInvalid, Grant{Account: "nobody", Acts: ActGet})
+	refused(codeInvalidGrants, storage.KindInvalid, Grant{Account: "nobody", Acts: ActionGet})
 	refused(codeInvalidGrants, storage.KindInvalid, make([]Grant, GrantsMax+1)...)
-	refused(codeInvalidGrants, storage.KindInvalid, Grant{Prefix: string(make([]byte, GrantsTextMax+1)), Acts: ActGet})
+	refused(codeInvalidGrants, storage.KindInvalid, Grant{Prefix: string(make([]byte, GrantsTextMax+1)), Acts: ActionGet})
 	refused("invalid_parameter", storage.KindInvalid)
 	w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextCORS, Text: []byte("x"), Grants: []Grant{old}}, storage.KindInvalid, "invalid_parameter")
 
 	w.must(UpdateBucket{Name: "one", Block: new(BlockPublic)})
-	refused(codePublicBlocked, storage.KindForbidden, Grant{Acts: ActGet})
+	refused(codePublicBlocked, storage.KindForbidden, Grant{Acts: ActionGet})
 	w.refused(Header{}, UpdateBucket{Name: "one", Public: new(true)}, storage.KindForbidden, codePublicBlocked)
 	public := w.object("in/b", 1000)
 	public.Traits.Access = AccessPublic
@@ -212,14 +212,14 @@ func TestVersionsOfGuests(t *testing.T) {
 	erase := DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "in/a", Version: VersionNull}}}
 	w.refused(by("bob"), old, storage.KindForbidden, codeDenied)
 
-	share(Grant{Account: "bob", Acts: ActGet | ActAdd | ActReplace | ActDelete, Prefix: "in/"})
+	share(Grant{Account: "bob", Acts: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
 	w.refused(by("bob"), old, storage.KindForbidden, codeDenied)
 	if r := w.do(by("bob"), erase); r.Err != nil || valueOf[ObjectsDeleted](t, r.Value).Refused[0] != codeDenied {
 		t.Errorf("without a right to versions: %+v", r)
 	}
 	w.refused(by("bob"), UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPublic)}, storage.KindForbidden, codeDenied)
 
-	share(Grant{Account: "bob", Acts: ActsOnObjects, Prefix: "in/"})
+	share(Grant{Account: "bob", Acts: ActionsOnObjects, Prefix: "in/"})
 	for _, c := range []Command{old, erase} {
 		if r := w.do(by("bob"), c); r.Err != nil {
 			t.Errorf("%T: %v", c, r.Err)

@@ -161,23 +161,23 @@ func (u Upload) content(p Part) heldContent {
 func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
 
 // unfinished returns a multipart upload in progress, with its bucket. It refuses the command unless
-// the client is allowed at least one of the actions in `acts`.
-func (t *tx) unfinished(h Header, id string, acts ObjectActs) (Upload, Bucket) {
-	u, b := t.openUpload(h, id, acts)
+// the client is allowed at least one of the actions in `actions`.
+func (t *tx) unfinished(h Header, id string, actions Actions) (Upload, Bucket) {
+	u, b := t.openUpload(h, id, actions)
 	refuseIf(u.Ends == 0, storage.KindNotFound, "no_such_upload")
 	return u, b
 }
 
 // openUpload returns a multipart upload that is in progress or completed, with its bucket. It refuses
-// the command unless the client is allowed at least one of the actions in `acts`.
-func (t *tx) openUpload(h Header, id string, acts ObjectActs) (Upload, Bucket) {
+// the command unless the client is allowed at least one of the actions in `actions`.
+func (t *tx) openUpload(h Header, id string, actions Actions) (Upload, Bucket) {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	refuseIf(!ok || u.Ends != 0 && u.Ends <= t.now.Date, storage.KindNotFound, "no_such_upload")
 	b, ok := buckets.Get(t, u.Bucket)
 	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, "no_such_upload") // the bucket was deleted
-	t.mustReach(h, ActAdd, u.Bucket, u.Key)
-	refuseIf(h.Actor != (Actor{}) && !b.AllowsUpload(h.Actor, acts, u), storage.KindForbidden, codeDenied)
-	refuseIf(!u.OpenTo(h.Actor.Key) && !t.objectRights(h).Allow(ActReplace), storage.KindForbidden, codeAppendOnly)
+	t.mustReach(h, ActionAdd, u.Bucket, u.Key)
+	refuseIf(h.Actor != (Actor{}) && !b.AllowsUpload(h.Actor, actions, u), storage.KindForbidden, codeDenied)
+	refuseIf(!u.OpenTo(h.Actor.Key) && !t.objectRights(h).Allow(ActionReplace), storage.KindForbidden, codeAppendOnly)
 	return u, b
 }
 
@@ -195,7 +195,7 @@ func (t *tx) completed(id string) Upload {
 }
 
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
-	b := t.bucketFor(h, ActAdd, c.Bucket, c.Key)
+	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	checkKey(c.Key)
 	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
 	invalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
@@ -249,7 +249,7 @@ func (t *tx) unlist(u *Upload) {
 }
 
 func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
-	u, _ := t.unfinished(h, c.Upload, ActAdd)
+	u, _ := t.unfinished(h, c.Upload, ActionAdd)
 	invalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	content, known := t.admitContent(c.CID, c.Receipts)
@@ -270,7 +270,7 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 }
 
 func (t *tx) dropParts(h Header, c DropParts) none {
-	u, _ := t.unfinished(h, c.Upload, ActAdd)
+	u, _ := t.unfinished(h, c.Upload, ActionAdd)
 	invalidIf(len(c.Numbers) > DropPartsMax, "numbers", "at most 1000")
 	for _, n := range c.Numbers {
 		t.dropPart(u, n)
@@ -292,7 +292,7 @@ func (t *tx) dropPart(u Upload, number int64) {
 }
 
 func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
-	u, b := t.openUpload(h, c.Upload, ActAdd)
+	u, b := t.openUpload(h, c.Upload, ActionAdd)
 	old := currentVersion(t, b, u.Key)
 	seen := t.visible(b, old)
 	if u.Ends == 0 {
@@ -328,7 +328,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 }
 
 func (t *tx) abortUpload(h Header, c AbortUpload) none {
-	u, b := t.unfinished(h, c.Upload, ActAbort)
+	u, b := t.unfinished(h, c.Upload, ActionAbort)
 	b.Uploads--
 	t.putBucket(b)
 	t.abortUploadNow(u)

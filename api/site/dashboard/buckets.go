@@ -81,9 +81,9 @@ func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) pla
 
 // findShared fills in the fields of p that show which folders the bucket policy makes public.
 func (p *folderPage) findShared(v *forms.Visit) {
-	p.Listed = p.Allows("", meta.ActList, p.Folder)
+	p.Listed = p.Allows("", meta.ActionList, p.Folder)
 	for _, g := range p.Grants {
-		if g.Account != "" || g.Acts&meta.ActGet == 0 {
+		if g.Account != "" || g.Acts&meta.ActionGet == 0 {
 			continue
 		}
 		if strings.HasPrefix(p.Folder, g.Prefix) && len(g.Prefix) >= len(p.Shared) {

@@ -45,22 +45,27 @@ type grant struct {
 	buckets bool        // full access to the account's buckets, except lifting object locks
 }
 
-// Act is a permission of a login session, such as viewing or changing pastes. It does not apply to
+// Permission is a permission of a login session, such as viewing or changing pastes. It does not apply to
 // requests that carry an API key: each API decides what its keys may do.
-type Act uint8
+type Permission uint8
+
+// Act is the former name of [Permission].
+//
+// Deprecated: Use [Permission].
+type Act = Permission
 
 // The classes of actions that a login session may be allowed.
 const (
-	See        Act = iota // see pastes, notes and short links of the account, also private ones
-	Change                // create, change and delete them
-	Spend                 // upload, extend and delete paid content; see uploads, balance and ledger
-	UseBins               // everything that the master key of JSONBin may do
-	UseBuckets            // everything that a key of S3 may do
+	See        Permission = iota // see pastes, notes and short links of the account, also private ones
+	Change                       // create, change and delete them
+	Spend                        // upload, extend and delete paid content; see uploads, balance and ledger
+	UseBins                      // everything that the master key of JSONBin may do
+	UseBuckets                   // everything that a key of S3 may do
 )
 
 // May reports whether the caller's login session allows a class of actions. It is always true for
 // callers without a session, such as those that send an API key.
-func (c Caller) May(a Act) bool {
+func (c Caller) May(a Permission) bool {
 	if !c.session {
 		return true
 	}
@@ -80,7 +85,7 @@ func (c Caller) May(a Act) bool {
 }
 
 // Require returns KindForbidden (scope_missing) if the caller's login session does not allow the action a.
-func Require(op string, c Caller, a Act) error {
+func Require(op string, c Caller, a Permission) error {
 	if !c.May(a) {
 		return ScopeMissing(op)
 	}

@@ -60,8 +60,8 @@ func (c Caller) Objects() meta.ObjectRights {
 func (k NewKey) s3Key(op string) error {
 	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
 	for i, scope := range k.Scopes {
-		if meta.ActsOf(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
-			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.ObjectActs(0)), ", ")+"; each at most once")
+		if meta.ActionsOf(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
+			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.Actions(0)), ", ")+"; each at most once")
 		}
 	}
 	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {

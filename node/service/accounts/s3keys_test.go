@@ -13,9 +13,9 @@ import (
 func TestS3Key(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.LevelBuckets)
-	const reads, writes = meta.ActGet | meta.ActList, meta.ActAdd | meta.ActReplace | meta.ActDelete | meta.ActManage
-	for scopes, want := range map[string]meta.ObjectActs{
-		"": reads | writes, "read": reads, "write": writes, "append": reads | meta.ActAdd | meta.ActLocks, "read,write,append": reads | writes | meta.ActLocks,
+	const reads, writes = meta.ActionGet | meta.ActionList, meta.ActionAdd | meta.ActionReplace | meta.ActionDelete | meta.ActionManage
+	for scopes, want := range map[string]meta.Actions{
+		"": reads | writes, "read": reads, "write": writes, "append": reads | meta.ActionAdd | meta.ActionLocks, "read,write,append": reads | writes | meta.ActionLocks,
 	} {
 		var list []string
 		if scopes != "" {

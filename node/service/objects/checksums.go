@@ -105,7 +105,7 @@ func whole(algorithm string, values [][]byte, parts []Part) string {
 // Sums returns the kind of checksum that an unfinished multipart upload uses.
 func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
 	const op = "node.Sums"
-	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return meta.UploadSums{}, err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
@@ -113,7 +113,7 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkUnfinished(op, c, u, bucket, key, meta.ActAdd)
+		err = s.checkUnfinished(op, c, u, bucket, key, meta.ActionAdd)
 	}
 	return u.Upload.Sums, err
 }

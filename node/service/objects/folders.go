@@ -37,7 +37,7 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 // It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
 	const op = "node.SearchObjects"
-	if err := s.reader(ctx, op, c, meta.ActList, bucket, folder); err != nil {
+	if err := s.reader(ctx, op, c, meta.ActionList, bucket, folder); err != nil {
 		return nil, 0, false, err
 	}
 	now := s.state.ClusterTime()
@@ -46,7 +46,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		for range SearchedMax / listMax {
 			found, err := s.state.Applied.Objects(l)
 			if err == nil {
-				err = permitted(op, c, found.Bucket, meta.ActList, folder)
+				err = permitted(op, c, found.Bucket, meta.ActionList, folder)
 			}
 			if err != nil {
 				return err

@@ -39,14 +39,14 @@ func writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten
 // List returns a page of the names in a bucket.
 func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
 	const op = "node.Objects"
-	if err := s.visitor(ctx, op, c, meta.ActList, l.Bucket, l.Prefix); err != nil {
+	if err := s.visitor(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return Listing{}, err
 	}
 	page, err := s.state.Applied.Objects(meta.ObjectList{
 		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
 	})
 	if err == nil {
-		err = permitted(op, c, page.Bucket, meta.ActList, l.Prefix)
+		err = permitted(op, c, page.Bucket, meta.ActionList, l.Prefix)
 	}
 	if err != nil {
 		return Listing{}, err
@@ -66,7 +66,7 @@ const listMax = 1000
 // find looks up an object and its parts in up-to-date metadata, and checks that the caller may read it. It returns
 // access_denied if the operator has taken down any of its content.
 func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
-	if err := s.visitor(ctx, op, c, meta.ActGet, n.Bucket, n.Key); err != nil {
+	if err := s.visitor(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
 		return meta.ObjectState{}, err
 	}
 	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
@@ -76,7 +76,7 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missing(op, "no_such_bucket")
-	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActList, n.Key): // a list shows that too
+	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
 		err = notFound(op, n, found)
 	case !found.Bucket.Shows(c.Account, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
 		err = denied(op)
@@ -155,7 +155,7 @@ func (w Write) call() meta.Call { return w.Condition.call("write", w.Bucket, w.K
 
 // checkWrite makes the checks of a write that need no metadata.
 func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
-	if err := s.may(op, c, meta.ActAdd, w.Bucket, w.Key); err != nil {
+	if err := s.may(op, c, meta.ActionAdd, w.Bucket, w.Key); err != nil {
 		return err
 	}
 	if err := checkKey(op, w.Key); err != nil {
@@ -197,7 +197,7 @@ func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, 
 	const op = "node.CheckObject"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
-		err = permitted(op, c, found.Bucket, meta.ActAdd, w.Key)
+		err = permitted(op, c, found.Bucket, meta.ActionAdd, w.Key)
 	}
 	if err == nil {
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
@@ -397,7 +397,7 @@ func (s *Service) versionIn(b meta.Bucket, id string) string {
 // is set, it deletes that version permanently. A missing object is no error unless cond has a condition.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
 	const op = "node.DeleteObject"
-	if err := s.may(op, c, meta.ActDelete|meta.ActLocks, n.Bucket, n.Key); err != nil {
+	if err := s.may(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return Deleted{}, err
 	}
 	if err := checkKey(op, n.Key); err != nil {
@@ -445,7 +445,7 @@ const deletionsMax = 100
 // DeleteMany deletes objects. It returns one result for each, in their order.
 func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]Deleted, error) {
 	const op = "node.DeleteObjects"
-	if err := s.able(op, c, meta.ActDelete|meta.ActLocks); err != nil {
+	if err := s.able(op, c, meta.ActionDelete|meta.ActionLocks); err != nil {
 		return nil, err
 	}
 	results := make([]Deleted, len(all))

@@ -117,29 +117,29 @@ func limited(op string, r meta.ObjectRights) error {
 	}
 }
 
-// able checks that the caller's key allows at least one of the actions in `acts`, regardless of the
+// able checks that the caller's key allows at least one of the actions in `actions`, regardless of the
 // bucket. If not, it returns the error code access_denied or append_only.
-func (s *Service) able(op string, c accounts.Caller, acts meta.ObjectActs) error {
+func (s *Service) able(op string, c accounts.Caller, actions meta.Actions) error {
 	r := c.Objects()
 	switch {
-	case r.Allow(acts):
+	case r.Allow(actions):
 		s.accounts.CountUse(c)
 		return nil
 	case r.Acts == 0:
 		return denied(op)
-	case r.Allow(meta.ActLocks):
+	case r.Allow(meta.ActionLocks):
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
 	}
 	return &storage.Error{
-		Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the scope for that: " + strings.Join(meta.ScopesFor(acts), " or "),
+		Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the scope for that: " + strings.Join(meta.ScopesFor(actions), " or "),
 	}
 }
 
-// may checks that the caller's key allows at least one of the actions in `acts`, on all object
+// may checks that the caller's key allows at least one of the actions in `actions`, on all object
 // names in the bucket that begin with prefix. If not, it returns the error code access_denied or
 // append_only. An empty prefix stands for the whole bucket and its settings.
-func (s *Service) may(op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
-	if err := s.able(op, c, acts); err != nil {
+func (s *Service) may(op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
+	if err := s.able(op, c, actions); err != nil {
 		return err
 	}
 	if r := c.Objects(); !r.Reach(bucket, prefix) {
@@ -148,10 +148,10 @@ func (s *Service) may(op string, c accounts.Caller, acts meta.ObjectActs, bucket
 	return nil
 }
 
-// mayEnter checks that the caller's key allows at least one of the actions in `acts`, on at least
+// mayEnter checks that the caller's key allows at least one of the actions in `actions`, on at least
 // some object names in the bucket. If not, it returns the error code access_denied or append_only.
-func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, bucket string) error {
-	if err := s.able(op, c, acts); err != nil {
+func (s *Service) mayEnter(op string, c accounts.Caller, actions meta.Actions, bucket string) error {
+	if err := s.able(op, c, actions); err != nil {
 		return err
 	}
 	if r := c.Objects(); !r.Enter(bucket) {
@@ -160,10 +160,10 @@ func (s *Service) mayEnter(op string, c accounts.Caller, acts meta.ObjectActs, b
 	return nil
 }
 
-// reader prepares a read. It checks that the caller's key allows one of `acts` on the bucket and prefix.
+// reader prepares a read. It checks that the caller's key allows one of `actions` on the bucket and prefix.
 // It then waits until this node has applied everything committed before the call (invariant I4).
-func (s *Service) reader(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
-	if err := s.may(op, c, acts, bucket, prefix); err != nil {
+func (s *Service) reader(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
+	if err := s.may(op, c, actions, bucket, prefix); err != nil {
 		return err
 	}
 	return s.state.CatchUp(ctx)
@@ -183,7 +183,7 @@ func owned(op string, c accounts.Caller, b meta.Bucket) error {
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
 // at least some names. There are at most 1000, sorted by name.
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
-	if err := s.able("node.Buckets", c, meta.ActList); err != nil {
+	if err := s.able("node.Buckets", c, meta.ActionList); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -195,14 +195,14 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 
 // HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
 func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
-	_, err := s.shared(ctx, "node.HasBucket", c, meta.ActGet|meta.ActList, name)
+	_, err := s.shared(ctx, "node.HasBucket", c, meta.ActionGet|meta.ActionList, name)
 	return err
 }
 
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
 	const op = "node.Bucket"
-	if err := s.reader(ctx, op, c, meta.ActGet|meta.ActList, name, ""); err != nil {
+	if err := s.reader(ctx, op, c, meta.ActionGet|meta.ActionList, name, ""); err != nil {
 		return meta.Bucket{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(name)
@@ -226,11 +226,11 @@ type NewBucket struct {
 // CreateBucket makes a bucket for the caller's account.
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "node.CreateBucket"
-	if err := s.mayEnter(op, c, meta.ActAdd, b.Name); err != nil {
+	if err := s.mayEnter(op, c, meta.ActionAdd, b.Name); err != nil {
 		return meta.Bucket{}, err
 	}
 	if b.Public || b.Lock || b.Tags != nil {
-		if err := s.may(op, c, meta.ActManage, b.Name, ""); err != nil {
+		if err := s.may(op, c, meta.ActionManage, b.Name, ""); err != nil {
 			return meta.Bucket{}, err
 		}
 	}
@@ -243,7 +243,7 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 // DeleteBucket removes a bucket without objects. Its unfinished uploads end with it.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
 	const op = "node.DeleteBucket"
-	if err := s.may(op, c, meta.ActManage, name, ""); err != nil {
+	if err := s.may(op, c, meta.ActionManage, name, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.DeleteBucket{Name: name})
@@ -251,7 +251,7 @@ func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name stri
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.
 func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
-	if err := s.may("node.SetPublic", c, meta.ActManage, bucket, ""); err != nil {
+	if err := s.may("node.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public})
@@ -262,7 +262,7 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 // uploads for longer than the cluster does.
 func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
 	const op = "node.SetRules"
-	if err := s.may(op, c, meta.ActManage, bucket, ""); err != nil {
+	if err := s.may(op, c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	days := s.state.Settings().UploadDays()

@@ -10,20 +10,20 @@ import (
 
 // visitor prepares a read that may be anonymous. It checks the rights of the caller's key, if there
 // is one, and brings this node's metadata up to date.
-func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, bucket, prefix string) error {
+func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
 	if c.Account == "" {
 		return s.state.CatchUp(ctx)
 	}
-	return s.reader(ctx, op, c, acts, bucket, prefix)
+	return s.reader(ctx, op, c, actions, bucket, prefix)
 }
 
-// permitted returns an error unless the bucket lets the caller's account do at least one of `acts` on the given name.
+// permitted returns an error unless the bucket lets the caller's account do at least one of `actions` on the given name.
 // Anonymous callers get access_denied even if the bucket does not exist.
-func permitted(op string, c accounts.Caller, b meta.Bucket, acts meta.ObjectActs, name string) error {
+func permitted(op string, c accounts.Caller, b meta.Bucket, actions meta.Actions, name string) error {
 	switch {
 	case b.Name == "" && c.Account != "":
 		return missing(op, "no_such_bucket")
-	case !b.Allows(c.Account, acts, name):
+	case !b.Allows(c.Account, actions, name):
 		return denied(op)
 	}
 	return nil
@@ -41,10 +41,10 @@ func (s *Service) traits(w Write, b meta.Bucket) meta.ObjectTraits {
 }
 
 // shared returns the named bucket if the caller's account has any right in it. The caller's key
-// must also allow one of the actions in `acts`.
-func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts meta.ObjectActs, name string) (b meta.Bucket, err error) {
+// must also allow one of the actions in `actions`.
+func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, name string) (b meta.Bucket, err error) {
 	if c.Account != "" {
-		err = s.mayEnter(op, c, acts, name)
+		err = s.mayEnter(op, c, actions, name)
 	}
 	if err == nil {
 		err = s.state.CatchUp(ctx)
@@ -65,7 +65,7 @@ func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acts
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
 func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error) {
-	b, err := s.shared(ctx, "node.BucketOwner", c, ^meta.ObjectActs(0), bucket)
+	b, err := s.shared(ctx, "node.BucketOwner", c, ^meta.Actions(0), bucket)
 	if err != nil {
 		return "", err
 	}
@@ -81,7 +81,7 @@ func IsPublic(grants []meta.Grant) bool {
 // are empty, the policy is removed. SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for
 // accounts that do not exist.
 func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
-	if err := s.may("node.SetPolicy", c, meta.ActManage, bucket, ""); err != nil {
+	if err := s.may("node.SetPolicy", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
@@ -89,7 +89,7 @@ func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket strin
 
 // SetPublicBlock blocks all public access to a bucket, or lifts that block.
 func (s *Service) SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block meta.PublicBlock) error {
-	if err := s.may("node.SetPublicBlock", c, meta.ActManage, bucket, ""); err != nil {
+	if err := s.may("node.SetPublicBlock", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Block: &block})

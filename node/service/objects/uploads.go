@@ -53,8 +53,8 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 }
 
 // checkUpload returns no_such_upload if u is not an upload to this bucket and key. It returns the
-// same error if the caller's account is allowed none of the actions in `acts` on the upload.
-func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
+// same error if the caller's account is allowed none of the actions in `actions` on the upload.
+func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
 		return missing(op, "no_such_upload")
 	}
@@ -62,7 +62,7 @@ func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, 
 		return nil
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
-	if err == nil && !b.AllowsUpload(c.Actor(), acts, u.Upload) {
+	if err == nil && !b.AllowsUpload(c.Actor(), actions, u.Upload) {
 		err = missing(op, "no_such_upload")
 	}
 	return err
@@ -70,18 +70,18 @@ func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, 
 
 // checkUnfinished is like checkUpload, and also returns no_such_upload if the upload is
 // complete.
-func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
+func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	if u.Upload.Ends == 0 {
 		return missing(op, "no_such_upload")
 	}
-	return s.checkUpload(op, c, u, bucket, key, acts)
+	return s.checkUpload(op, c, u, bucket, key, actions)
 }
 
 // checkChange is like checkUnfinished, and also returns append_only if the caller's key is
 // append-only and did not begin the upload.
-func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, bucket, key string, acts meta.ObjectActs) error {
-	err := s.checkUnfinished(op, c, u, bucket, key, acts)
-	if err == nil && !c.Objects().Allow(meta.ActReplace) && !u.Upload.OpenTo(c.Key) {
+func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
+	err := s.checkUnfinished(op, c, u, bucket, key, actions)
+	if err == nil && !c.Objects().Allow(meta.ActionReplace) && !u.Upload.OpenTo(c.Key) {
 		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
 	}
 	return err
@@ -94,7 +94,7 @@ func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, 
 func (s *Service) checkPart(
 	ctx context.Context, op string, c accounts.Caller, bucket, key, upload string, number int, size int64,
 ) (content.Claim, meta.UploadSums, error) {
-	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return content.Claim{}, meta.UploadSums{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
@@ -105,7 +105,7 @@ func (s *Service) checkPart(
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkChange(op, c, u, bucket, key, meta.ActAdd)
+		err = s.checkChange(op, c, u, bucket, key, meta.ActionAdd)
 	}
 	if err != nil {
 		return content.Claim{}, meta.UploadSums{}, err
@@ -296,12 +296,12 @@ func (s *Service) sum(
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
 	const op = "node.Parts"
-	if err := s.reader(ctx, op, c, meta.ActList, bucket, key); err != nil {
+	if err := s.reader(ctx, op, c, meta.ActionList, bucket, key); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
 	found, err := s.state.Applied.Upload(upload, int64(after), min(limit, listMax))
 	if err == nil {
-		err = s.checkUnfinished(op, c, found, bucket, key, meta.ActListParts)
+		err = s.checkUnfinished(op, c, found, bucket, key, meta.ActionListParts)
 	}
 	if err != nil {
 		return meta.Upload{}, nil, false, err
@@ -318,14 +318,14 @@ func (s *Service) Uploads(
 	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
 ) ([]meta.Upload, bool, error) {
 	const op = "node.Uploads"
-	if err := s.reader(ctx, op, c, meta.ActList, bucket, prefix); err != nil {
+	if err := s.reader(ctx, op, c, meta.ActionList, bucket, prefix); err != nil {
 		return nil, false, err
 	}
 	b, uploads, more, err := s.state.Applied.Uploads(meta.UploadList{
 		Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: min(limit, listMax),
 	})
 	if err == nil {
-		err = permitted(op, c, b, meta.ActListUploads, prefix)
+		err = permitted(op, c, b, meta.ActionListUploads, prefix)
 	}
 	if err != nil {
 		return nil, false, err
@@ -339,7 +339,7 @@ func (s *Service) Uploads(
 //nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
 func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
 	const op = "node.CompleteUpload"
-	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return Object{}, err
 	}
 	for try := 1; ; try++ {
@@ -348,7 +348,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 		}
 		u, err := s.state.Applied.Upload(upload, 0, meta.PartsMax)
 		if err == nil {
-			err = s.checkUpload(op, c, u, bucket, key, meta.ActAdd)
+			err = s.checkUpload(op, c, u, bucket, key, meta.ActionAdd)
 		}
 		if err != nil {
 			return Object{}, err
@@ -475,7 +475,7 @@ func agree(a, b meta.ObjectChecksum) bool { return a.Algorithm != b.Algorithm ||
 // Abort ends an unfinished upload without making an object.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error {
 	const op = "node.AbortUpload"
-	if err := s.may(op, c, meta.ActAdd, bucket, key); err != nil {
+	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
@@ -483,7 +483,7 @@ func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upl
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkChange(op, c, u, bucket, key, meta.ActAbort)
+		err = s.checkChange(op, c, u, bucket, key, meta.ActionAbort)
 	}
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ type Version struct {
 // Versions returns a page of the versions in a bucket.
 func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
 	const op = "node.ObjectVersions"
-	if err := s.reader(ctx, op, c, meta.ActList, l.Bucket, l.Prefix); err != nil {
+	if err := s.reader(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return VersionListing{}, err
 	}
 	page, err := s.state.Applied.ObjectVersions(meta.VersionList{
@@ -46,7 +46,7 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 		Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
 	})
 	if err == nil {
-		err = permitted(op, c, page.Bucket, meta.ActListVersions, l.Prefix)
+		err = permitted(op, c, page.Bucket, meta.ActionListVersions, l.Prefix)
 	}
 	if err != nil {
 		return VersionListing{}, err
@@ -81,7 +81,7 @@ func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string,
 }
 
 func (s *Service) update(ctx context.Context, op string, c accounts.Caller, cmd meta.UpdateBucket) error {
-	if err := s.may(op, c, meta.ActManage, cmd.Name, ""); err != nil {
+	if err := s.may(op, c, meta.ActionManage, cmd.Name, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, cmd)
@@ -98,7 +98,7 @@ type Change struct {
 
 // Update changes the lock, tags or ACL of an object version, and returns the version's id.
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
-	if err := s.may("node.UpdateObject", c, meta.ActReplace|meta.ActLocks, n.Bucket, n.Key); err != nil {
+	if err := s.may("node.UpdateObject", c, meta.ActionReplace|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return "", err
 	}
 	if change.Tags != nil {

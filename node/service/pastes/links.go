@@ -117,8 +117,8 @@ func (s *Service) OwnLink(ctx context.Context, c accounts.Caller, id string) (me
 
 // managedLink finds a short link that the caller may change, as its owner or with
 // its delete key.
-func (s *Service) managedLink(ctx context.Context, op string, c accounts.Caller, id, deleteKey string, act accounts.Act) (meta.Link, error) {
-	return s.findLink(ctx, op, id, func(l owned) error { return l.manage(op, c, deleteKey, act) })
+func (s *Service) managedLink(ctx context.Context, op string, c accounts.Caller, id, deleteKey string, permission accounts.Permission) (meta.Link, error) {
+	return s.findLink(ctx, op, id, func(l owned) error { return l.manage(op, c, deleteKey, permission) })
 }
 
 // CheckLinkKey returns a short link if the delete key is right. It changes nothing.

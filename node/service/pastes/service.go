@@ -64,12 +64,12 @@ func (p owned) matches(deleteKey string) bool {
 // manage returns nil if the caller may manage a paste or short link. The caller needs the right delete key,
 // or must be the owner with credentials that allow the action. Other callers get an error, which is
 // not_found if the paste is private.
-func (p owned) manage(op string, c accounts.Caller, deleteKey string, act accounts.Act) error {
+func (p owned) manage(op string, c accounts.Caller, deleteKey string, permission accounts.Permission) error {
 	switch {
 	case deleteKey != "" && p.matches(deleteKey):
 		return nil
 	case p.account != "" && p.account == c.Account:
-		return accounts.Require(op, c, act)
+		return accounts.Require(op, c, permission)
 	case p.private:
 		return state.NotFound(op)
 	case deleteKey != "":
