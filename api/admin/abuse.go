@@ -13,9 +13,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// shownJSON describes, for the operator's abuse endpoints, what a URL on this site points to: a
+// detailsJSON describes, for the operator's abuse endpoints, what a URL on this site points to: a
 // paste, a short link or uploaded content. Members that do not apply are null.
-type shownJSON struct {
+type detailsJSON struct {
 	Link    string  `json:"link"` // path
 	Kind    string  `json:"kind"`
 	CID     *string `json:"cid"`
@@ -28,8 +28,8 @@ type shownJSON struct {
 	Blocked bool    `json:"blocked"`
 }
 
-func renderShown(s meta.Shown) shownJSON {
-	out := shownJSON{
+func renderDetails(s meta.ItemDetails) detailsJSON {
+	out := detailsJSON{
 		Link: abuse.LinkTo(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
 		Account: web.OrNull(s.Account), Created: rest.TimestampOrNull(s.Created), Expires: rest.TimestampOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
 	}
@@ -50,11 +50,11 @@ func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.
 	if err != nil {
 		return err
 	}
-	shown, err := d.s.Abuse.Block(r.Context(), c, of, rest.Or(block, true), rest.Or(reason, ""))
+	details, err := d.s.Abuse.Block(r.Context(), c, of, rest.Or(block, true), rest.Or(reason, ""))
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, renderShown(shown))
+	return rest.Respond(w, http.StatusOK, renderDetails(details))
 }
 
 // listReports lists the links that were reported for abuse and wait for the operator's decision.
@@ -80,7 +80,7 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 		Contact *string `json:"contact"`
 	}
 	type reported struct {
-		shownJSON
+		detailsJSON
 
 		Hidden  bool     `json:"hidden"`
 		Reports []report `json:"reports"` // the oldest first
@@ -90,7 +90,7 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 		Next     *string    `json:"next_cursor"`
 	}{Reported: make([]reported, 0, len(page.Items)), Next: web.OrNull(page.Next)}
 	for _, item := range page.Items {
-		one := reported{shownJSON: renderShown(item.Shown), Hidden: item.Hidden}
+		one := reported{detailsJSON: renderDetails(item.Shown), Hidden: item.Hidden}
 		for _, by := range item.Reports {
 			one.Reports = append(one.Reports, report{rest.Timestamp(by.Time), by.Reason, web.OrNull(by.Contact)})
 		}
@@ -108,11 +108,11 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	shown, err := d.s.Abuse.Dismiss(r.Context(), c, link)
+	details, err := d.s.Abuse.Dismiss(r.Context(), c, link)
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, renderShown(shown))
+	return rest.Respond(w, http.StatusOK, renderDetails(details))
 }
 
 func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

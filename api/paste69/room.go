@@ -9,5 +9,5 @@ func (c *call) room(p meta.Paste, limit int64) (release func(), err error) {
 	if !p.UTF8 && !isOldText(p) {
 		return func() {}, nil
 	}
-	return c.d.shown.Take(c.r.Context(), min(p.CID.Size(), limit))
+	return c.d.renderBudget.Take(c.r.Context(), min(p.CID.Size(), limit))
 }

@@ -12,8 +12,8 @@ import (
 // to read objects, continue listings and open folders. The functions in this file map such names back to the
 // real keys. Writes and deletions take every name literally.
 
-// shown returns r as an XML listing shows it: control characters that XML forbids become U+FFFD.
-func shown(r rune) rune {
+// printable returns r as an XML listing shows it: control characters that XML forbids become U+FFFD.
+func printable(r rune) rune {
 	if r < ' ' && r != '\t' && r != '\n' && r != '\r' {
 		return utf8.RuneError
 	}
@@ -26,7 +26,7 @@ func meantBy(name, key string) string {
 	at := 0
 	for _, want := range name {
 		r, size := utf8.DecodeRuneInString(key[at:])
-		if size == 0 || shown(r) != want {
+		if size == 0 || printable(r) != want {
 			return ""
 		}
 		at += size

@@ -19,7 +19,7 @@ import (
 
 // reported is an item that was reported as abuse, as the API returns it.
 type reported struct {
-	shown
+	itemDetails
 
 	Hidden  bool     `json:"hidden"` // strangers can't see it until the operator decides
 	Reports []report `json:"reports"`
@@ -158,7 +158,7 @@ func reportsDismiss() *cobra.Command {
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		all := make([]shown, len(args))
+		all := make([]itemDetails, len(args))
 		for i, link := range args {
 			if err := c.Call(cmd.Context(), http.MethodPost, reportsPath+"/dismiss", map[string]string{"link": link}, &all[i]); err != nil {
 				return fmt.Errorf("%s: %w", link, err)

@@ -23,8 +23,8 @@ type takedown struct {
 	Index   uint64    `json:"index"`
 }
 
-// shown is the API's description of the item that a link points to.
-type shown struct {
+// itemDetails is the API's description of the item that a link points to.
+type itemDetails struct {
 	Link    string     `json:"link"`
 	Kind    string     `json:"kind"`
 	CID     string     `json:"cid,omitempty"`
@@ -38,7 +38,7 @@ type shown struct {
 }
 
 // String describes the item in one line.
-func (s shown) String() string {
+func (s itemDetails) String() string {
 	switch s.Kind {
 	case "content":
 		return s.CID
@@ -93,7 +93,7 @@ time. Both are written into a record that --list prints.`,
 			Block  bool   `json:"block"`
 			Reason string `json:"reason,omitempty"`
 		}{args[0], !undo, reason}
-		return printResponse(cmd, c, http.MethodPost, "/api/admin/takedowns", in, func(w io.Writer, s shown) {
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/takedowns", in, func(w io.Writer, s itemDetails) {
 			if s.Blocked {
 				_, _ = fmt.Fprintln(w, "taken down:", s)
 			} else {

@@ -270,8 +270,8 @@ func TestXLBins(t *testing.T) {
 	equal(t, "listed", w.listed(BinList{Limit: 10}), []string{})
 	equal(t, "used", w.account("ann").UsedBytes, int64(1000))
 	for _, i := range []Item{BinItem(b.ID, 0), {Kind: ItemXLBin, ID: b.ID}} {
-		shown, found, err := w.f.Show(i, w.now)
-		equal(t, "item", []any{shown.Item, shown.CID, found, err}, []any{Item{Kind: ItemXLBin, ID: b.ID}, record(1), true, nil})
+		details, found, err := w.f.Show(i, w.now)
+		equal(t, "item", []any{details.Item, details.CID, found, err}, []any{Item{Kind: ItemXLBin, ID: b.ID}, record(1), true, nil})
 	}
 	w.sound(t)
 	c.Collection = w.collection("n").ID

@@ -82,7 +82,7 @@ func TestCreateBin(t *testing.T) {
 	counts := w.f.Counts()
 	equal(t, "counts", []int64{counts.Bins, counts.References, counts.Blobs}, []int64{1, 1, 1})
 	b := w.blob(record(1))
-	equal(t, "alive, and not shown elsewhere", []bool{b.Alive, b.Shown}, []bool{true, false})
+	equal(t, "alive, and not shown elsewhere", []bool{b.Alive, b.HasLiveUpload}, []bool{true, false})
 	w.sound(t)
 	_, found, err := w.f.Bin("018bcfe568000001020304fe")
 	equal(t, "another", []any{found, err}, []any{false, nil})

@@ -62,11 +62,11 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if live && (old.Filenames == 0) != (c.Filename == "") { // one of the two uploads has a filename
 		next.Unnamed = true
 	}
-	shown := false
+	hasLive := false
 	if b.References > 0 {
-		shown = t.shown(c.CID)
+		hasLive = t.hasLiveUpload(c.CID)
 	}
-	if !shown {
+	if !hasLive {
 		b.ContentType = c.ContentType
 	}
 	if !live && t.level() >= LevelBuckets {
@@ -125,6 +125,6 @@ func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	if c.Filename == "" || !t.takeFilename(c.Account, c.Filename, old.Filenames) && !old.Unnamed {
 		t.dropRef(uploadRef(c.CID, c.Account), old)
 	}
-	shown := t.shown(c.CID)
-	return DeleteResult{CID: c.CID, Exists: shown || c.CID.Inline()}
+	hasLive := t.hasLiveUpload(c.CID)
+	return DeleteResult{CID: c.CID, Exists: hasLive || c.CID.Inline()}
 }

@@ -130,9 +130,9 @@ func blobIn(r table.Reader, cid storage.CID) (blobRecord, bool) {
 	return table.Get[blobRecord](r, key(tableBlobs).cid(cid))
 }
 
-// shown reports whether a CID has an upload that has not expired. If it has none,
+// hasLiveUpload reports whether a CID has an upload that has not expired. If it has none,
 // answers to requests for the CID must not reveal that the content exists.
-func (t *tx) shown(cid storage.CID) bool {
+func (t *tx) hasLiveUpload(cid storage.CID) bool {
 	b, _ := blobIn(t, cid)
 	expires, ok := b.latestExpiry(t, cid, refUpload)
 	return ok && expires > t.now.Date

@@ -78,7 +78,7 @@ func TestCreateNote(t *testing.T) {
 	equal(t, "account", []int64{ann.UsedBytes, ann.Notes, ann.BalanceCents}, []int64{1000, 1, 1000})
 	counts := w.f.Counts()
 	equal(t, "counts", []int64{counts.Notes, counts.References, counts.Blobs}, []int64{1, 1, 1})
-	if b := w.blob(cid); !b.Alive || b.Shown {
+	if b := w.blob(cid); !b.Alive || b.HasLiveUpload {
 		t.Errorf("content of a note: %+v", b)
 	}
 	w.must(w.note("n2", "bob", sized(5, 1))) // inline content
@@ -471,7 +471,7 @@ func TestNotesOfEqualBytes(t *testing.T) {
 	w.mustUpload(w.upload("ann", cid, 30))
 	equal(t, "used", []int64{w.account("ann").UsedBytes, w.account("bob").UsedBytes}, []int64{4000, 1000})
 	w.must(DeleteReference{Account: "ann", CID: cid})
-	if b := w.blob(cid); !b.Alive || b.Shown {
+	if b := w.blob(cid); !b.Alive || b.HasLiveUpload {
 		t.Errorf("without the upload: %+v", b)
 	}
 	w.must(DeletePaste{ID: "p1"})

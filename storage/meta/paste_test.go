@@ -306,7 +306,7 @@ func TestPastesAreNotShownByCID(t *testing.T) {
 	w := newCluster(t)
 	cid := sized(1000, 1)
 	w.must(w.paste("p1", "ann", cid))
-	if b := w.blob(cid); !b.Alive || b.Shown || b.Uploaded != 0 || b.Expires != 0 || b.ContentType != "" {
+	if b := w.blob(cid); !b.Alive || b.HasLiveUpload || b.Uploaded != 0 || b.Expires != 0 || b.ContentType != "" {
 		t.Errorf("known by a paste: %+v", b)
 	}
 	if _, live, err := w.f.Reference("ann", cid, w.now); live || err != nil {
@@ -323,7 +323,7 @@ func TestPastesAreNotShownByCID(t *testing.T) {
 	up.ContentType = "image/png"
 	equal(t, "existing", w.mustUpload(up).Existing, false)
 	b := w.blob(cid)
-	if !b.Shown || b.Uploaded != w.now || b.Expires != w.now+dayMillis || b.ContentType != "image/png" {
+	if !b.HasLiveUpload || b.Uploaded != w.now || b.Expires != w.now+dayMillis || b.ContentType != "image/png" {
 		t.Errorf("uploaded, too: %+v", b)
 	}
 	w.must(SetPasteExpiry{ID: "p1"})
@@ -331,12 +331,12 @@ func TestPastesAreNotShownByCID(t *testing.T) {
 		t.Errorf("the paste shows: %+v, was %+v", got, b)
 	}
 	equal(t, "deleted", w.must(DeleteReference{Account: "ann", CID: cid}), DeleteResult{CID: cid})
-	if b := w.blob(cid); b.Shown || !b.Alive {
+	if b := w.blob(cid); b.HasLiveUpload || !b.Alive {
 		t.Errorf("the upload is gone: %+v", b)
 	}
 	w.must(up.again(w))
 	w.wait(dayMillis)
-	if b := w.blob(cid); b.Shown || !b.Alive || b.Uploaded != 0 {
+	if b := w.blob(cid); b.HasLiveUpload || !b.Alive || b.Uploaded != 0 {
 		t.Errorf("the upload has expired: %+v", b)
 	}
 	if _, found := w.shown("p1"); !found {

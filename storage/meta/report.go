@@ -81,7 +81,7 @@ func (c AddReport) check() {
 
 func (t *tx) addReport(_ Header, c AddReport) none {
 	c.check()
-	s, ok := shownAt(t, c.Item, t.now.Date)
+	s, ok := detailsAt(t, c.Item, t.now.Date)
 	missingIf(!ok || s.Item != c.Item || s.Private || s.Blocked)
 	r, _ := table.Get[Reported](t, c.Item.reportKey())
 	missingIf(t.cache.settings.hides(r))
@@ -114,7 +114,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 		if !ok {
 			continue
 		}
-		s, shown := shownAt(t, i, t.now.Settled)
+		s, shown := detailsAt(t, i, t.now.Settled)
 		gone := !shown || s.Blocked
 		if c.Gone && !gone {
 			continue
@@ -141,7 +141,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 // Waiting is a reported item that awaits the operator's decision, with a description of its content.
 type Waiting struct {
 	Reported
-	Shown Shown
+	Shown ItemDetails
 }
 
 // Reports lists the items reported as abuse that await the operator's decision. It omits items that
@@ -153,7 +153,7 @@ func (f *FSM) Reports(cursor string, limit int, now int64) (page []Waiting, next
 			if w.Reported = table.Decode[Reported](k, v); len(w.Reports) == 0 {
 				return w, false
 			}
-			w.Shown, ok = shownAt(r, w.Item, now)
+			w.Shown, ok = detailsAt(r, w.Item, now)
 			return w, ok && !w.Shown.Blocked
 		})
 	})
@@ -185,7 +185,7 @@ func (f *FSM) GoneReports(now int64) (gone []Item, err error) {
 	err = f.viewAtOnce("GoneReports", func(r table.Reader) {
 		table.Scan(r, []byte{tableReports}, func(k, v []byte) bool {
 			i := table.Decode[Reported](k, v).Item
-			if s, ok := shownAt(r, i, now); !ok || s.Blocked {
+			if s, ok := detailsAt(r, i, now); !ok || s.Blocked {
 				gone = append(gone, i)
 			}
 			return len(gone) < DismissMax

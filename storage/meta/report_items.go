@@ -64,8 +64,8 @@ func (v BinVersion) Item() Item {
 	return BinItem(v.Bin.ID, v.Version)
 }
 
-// Shown describes the content or link target behind an [Item], even while it is taken down.
-type Shown struct {
+// ItemDetails describes the content or link target behind an [Item], even while it is taken down.
+type ItemDetails struct {
 	Item Item
 
 	CID    storage.CID // CID of the item's content; zero for a short link
@@ -79,8 +79,13 @@ type Shown struct {
 	Blocked bool  // content or target is taken down
 }
 
+// Shown is the former name of [ItemDetails].
+//
+// Deprecated: Use [ItemDetails].
+type Shown = ItemDetails
+
 // Title returns a label for the item to show to the operator.
-func (s Shown) Title() string {
+func (s ItemDetails) Title() string {
 	if s.Item.Kind == ItemContent { // its Name is only a content type
 		return s.Item.ID
 	}
@@ -90,93 +95,93 @@ func (s Shown) Title() string {
 // Show describes the content or link target behind the item i at the time `now`, in Unix milliseconds. The id in i may
 // be an alias, such as a note's short code or the bin version [Latest]; the result has the canonical id. The bool is false
 // if the item has expired, was deleted or burned after reading, or was erased after a takedown.
-func (f *FSM) Show(i Item, now int64) (s Shown, found bool, err error) {
+func (f *FSM) Show(i Item, now int64) (s ItemDetails, found bool, err error) {
 	err = f.viewAtOnce("Show", func(r table.Reader) {
-		s, found = shownAt(r, i, now)
+		s, found = detailsAt(r, i, now)
 	})
 	return s, found, err
 }
 
-func shownAt(r table.Reader, i Item, now int64) (s Shown, found bool) {
+func detailsAt(r table.Reader, i Item, now int64) (s ItemDetails, found bool) {
 	switch i.Kind {
 	case ItemContent:
-		s, found = contentShown(r, i, now)
+		s, found = contentDetails(r, i, now)
 	case ItemPaste:
 		var p Paste
 		p, found = table.Get[Paste](r, pasteKey(i.ID))
 		found = found && p.live(now)
-		s = Shown{CID: p.CID, Name: p.Filename, Account: p.Account, Created: p.Created, Expires: p.Expires, Private: p.Private}
+		s = ItemDetails{CID: p.CID, Name: p.Filename, Account: p.Account, Created: p.Created, Expires: p.Expires, Private: p.Private}
 	case ItemLink:
-		return linkShown(r, i, now)
+		return linkDetails(r, i, now)
 	case ItemNote:
-		s, found = noteShown(r, &i, now)
+		s, found = noteDetails(r, &i, now)
 	case ItemBin, ItemXLBin:
-		s, found = binShown(r, &i)
+		s, found = binDetails(r, &i)
 	}
 	if !found {
-		return Shown{}, false
+		return ItemDetails{}, false
 	}
 	s.Item = i
 	s.Blocked = blockedAt(r, s.CID)
 	return s, true
 }
 
-// contentShown describes the content whose CID is i.ID. It returns false unless the content has an unexpired upload,
+// contentDetails describes the content whose CID is i.ID. It returns false unless the content has an unexpired upload,
 // because only then can visitors read it by its CID.
-func contentShown(r table.Reader, i Item, now int64) (Shown, bool) {
+func contentDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	cid, err := storage.ParseCID(i.ID)
 	if err != nil {
-		return Shown{}, false // no such content
+		return ItemDetails{}, false // no such content
 	}
 	b, ok := blobIn(r, cid)
 	if !ok {
-		return Shown{}, false
+		return ItemDetails{}, false
 	}
 	expires, uploaded := b.latestExpiry(r, cid, refUpload)
-	return Shown{CID: cid, Name: b.ContentType, Expires: expires}, uploaded && expires > now
+	return ItemDetails{CID: cid, Name: b.ContentType, Expires: expires}, uploaded && expires > now
 }
 
-func linkShown(r table.Reader, i Item, now int64) (Shown, bool) {
+func linkDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	l, ok := links.Get(r, i.ID)
 	if !ok || !l.live(now) {
-		return Shown{}, false
+		return ItemDetails{}, false
 	}
 	blocked := destinationBlocked(r, l.Target)
-	return Shown{
+	return ItemDetails{
 		Item: i, Target: l.Target, Name: l.Title, Account: l.Account, Created: l.Created, Expires: l.Expires, Blocked: blocked,
 	}, true
 }
 
-// noteShown finds a note with content. If i contains the note's short code, noteShown
+// noteDetails finds a note with content. If i contains the note's short code, noteDetails
 // replaces the code by the hash.
-func noteShown(r table.Reader, i *Item, now int64) (Shown, bool) {
+func noteDetails(r table.Reader, i *Item, now int64) (ItemDetails, bool) {
 	if hash, ok := text(r, noteCodeKey(i.ID)); ok {
 		i.ID = hash
 	}
 	n, ok := table.Get[Note](r, noteKey(i.ID))
-	return Shown{
+	return ItemDetails{
 		CID: n.CID, Name: n.Title, Account: n.Account, Created: n.Created, Expires: n.Expires, Private: n.Privacy == PrivacyPrivate,
 	}, ok && n.HasContent() && !n.Expired(now)
 }
 
-// binShown describes the bin version that *i names, and rewrites *i to its canonical form. The alias [Latest] becomes
+// binDetails describes the bin version that *i names, and rewrites *i to its canonical form. The alias [Latest] becomes
 // the newest version's number. An extra-large (XL) bin, which has no versions, gets the kind ItemXLBin; callers can't
 // tell from a URL whether a bin is XL.
-func binShown(r table.Reader, i *Item) (Shown, bool) {
+func binDetails(r table.Reader, i *Item) (ItemDetails, bool) {
 	id, text, numbered := strings.Cut(i.ID, "/")
 	if i.Kind == ItemXLBin && !numbered {
 		text = "0"
 	}
 	version, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return Shown{}, false // no such version
+		return ItemDetails{}, false // no such version
 	}
 	v, ok := binVersionAt(r, id, version)
 	if !ok {
-		return Shown{}, false
+		return ItemDetails{}, false
 	}
 	*i = v.Item()
 	blocked := blockedAt(r, v.CID)
 	erased := v.Blocked && !blocked // a takedown erased this version, though its CID was allowed again later
-	return Shown{CID: v.CID, Name: v.Bin.Name, Account: v.Bin.Account, Created: v.Bin.Created, Private: v.Bin.Private}, !erased
+	return ItemDetails{CID: v.CID, Name: v.Bin.Name, Account: v.Bin.Account, Created: v.Bin.Created, Private: v.Bin.Private}, !erased
 }

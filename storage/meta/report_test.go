@@ -172,7 +172,7 @@ func TestReports(t *testing.T) {
 	if err != nil || len(rest) != 1 || next != "" {
 		t.Fatal(rest, next, err)
 	}
-	equal(t, "shown", rest[0].Shown, Shown{Item: paste, CID: small, Name: "public.txt", Account: "ann", Created: testStart, Expires: rest[0].Shown.Expires})
+	equal(t, "shown", rest[0].Shown, ItemDetails{Item: paste, CID: small, Name: "public.txt", Account: "ann", Created: testStart, Expires: rest[0].Shown.Expires})
 
 	equal(t, "dismissed", w.must(DismissReports{Items: []Item{link, link, {ItemLink, "none"}}}), int64(1))
 	equal(t, "gone", w.must(DismissReports{Items: []Item{paste}, Gone: true}), int64(0))

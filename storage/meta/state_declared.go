@@ -91,10 +91,10 @@ func (d *records[T]) check(c *check) {
 			letter := row.Key[0]
 			indexed[letter]++
 			if letter == tableDue {
-				c.must(row.Key, row.Value, "the end of %s %s", d.Name, shownID(d.ID(v)))
+				c.must(row.Key, row.Value, "the end of %s %s", d.Name, printableID(d.ID(v)))
 				continue
 			}
-			c.must(row.Key, row.Value, "the row of %s %s in the index of %s", d.Name, shownID(d.ID(v)), d.Indexes[letter])
+			c.must(row.Key, row.Value, "the row of %s %s in the index of %s", d.Name, printableID(d.ID(v)), d.Indexes[letter])
 		}
 		if d.looked != nil {
 			d.looked(c, v)
@@ -116,8 +116,8 @@ func owned(letter byte, account, id string) []table.Row {
 	return []table.Row{{Key: key(letter).str(account).str(id)}}
 }
 
-// shownID returns an id in printable form for messages. Binary ids, such as hashes, are shown in hexadecimal.
-func shownID(id string) string {
+// printableID returns an id in printable form for messages. Binary ids, such as hashes, are shown in hexadecimal.
+func printableID(id string) string {
 	if strings.ContainsFunc(id, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return hex.EncodeToString([]byte(id))
 	}

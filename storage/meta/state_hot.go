@@ -15,15 +15,15 @@ type recordCache struct {
 	accounts table.Recent[string, Account]
 	keys     table.Recent[string, Key]
 	keyIDs   table.Recent[[32]byte, string] // key ids by the SHA-256 of the secret
-	shown    table.Recent[storage.CID, shown]
+	live     table.Recent[storage.CID, liveContent]
 	buckets  table.Recent[string, Bucket] // only those with up to cachedRulesMax rules
 	epoch    table.Recent[struct{}, Epoch]
 	noText   table.Recent[string, struct{}] // ids of bucket configurations that do not exist
 }
 
-// shown is a cache entry: the metadata of content that has at least one unexpired upload. The entry is valid for
+// liveContent is a cache entry: the metadata of content that has at least one unexpired upload. The entry is valid for
 // times in [from, until). It ends when the oldest of those uploads expires, because Blob.Uploaded changes then.
-type shown struct {
+type liveContent struct {
 	Blob
 	from, until int64
 }
@@ -36,7 +36,7 @@ type changedRecords struct {
 	accounts, keys, buckets, texts []string
 	keyIDs                         [][32]byte
 	epoch                          []struct{}
-	shown                          []storage.CID
+	live                           []storage.CID
 }
 
 // add takes the database key of a changed row, and lists the cache entry that depends on that row for eviction.
@@ -58,8 +58,8 @@ func (w *changedRecords) add(key []byte) {
 		w.keyIDs = append(w.keyIDs, [32]byte(key[1:]))
 	case tableBlobs, tableRefs, tableRefsUploaded, tableRefsExpiring:
 		cid, _ := cutCID(key[1:])
-		if last := len(w.shown) - 1; last < 0 || w.shown[last] != cid { // the rows of one reference follow each other
-			w.shown = append(w.shown, cid)
+		if last := len(w.live) - 1; last < 0 || w.live[last] != cid { // the rows of one reference follow each other
+			w.live = append(w.live, cid)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (c *recordCache) drop(w changedRecords) {
 	c.accounts.Drop(w.accounts)
 	c.keys.Drop(w.keys)
 	c.keyIDs.Drop(w.keyIDs)
-	c.shown.Drop(w.shown)
+	c.live.Drop(w.live)
 	c.epoch.Drop(w.epoch)
 	c.buckets.Drop(w.buckets)
 	c.noText.Drop(w.texts)
@@ -79,7 +79,7 @@ func (c *recordCache) clear() {
 	c.accounts.Clear()
 	c.keys.Clear()
 	c.keyIDs.Clear()
-	c.shown.Clear()
+	c.live.Clear()
 	c.epoch.Clear()
 	c.buckets.Clear()
 	c.noText.Clear()

@@ -26,7 +26,7 @@ func TestHotIsWhatIsStored(t *testing.T) {
 			s := ""
 			for _, cid := range cids {
 				b, found, err := w.f.Blob(cid, now)
-				s += fmt.Sprintln(b.CID == cid, b.ContentType, b.Uploaded, b.Expires, b.Shown, b.Alive, b.Blocked, b.Condemned, found, err)
+				s += fmt.Sprintln(b.CID == cid, b.ContentType, b.Uploaded, b.Expires, b.HasLiveUpload, b.Alive, b.Blocked, b.Condemned, found, err)
 			}
 			for _, id := range accounts {
 				a, found, err := w.f.Account(id)

@@ -166,7 +166,7 @@ func (f *FSM) Keys(account, api string) (all []Key, err error) {
 
 // Blob returns the metadata of a CID at the time now, in Unix milliseconds.
 func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
-	kept, found, drops := f.records.shown.Get(cid)
+	kept, found, drops := f.records.live.Get(cid)
 	if found && kept.from <= now && now < kept.until {
 		return kept.Blob, true, nil
 	}
@@ -177,8 +177,8 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		}
 		b = Blob{CID: cid, ContentType: rec.ContentType, Blocked: rec.Blocked, Condemned: rec.Condemned}
 		found = true
-		b.Expires, b.Shown = rec.latestExpiry(r, cid, refUpload)
-		if b.Shown = b.Shown && b.Expires > now; !b.Shown {
+		b.Expires, b.HasLiveUpload = rec.latestExpiry(r, cid, refUpload)
+		if b.HasLiveUpload = b.HasLiveUpload && b.Expires > now; !b.HasLiveUpload {
 			b.Expires = 0
 			b.Alive = rec.aliveAt(r, cid, now)
 			return
@@ -186,7 +186,7 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		b.Alive = true
 		first := rec.earliestUpload(r, cid, now)
 		b.Uploaded = first.Uploaded
-		f.records.shown.Put(cid, shown{Blob: b, from: now, until: first.Expires}, drops)
+		f.records.live.Put(cid, liveContent{Blob: b, from: now, until: first.Expires}, drops)
 	})
 	return b, found, err
 }

@@ -51,50 +51,50 @@ func New(o Options) *Service { return &Service{o: o} }
 // blocked, no node serves or accepts its bytes or, for a short link, its destination. Taking an item down requires
 // a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
 // (not_found) if the link points to nothing. A CID can be blocked even if no such content is stored.
-func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.Shown, error) {
+func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.ItemDetails, error) {
 	const op = "node.Block"
 	if err := accounts.RequireOperator(op, c); err != nil {
-		return meta.Shown{}, err
+		return meta.ItemDetails{}, err
 	}
-	shown, isObject, err := s.object(ctx, op, link)
+	details, isObject, err := s.object(ctx, op, link)
 	if !isObject {
-		shown, err = s.find(ctx, op, link)
+		details, err = s.find(ctx, op, link)
 	}
 	if cid, isCID := contentOf(link); isCID && !isObject && storage.KindOf(err) == storage.KindNotFound {
-		shown, err = meta.Shown{Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid}, nil
+		details, err = meta.ItemDetails{Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid}, nil
 	}
 	if err != nil {
-		return meta.Shown{}, err
+		return meta.ItemDetails{}, err
 	}
-	if shown.Target == "" {
-		name := shown.Title()
+	if details.Target == "" {
+		name := details.Title()
 		if isObject {
-			name = shown.Name
+			name = details.Name
 		}
-		_, err = s.o.Content.BlockContent(ctx, c, shown.CID, name, block, reason)
+		_, err = s.o.Content.BlockContent(ctx, c, details.CID, name, block, reason)
 	} else {
-		err = s.blockDestination(ctx, op, shown.Target, block, reason)
+		err = s.blockDestination(ctx, op, details.Target, block, reason)
 	}
 	if err != nil {
-		return meta.Shown{}, err
+		return meta.ItemDetails{}, err
 	}
-	shown.Blocked = block
-	if _, waits, err := s.o.State.Applied.Reported(shown.Item); err != nil || !block || !waits {
-		return shown, err
+	details.Blocked = block
+	if _, waits, err := s.o.State.Applied.Reported(details.Item); err != nil || !block || !waits {
+		return details, err
 	}
-	return shown, s.o.State.Run(ctx, meta.DismissReports{Items: []meta.Item{shown.Item}})
+	return details, s.o.State.Run(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
 }
 
 // object returns the content of the S3 object that a link points to. isObject is false if the link's host is not
 // the S3 API's. For a multipart object it returns the first part: blocking that part blocks the whole object.
-func (s *Service) object(ctx context.Context, op, link string) (shown meta.Shown, isObject bool, err error) {
+func (s *Service) object(ctx context.Context, op, link string) (details meta.ItemDetails, isObject bool, err error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil {
-		return meta.Shown{}, false, nil //nolint:nilerr // it may be a link without a host
+		return meta.ItemDetails{}, false, nil //nolint:nilerr // it may be a link without a host
 	}
 	bucket, at := objects.BucketAt(u.Host, s.o.S3Domain)
 	if !at {
-		return meta.Shown{}, false, nil
+		return meta.ItemDetails{}, false, nil
 	}
 	key := strings.TrimPrefix(u.Path, "/")
 	if bucket == "" {
@@ -103,18 +103,18 @@ func (s *Service) object(ctx context.Context, op, link string) (shown meta.Shown
 	if key == "" || strings.HasSuffix(key, "/") {
 		key += objects.IndexName
 	}
-	shown, err = state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (meta.Shown, bool, error) {
+	details, err = state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (meta.ItemDetails, bool, error) {
 		o, err := s.o.State.Applied.ObjectParts(bucket, key, "", s.o.State.ClusterTime())
 		cid := o.Object.CID
 		if len(o.Parts) > 0 {
 			cid = o.Parts[0]
 		}
-		return meta.Shown{
+		return meta.ItemDetails{
 			Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid, Name: key, Account: o.Bucket.Account, Created: o.Object.Modified,
 			Private: !o.Bucket.Shows("", o.Object, ""),
 		}, o.Found, err
 	})
-	return shown, true, err
+	return details, true, err
 }
 
 func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {
@@ -141,18 +141,18 @@ func contentOf(link string) (storage.CID, bool) {
 // find returns the paste, short link, bin or content that a link points to, from up-to-date metadata.
 // It also finds items that are private or were taken down. It returns KindInvalid (invalid_parameter)
 // if the link has no known format, and KindNotFound (not_found) if no such item exists.
-func (s *Service) find(ctx context.Context, op, link string) (meta.Shown, error) {
+func (s *Service) find(ctx context.Context, op, link string) (meta.ItemDetails, error) {
 	items := itemsOf(link, s.o.State.Applied.Issued)
 	if len(items) == 0 {
-		return meta.Shown{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
+		return meta.ItemDetails{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
 	}
-	return state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (shown meta.Shown, found bool, err error) {
+	return state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (details meta.ItemDetails, found bool, err error) {
 		for _, i := range items {
-			if shown, found, err = s.o.State.Applied.Show(i, s.o.State.Now()); found || err != nil {
+			if details, found, err = s.o.State.Applied.Show(i, s.o.State.Now()); found || err != nil {
 				break
 			}
 		}
-		return shown, found, err
+		return details, found, err
 	})
 }
 
@@ -185,7 +185,7 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 	if err != nil {
 		return err
 	}
-	shown, err := s.find(ctx, op, r.Link)
+	details, err := s.find(ctx, op, r.Link)
 	if err != nil {
 		return err
 	}
@@ -194,8 +194,8 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 		return err
 	}
 	mac := hmac.New(sha256.New, key)
-	_, _ = mac.Write([]byte(LinkTo(shown.Item) + " " + network.String())) // never fails
-	return s.o.State.Run(ctx, meta.AddReport{Item: shown.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
+	_, _ = mac.Write([]byte(LinkTo(details.Item) + " " + network.String())) // never fails
+	return s.o.State.Run(ctx, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
 }
 
 // clean returns user input with CRLF converted to LF and surrounding space trimmed. It returns
@@ -239,31 +239,31 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.Waiting{}, err
 	}
-	shown, err := s.find(ctx, op, link)
+	details, err := s.find(ctx, op, link)
 	if err != nil {
 		return meta.Waiting{}, err
 	}
-	r, waits, err := s.o.State.Applied.Reported(shown.Item)
+	r, waits, err := s.o.State.Applied.Reported(details.Item)
 	if err == nil && !waits {
 		err = state.NotFound(op)
 	}
-	return meta.Waiting{Reported: r, Shown: shown}, err
+	return meta.Waiting{Reported: r, Shown: details}, err
 }
 
 // Dismiss closes the abuse reports about the item that a link points to, without taking the item
 // down. It returns KindNotFound (not_found) if the item has no open reports.
-func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (meta.Shown, error) {
+func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (meta.ItemDetails, error) {
 	const op = "node.Dismiss"
 	if err := accounts.RequireOperator(op, c); err != nil {
-		return meta.Shown{}, err
+		return meta.ItemDetails{}, err
 	}
-	shown, err := s.find(ctx, op, link)
+	details, err := s.find(ctx, op, link)
 	if err != nil {
-		return meta.Shown{}, err
+		return meta.ItemDetails{}, err
 	}
-	n, err := state.Submit[int64](ctx, s.o.State, c, meta.DismissReports{Items: []meta.Item{shown.Item}})
+	n, err := state.Submit[int64](ctx, s.o.State, c, meta.DismissReports{Items: []meta.Item{details.Item}})
 	if err == nil && n == 0 {
 		err = state.NotFound(op)
 	}
-	return shown, err
+	return details, err
 }

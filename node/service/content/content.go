@@ -151,7 +151,7 @@ func (s *Service) blob(cid storage.CID, now int64) (meta.Blob, bool, error) {
 		now = 0
 	}
 	b, found, err := s.state.Applied.Blob(cid, now)
-	return b, found && b.Shown && !b.Blocked, err
+	return b, found && b.HasLiveUpload && !b.Blocked, err
 }
 
 // Metadata returns the record of live content. Inline content, whose bytes are in its

@@ -192,9 +192,9 @@ func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 	return err == nil && found && ofPaste(p).ownedBy(c)
 }
 
-// checkShown returns not_found for a paste or short link that is hidden from the public after an
+// requireVisible returns not_found for a paste or short link that is hidden from the public after an
 // abuse report.
-func (s *Service) checkShown(op string, kind meta.ItemKind, id string) error {
+func (s *Service) requireVisible(op string, kind meta.ItemKind, id string) error {
 	hidden, err := s.state.Applied.Hidden(meta.Item{Kind: kind, ID: id})
 	if err == nil && hidden {
 		err = state.NotFound(op)
@@ -218,7 +218,7 @@ func (s *Service) Paste(ctx context.Context, c accounts.Caller, id string) (meta
 		case p.private:
 			return state.NotFound(op)
 		}
-		return s.checkShown(op, meta.ItemPaste, id)
+		return s.requireVisible(op, meta.ItemPaste, id)
 	})
 }
 
