@@ -544,12 +544,12 @@ func TestPagesNameTheOperator(t *testing.T) {
 // Pages are small, and packed unless they hold a secret.
 func TestPagesAreSmall(t *testing.T) {
 	t.Parallel()
-	const most = 10 << 10
+	const maximum = 10 << 10
 	d := newDesk(t)
 	cookie := d.login("hashbin") + "; " + d.asOperator()
 	for _, path := range []string{"/", "/docs", "/login", "/dashboard", "/dashboard/files", "/dashboard/links", "/dashboard/bins", "/dashboard/buckets", "/dashboard/keys", "/dashboard/money", "/admin", "/admin/accounts", "/admin/settings"} {
 		a := d.send(http.MethodGet, path, "", "", cookie, "Accept-Encoding", "gzip")
-		if a.status != http.StatusOK || a.header.Get("Content-Encoding") != "gzip" || len(a.body) > most {
+		if a.status != http.StatusOK || a.header.Get("Content-Encoding") != "gzip" || len(a.body) > maximum {
 			t.Errorf("%s: %d, %q, %d bytes", path, a.status, a.header.Get("Content-Encoding"), len(a.body))
 		}
 	}

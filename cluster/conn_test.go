@@ -85,8 +85,8 @@ func TestConnGathers(t *testing.T) {
 		if !bytes.Equal(got, want) {
 			t.Fatalf("%d bytes arrive, but others", n)
 		}
-		if writes, most := counted.writes.Load()-before, int64((n+writeBytesMax-1)/writeBytesMax); writes > most {
-			t.Errorf("%d bytes take %d writes, not %d", n, writes, most)
+		if writes, maximum := counted.writes.Load()-before, int64((n+writeBytesMax-1)/writeBytesMax); writes > maximum {
+			t.Errorf("%d bytes take %d writes, not %d", n, writes, maximum)
 		}
 		if ours.raw.writeBuf != nil || theirs.raw.readBuf != nil {
 			t.Errorf("after %d bytes memory is held", n)

@@ -61,9 +61,9 @@ func (c *Cluster) checkLedger() {
 	}
 	price := c.Node(c.anyRunning()).Service().Content.Quote
 	for _, a := range c.clients.Journal.Accounts() {
-		least, most := a.Charged, a.Charged
+		minimum, maximum := a.Charged, a.Charged
 		for _, u := range a.Unknown {
-			most += price(u.CID.Size(), u.Days)
+			maximum += price(u.CID.Size(), u.Days)
 		}
 		for i := range c.nodes {
 			if c.gone(i) {
@@ -74,8 +74,8 @@ func (c *Cluster) checkLedger() {
 				c.tb.Errorf("balance through node %d: %v", i, err)
 				continue
 			}
-			if balance < a.Opening-most || balance > a.Opening-least {
-				c.tb.Errorf("I7, I8: account %s through node %d has %d cents: opened with %d, charged %d to %d", a.ID, i, balance, a.Opening, least, most)
+			if balance < a.Opening-maximum || balance > a.Opening-minimum {
+				c.tb.Errorf("I7, I8: account %s through node %d has %d cents: opened with %d, charged %d to %d", a.ID, i, balance, a.Opening, minimum, maximum)
 			}
 		}
 	}

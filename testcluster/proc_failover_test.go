@@ -77,8 +77,8 @@ func TestProcessFailover(t *testing.T) {
 	if n, texts := w.Refused(); n > 0 {
 		t.Errorf("%d requests were refused: %v", n, texts)
 	}
-	if most := slices.Max(gaps); most > gapMax {
-		t.Errorf("nothing was written for %s", most)
+	if maximum := slices.Max(gaps); maximum > gapMax {
+		t.Errorf("nothing was written for %s", maximum)
 	}
 	p.Check()
 	stopProcesses(p)

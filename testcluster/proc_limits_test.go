@@ -61,6 +61,6 @@ func descriptorsRunOut(t *testing.T, bin string) {
 }
 
 func tail(s string) string {
-	const most = 2000
-	return s[max(0, len(s)-most):]
+	const maximum = 2000
+	return s[max(0, len(s)-maximum):]
 }

@@ -221,7 +221,7 @@ func TestProcessClickBurst(t *testing.T) {
 	spent := applied(t, p) - before
 	t.Logf("%d clicks in %s: %d log entries, everything else of that time included", n, took.Round(time.Millisecond), spent)
 	all := time.Since(started) // with the time until the clicks were counted, in which nodes write entries of their own
-	if most := uint64(all/time.Second+3)*6 + 60; spent > most {
+	if maximum := uint64(all/time.Second+3)*6 + 60; spent > maximum {
 		t.Errorf("%d log entries in %s: clicks cost entries", spent, all)
 	}
 	stopProcesses(p)

@@ -124,8 +124,8 @@ func (w rateWindows) run(t *testing.T) {
 	t.Helper()
 	h, share := w.hits, (rateLimit+4*w.hits.nodes-1)/(4*w.hits.nodes)
 	type kind struct {
-		name        string
-		least, most int
+		name             string
+		minimum, maximum int
 	}
 	peace := kind{"nothing happens", rateLimit, rateLimit}
 	time.Sleep(time.Until(h.began))
@@ -148,9 +148,9 @@ func (w rateWindows) run(t *testing.T) {
 	out := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
 	_, _ = fmt.Fprintf(out, "window\tsent\taccepted\tperhaps\tat least\tat most\t  of a limit of %d through %d nodes\n", rateLimit, h.nodes) // writing to memory never fails
 	for i, k := range kinds {
-		_, _ = fmt.Fprintf(out, "%d\t%d\t%d\t%d\t%d\t%d\t  %s\n", i, h.sent[i], h.sure[i], h.maybe[i], k.least, k.most, k.name)
-		if h.sure[i] > k.most || h.sure[i]+h.maybe[i] < k.least {
-			t.Errorf("R6: window %d, %s: %d accepted and perhaps %d more, which is not %d to %d", i, k.name, h.sure[i], h.maybe[i], k.least, k.most)
+		_, _ = fmt.Fprintf(out, "%d\t%d\t%d\t%d\t%d\t%d\t  %s\n", i, h.sent[i], h.sure[i], h.maybe[i], k.minimum, k.maximum, k.name)
+		if h.sure[i] > k.maximum || h.sure[i]+h.maybe[i] < k.minimum {
+			t.Errorf("R6: window %d, %s: %d accepted and perhaps %d more, which is not %d to %d", i, k.name, h.sure[i], h.maybe[i], k.minimum, k.maximum)
 		}
 	}
 	_ = out.Flush() // writing to memory never fails

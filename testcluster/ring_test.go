@@ -93,10 +93,10 @@ func watchRings(t *testing.T, c *testcluster.Cluster, i int, known func() []stor
 	return w
 }
 
-// least returns the bytes that the completed changes had to move: for each blob
+// minBytes returns the bytes that the completed changes had to move: for each blob
 // stored by then, one copy for each new owner without one. A former owner still
 // has its copy, because copies are erased much later.
-func (w *ringWatch) least() (bytes int64, changes int) {
+func (w *ringWatch) minBytes() (bytes int64, changes int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	holds := map[storage.CID]map[storage.NodeID]bool{}
@@ -184,10 +184,10 @@ func TestGrowAndShrinkUnderLoad(t *testing.T) {
 	placed(c, 0, 5)
 	balanced(t, c, 0, 5)
 	moved := pulled(c) - before
-	least, changes := w.least()
-	t.Logf("3 -> 5 in %v, %d changes: %d bytes fetched, %d had to be: %.3f", time.Since(began).Round(time.Millisecond), changes, moved, least, float64(moved)/float64(least))
-	if float64(moved) > 1.2*float64(least) {
-		t.Errorf("%d bytes moved where %d had to", moved, least)
+	minimum, changes := w.minBytes()
+	t.Logf("3 -> 5 in %v, %d changes: %d bytes fetched, %d had to be: %.3f", time.Since(began).Round(time.Millisecond), changes, moved, minimum, float64(moved)/float64(minimum))
+	if float64(moved) > 1.2*float64(minimum) {
+		t.Errorf("%d bytes moved where %d had to", moved, minimum)
 	}
 	preload(t, c, key, blobs, blobs, size)
 	c.WaitFor("all copies", func() bool {
@@ -199,7 +199,7 @@ func TestGrowAndShrinkUnderLoad(t *testing.T) {
 		return true
 	})
 	before, moved = pulled(c), pulledBy(c, 3)+pulledBy(c, 4)
-	leastBefore, _ := w.least()
+	minBefore, _ := w.minBytes()
 	began = time.Now()
 	c.AskToLeave(3, 0, false)
 	c.AskToLeave(4, 0, false)
@@ -210,11 +210,11 @@ func TestGrowAndShrinkUnderLoad(t *testing.T) {
 	stop()
 	w.stop()
 	moved = pulled(c) - (before - moved) // nodes that have left are missing in both counts
-	least, changes = w.least()
-	least -= leastBefore
-	t.Logf("5 -> 3 in %v, %d changes altogether: %d bytes fetched, %d had to be: %.3f", time.Since(began).Round(time.Millisecond), changes, moved, least, float64(moved)/float64(least))
-	if float64(moved) > 1.2*float64(least) {
-		t.Errorf("%d bytes moved where %d had to", moved, least)
+	minimum, changes = w.minBytes()
+	minimum -= minBefore
+	t.Logf("5 -> 3 in %v, %d changes altogether: %d bytes fetched, %d had to be: %.3f", time.Since(began).Round(time.Millisecond), changes, moved, minimum, float64(moved)/float64(minimum))
+	if float64(moved) > 1.2*float64(minimum) {
+		t.Errorf("%d bytes moved where %d had to", moved, minimum)
 	}
 	if voters := len(slices.DeleteFunc(c.Status(0).Nodes, func(m node.MemberStatus) bool { return !m.Voter })); voters != 3 {
 		t.Errorf("%d voters of three nodes", voters)

@@ -400,17 +400,17 @@ func (l *simLoad) read(r *rand.Rand) error {
 // acknowledged before the request (invariant I4).
 func (l *simLoad) balance(r *rand.Rand) error {
 	l.mu.Lock()
-	least := l.acks
+	minimum := l.acks
 	l.mu.Unlock()
 	got, err := l.c.Client(anyOf(l.c, r), l.key).Balance()
 	if err != nil {
 		return nil //nolint:nilerr // a node that can't answer refuses
 	}
 	l.mu.Lock()
-	most := l.tried
+	maximum := l.tried
 	l.mu.Unlock()
-	if spent := simOpening - got; spent < least || spent > most {
-		return fmt.Errorf("I4: the balance says that %d cents were spent, after %d were acknowledged and %d tried", spent, least, most)
+	if spent := simOpening - got; spent < minimum || spent > maximum {
+		return fmt.Errorf("I4: the balance says that %d cents were spent, after %d were acknowledged and %d tried", spent, minimum, maximum)
 	}
 	return nil
 }
@@ -497,7 +497,7 @@ func TestSimStartsWithWrongClocks(t *testing.T) {
 		restartAll(c)
 		c.WaitReady()
 		after := c.Node(0).Times()
-		if most := time.Minute.Milliseconds(); after.Running-before.Running > most || after.Settled-before.Settled > most {
+		if maximum := time.Minute.Milliseconds(); after.Running-before.Running > maximum || after.Settled-before.Settled > maximum {
 			t.Errorf("the cluster's times went from %+v to %+v", before, after)
 		}
 		if n := warned.Load(); n > 0 { // the nodes can't tell this from a cluster that was off

@@ -148,9 +148,9 @@ func bite(t *testing.T, bin string, too tooth, seed uint64) (said string, caught
 	says := regexp.MustCompile(too.says)
 	for line := range strings.Lines(all) {
 		if says.MatchString(line) {
-			const most = 110
+			const maximum = 110
 			line = strings.TrimSpace(line)
-			return line[:min(len(line), most)], true
+			return line[:min(len(line), maximum)], true
 		}
 	}
 	t.Logf("%s failed by something else with %s planted:\n%s", too.test, too.bug, all)

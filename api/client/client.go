@@ -27,12 +27,12 @@ import (
 
 // Times and limits of a request.
 const (
-	responseMax     = 4 << 20
-	retryPauseLeast = 200 * time.Millisecond
-	retryPauseMost  = 5 * time.Second
-	connectWithin   = 5 * time.Second
-	responseWithin  = 20 * time.Second // from the end of a request to its response
-	silentMost      = 2 * time.Second  // how long the client retries before it calls Client.Waiting
+	responseMax    = 4 << 20
+	retryPauseMin  = 200 * time.Millisecond
+	retryPauseMax  = 5 * time.Second
+	connectWithin  = 5 * time.Second
+	responseWithin = 20 * time.Second // from the end of a request to its response
+	silentMax      = 2 * time.Second  // how long the client retries before it calls Client.Waiting
 )
 
 // Client sends requests to the nodes. It must not be used by several goroutines at the same time.
@@ -177,7 +177,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	if r.Write {
 		idem = rand.Text()
 	}
-	p := pauses{c: c, began: time.Now(), next: retryPauseLeast, silent: true, told: c.Waiting == nil}
+	p := pauses{c: c, began: time.Now(), next: retryPauseMin, silent: true, told: c.Waiting == nil}
 	var last error // the last failure; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
 		resp, err := c.once(ctx, r, idem, limit)
@@ -232,9 +232,9 @@ func (p *pauses) after(ctx context.Context, try int, err error, asks time.Durati
 	if isFinal(err) || p.asked > p.c.Timeout {
 		return 0, true
 	}
-	wait = max(min(p.asked, retryPauseMost), p.next)
-	p.next = min(2*p.next, retryPauseMost)
-	if late := time.Since(p.began)+wait >= silentMost; !p.told && (p.silent || late) && ctx.Err() == nil {
+	wait = max(min(p.asked, retryPauseMax), p.next)
+	p.next = min(2*p.next, retryPauseMax)
+	if late := time.Since(p.began)+wait >= silentMax; !p.told && (p.silent || late) && ctx.Err() == nil {
 		p.told = true
 		p.c.Waiting(err, (p.c.Timeout - time.Since(p.began)).Round(time.Second))
 	}
@@ -279,16 +279,16 @@ func Unclear(err error) bool {
 // ErrTimeout means that no attempt succeeded within the client's timeout.
 var ErrTimeout = errors.New("gave up after the timeout")
 
-// waitLimit is an idle timeout. It calls a function unless renew is called at least once per duration `most`.
+// waitLimit is an idle timeout. It calls a function unless renew is called at least once per duration `maximum`.
 type waitLimit struct {
-	most    time.Duration
+	maximum time.Duration
 	timer   *time.Timer
 	stopped atomic.Bool
 }
 
-func newWaitLimit(most time.Duration, giveUp func()) *waitLimit {
-	p := &waitLimit{most: most}
-	p.timer = time.AfterFunc(most, func() {
+func newWaitLimit(maximum time.Duration, giveUp func()) *waitLimit {
+	p := &waitLimit{maximum: maximum}
+	p.timer = time.AfterFunc(maximum, func() {
 		if !p.stopped.Load() {
 			giveUp()
 		}
@@ -299,7 +299,7 @@ func newWaitLimit(most time.Duration, giveUp func()) *waitLimit {
 // renew restarts the timer, unless it has fired or was stopped.
 func (p *waitLimit) renew() {
 	if p.timer.Stop() {
-		p.timer.Reset(p.most)
+		p.timer.Reset(p.maximum)
 	}
 }
 

@@ -98,8 +98,8 @@ func TestWaiting(t *testing.T) {
 		last string
 	}{
 		{"no node", []string{dead, dead}, 0, patience, "refused"},
-		{"one that is busy", []string{dead, busy}, silentMost, patience, "503"},
-		{"a full one and a busy one", []string{busy, full}, silentMost, patience, "503"},
+		{"one that is busy", []string{dead, busy}, silentMax, patience, "503"},
+		{"a full one and a busy one", []string{busy, full}, silentMax, patience, "503"},
 		{"full ones", []string{full, full}, -1, 0, "503"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

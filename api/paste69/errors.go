@@ -92,8 +92,8 @@ func inWords(err error, message string) string {
 	if e == nil {
 		return message
 	}
-	if most, _ := e.Details["max_bytes"].(int64); e.Kind == storage.KindTooLarge && most > 0 {
-		return "The paste is larger than " + site.Size(most) + ", which is the limit here"
+	if maximum, _ := e.Details["max_bytes"].(int64); e.Kind == storage.KindTooLarge && maximum > 0 {
+		return "The paste is larger than " + site.Size(maximum) + ", which is the limit here"
 	}
 	return message
 }

@@ -13,7 +13,7 @@ import (
 // Limits of lists.
 const (
 	pageStandard = 10
-	pageMost     = 100
+	pageMax      = 100
 	pagesMax     = 1_000_000_000 // no list is that long
 	daysStandard = 30
 )
@@ -37,7 +37,7 @@ func parsePaging(q url.Values) (pastes.ListOrder, error) {
 	if err != nil {
 		return pastes.ListOrder{}, err
 	}
-	limit, err := positive(q, limitName, pageStandard, pageMost)
+	limit, err := positive(q, limitName, pageStandard, pageMax)
 	if err != nil {
 		return pastes.ListOrder{}, err
 	}
@@ -48,21 +48,21 @@ func parsePaging(q url.Values) (pastes.ListOrder, error) {
 	return o, nil
 }
 
-// positive reads a positive integer from the query. It caps the value at `most`, and returns the
+// positive reads a positive integer from the query. It caps the value at `maximum`, and returns the
 // default `standard` if the query does not have the parameter.
-func positive(q url.Values, name string, standard, most int) (int, error) {
+func positive(q url.Values, name string, standard, maximum int) (int, error) {
 	if !q.Has(name) {
 		return standard, nil
 	}
 	text := q.Get(name)
 	n, err := strconv.ParseUint(text, 10, 64) // takes no sign
 	if errors.Is(err, strconv.ErrRange) {
-		return most, nil
+		return maximum, nil
 	}
 	if err != nil || n == 0 {
 		return 0, invalid("invalid_paging", textPaging, err)
 	}
-	return int(min(n, uint64(most))), nil
+	return int(min(n, uint64(maximum))), nil
 }
 
 // parseDayRange reads start_date and end_date. It returns days since 1970 in UTC. Both days

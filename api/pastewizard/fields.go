@@ -87,14 +87,14 @@ func (in *input) flag(name fieldName, absent bool) bool {
 	return absent
 }
 
-// number reads an integer in the range [least, most]. It returns nil if the field was not sent.
-func (in *input) number(name fieldName, least, most int64) *int64 {
+// number reads an integer in the range [minimum, maximum]. It returns nil if the field was not sent.
+func (in *input) number(name fieldName, minimum, maximum int64) *int64 {
 	if !in.sent(name) {
 		return nil
 	}
 	v := in.fields[name]
-	n, ok := web.ParseUint(v.text+string(v.raw), most)
-	if !ok || n < least {
+	n, ok := web.ParseUint(v.text+string(v.raw), maximum)
+	if !ok || n < minimum {
 		in.wrong(name)
 		return nil
 	}

@@ -35,8 +35,8 @@ func (in *input) logQuery() requestlog.Query {
 	q := requestlog.Query{API: accounts.APIPasteWizard}
 	q.Limit, q.Cursor = in.paging()
 	q.From, q.To = in.time("from"), in.time("to")
-	number := func(name fieldName, least, most int64) int64 {
-		if n := in.number(name, least, most); n != nil {
+	number := func(name fieldName, minimum, maximum int64) int64 {
+		if n := in.number(name, minimum, maximum); n != nil {
 			return *n
 		}
 		return 0

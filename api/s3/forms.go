@@ -90,14 +90,14 @@ func (c *call) postObject(now time.Time) error {
 		return err
 	}
 	c.r.ContentLength = -1
-	c.r.Body = io.NopCloser(web.Limited(file.Value, policy.most, &storage.Error{
+	c.r.Body = io.NopCloser(web.Limited(file.Value, policy.maximum, &storage.Error{
 		Op: "s3.postObject", Kind: storage.KindTooLarge, Code: "payload_too_large",
-		Text: fmt.Sprintf("The policy of the form allows files of up to %d bytes", policy.most),
+		Text: fmt.Sprintf("The policy of the form allows files of up to %d bytes", policy.maximum),
 	}))
 	if err := c.checkRequest(); err != nil {
 		return err
 	}
-	o, err := c.storeFile(policy.least)
+	o, err := c.storeFile(policy.minimum)
 	if err != nil {
 		return err
 	}
@@ -167,9 +167,9 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 
 // formPolicy is the signed policy that restricts an upload from an HTML form.
 type formPolicy struct {
-	expires     time.Time
-	conditions  []formCondition
-	least, most int64 // bytes of the file
+	expires          time.Time
+	conditions       []formCondition
+	minimum, maximum int64 // bytes of the file
 }
 
 // formCondition requires a form field to equal a value or, if `begins` is set, to start with it.
@@ -184,7 +184,7 @@ func badPolicy(text string, err error) error {
 
 // parseFormPolicy reads a policy. Its JSON members have Amazon's names, which are case-sensitive.
 func parseFormPolicy(text string) (formPolicy, error) {
-	p := formPolicy{most: math.MaxInt64 - 1}
+	p := formPolicy{maximum: math.MaxInt64 - 1}
 	var in map[string]json.RawMessage // a struct would accept names in any case
 	var expiration string
 	var conditions []json.RawMessage
@@ -230,12 +230,12 @@ func (p *formPolicy) add(condition json.RawMessage) error {
 	}
 	operator, field, value := strings.ToLower(string(list[0])), string(list[1]), string(list[2])
 	if operator == "content-length-range" {
-		least, err := strconv.ParseInt(field, 10, 64)
-		most, also := strconv.ParseInt(value, 10, 64)
-		if err != nil || also != nil || least < 0 || most < least {
+		minimum, err := strconv.ParseInt(field, 10, 64)
+		maximum, also := strconv.ParseInt(value, 10, 64)
+		if err != nil || also != nil || minimum < 0 || maximum < minimum {
 			return errCondition
 		}
-		p.least, p.most = max(p.least, least), min(p.most, most)
+		p.minimum, p.maximum = max(p.minimum, minimum), min(p.maximum, maximum)
 		return nil
 	}
 	name, ok := strings.CutPrefix(field, "$")
@@ -315,8 +315,8 @@ func formHeader(values map[string]string) (http.Header, error) {
 	return h, nil
 }
 
-// storeFile stores the body of c.r, whose size is not known in advance. It refuses a body of fewer than `least` bytes.
-func (c *call) storeFile(least int64) (objects.Object, error) {
+// storeFile stores the body of c.r, whose size is not known in advance. It refuses a body of fewer than `minimum` bytes.
+func (c *call) storeFile(minimum int64) (objects.Object, error) {
 	to, err := c.write()
 	if err != nil {
 		return objects.Object{}, err
@@ -330,7 +330,7 @@ func (c *call) storeFile(least int64) (objects.Object, error) {
 	}
 	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, func() (string, meta.ObjectChecksum, error) {
 		etag, sum, err := b.finish()
-		if err == nil && b.read < least {
+		if err == nil && b.read < minimum {
 			err = refused(codeFileTooSmall)
 		}
 		return etag, sum, err

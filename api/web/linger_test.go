@@ -180,13 +180,13 @@ func TestLingeringStops(t *testing.T) {
 		}
 	}
 	for _, tt := range []struct {
-		name   string
-		places int
-		header string
-		then   func(net.Conn) // returns when the connection is closed
-		closes time.Duration  // when the node closes; 0: it does not
-		least  time.Duration
-		most   time.Duration // net/http itself waits half a second before it closes
+		name    string
+		places  int
+		header  string
+		then    func(net.Conn) // returns when the connection is closed
+		closes  time.Duration  // when the node closes; 0: it does not
+		minimum time.Duration
+		maximum time.Duration // net/http itself waits half a second before it closes
 	}{
 		{"a silent client", 1, "", silent, 0, lingerPause, lingerPause + time.Second},
 		{"a slow client", 1, "", trickle, 0, lingerFor, lingerFor + lingerPause},
@@ -222,8 +222,8 @@ func TestLingeringStops(t *testing.T) {
 					time.AfterFunc(tt.closes, closeNode)
 				}
 				tt.then(conn)
-				if took := time.Since(start); took < tt.least || took > tt.most {
-					t.Errorf("closed after %v, want %v to %v", took, tt.least, tt.most)
+				if took := time.Since(start); took < tt.minimum || took > tt.maximum {
+					t.Errorf("closed after %v, want %v to %v", took, tt.minimum, tt.maximum)
 				}
 				if err := errors.Join(conn.Close(), s.Shutdown(t.Context())); err != nil {
 					t.Error(err)

@@ -24,14 +24,14 @@ func ParseUint(s string, limit int64) (int64, bool) {
 	return n, err == nil && n <= limit
 }
 
-// Paging returns the limit and the cursor in a query. The limit must be from 1 to `most`, and defaults to
+// Paging returns the limit and the cursor in a query. The limit must be from 1 to `maximum`, and defaults to
 // `standard`. An invalid limit gives KindInvalid.
-func Paging(q url.Values, standard, most int) (limit int, cursor string, err error) {
+func Paging(q url.Values, standard, maximum int) (limit int, cursor string, err error) {
 	limit = standard
 	if q.Has("limit") {
-		n, ok := ParseUint(q.Get("limit"), int64(most))
+		n, ok := ParseUint(q.Get("limit"), int64(maximum))
 		if !ok || n < 1 {
-			return 0, "", Faults("web.Paging", CodeInvalidParameter, Fault{"limit", "integer from 1 to " + strconv.Itoa(most)})
+			return 0, "", Faults("web.Paging", CodeInvalidParameter, Fault{"limit", "integer from 1 to " + strconv.Itoa(maximum)})
 		}
 		limit = int(n)
 	}

@@ -91,19 +91,19 @@ func checkZones(t rapid.TB, ring *storage.Ring) {
 			size[zoneOf(n)]++
 		}
 	}
-	most := 0
+	maximum := 0
 	for room := 0; room < ring.R; {
-		most++
+		maximum++
 		room = 0
 		for _, n := range size {
-			room += min(n, most)
+			room += min(n, maximum)
 		}
 	}
 	for p := range storage.Partitions {
 		in := map[string]int{}
 		for _, o := range ring.PartitionOwners(p) {
-			if in[zoneOf(o)]++; in[zoneOf(o)] > most {
-				t.Fatalf("partition %d has %d copies in zone %q, of at most %d", p, in[zoneOf(o)], o.Zone, most)
+			if in[zoneOf(o)]++; in[zoneOf(o)] > maximum {
+				t.Fatalf("partition %d has %d copies in zone %q, of at most %d", p, in[zoneOf(o)], o.Zone, maximum)
 			}
 		}
 	}

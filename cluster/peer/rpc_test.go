@@ -691,20 +691,20 @@ func TestFanOut(t *testing.T) {
 	}
 	errOdd := errors.New("odd")
 	for _, limit := range []int{-1, 1, 3, 100} {
-		var now, most atomic.Int32
+		var now, maximum atomic.Int32
 		results := FanOut(t.Context(), ids, limit, func(_ context.Context, id storage.NodeID) (string, error) {
 			n := now.Add(1)
 			defer now.Add(-1)
-			for was := most.Load(); n > was; was = most.Load() {
-				most.CompareAndSwap(was, n)
+			for was := maximum.Load(); n > was; was = maximum.Load() {
+				maximum.CompareAndSwap(was, n)
 			}
 			if slices.Index(ids, id)%2 == 1 {
 				return "", errOdd
 			}
 			return "v" + string(id), nil
 		})
-		if int(most.Load()) > max(1, limit) {
-			t.Errorf("limit %d: %d at a time", limit, most.Load())
+		if int(maximum.Load()) > max(1, limit) {
+			t.Errorf("limit %d: %d at a time", limit, maximum.Load())
 		}
 		for i, a := range results {
 			want := NodeResult[string]{ID: ids[i], Value: "v" + string(ids[i])}

@@ -24,9 +24,9 @@ type memoryOptions struct {
 	limitMemory int64
 }
 
-// memoryLeast is the smallest memory limit, in bytes. With less, the collector
+// memoryMin is the smallest memory limit, in bytes. With less, the collector
 // would run all the time.
-const memoryLeast = 64 << 20
+const memoryMin = 64 << 20
 
 func (o *memoryOptions) bind(f *pflag.FlagSet) {
 	f.IntVar(&o.gcPercent, "gc-percent", 0, "how much the heap may grow, in percent of what is in use, before it is collected; 0: GOGC, or by load; -1: only at the memory limit")
@@ -38,7 +38,7 @@ func (o *memoryOptions) set() error {
 	switch {
 	case o.gcPercent < -1:
 		return exitcode.Usagef("gc-percent: a percentage, 0 or -1")
-	case o.limitMemory != 0 && o.limitMemory < memoryLeast:
+	case o.limitMemory != 0 && o.limitMemory < memoryMin:
 		return exitcode.Usagef("memory-limit-bytes: 64 MiB (67108864) at least, or 0")
 	case o.gcPercent == -1 && o.limitMemory == 0 && debug.SetMemoryLimit(-1) == math.MaxInt64:
 		return exitcode.Usagef("gc-percent: -1 needs memory-limit-bytes, or nothing would be collected")

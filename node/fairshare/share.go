@@ -132,15 +132,15 @@ type Counter struct {
 
 // Enter counts one more open resource, such as a connection, for a customer. It returns false if a limit is reached.
 // `each` is the limit per customer; 0 means no limit. The customer's IPv6 networks are limited to a multiple of `each`,
-// capped by `most`. The caller must call leave when it closes the resource.
-func (c *Counter) Enter(customer Customer, each, most int64) (leave func(), ok bool) {
+// capped by `maximum`. The caller must call leave when it closes the resource.
+func (c *Counter) Enter(customer Customer, each, maximum int64) (leave func(), ok bool) {
 	if each == 0 {
 		return func() {}, true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, times := range customer.Counted {
-		if c.open[name] >= limitOf(times, each, most) {
+		if c.open[name] >= limitOf(times, each, maximum) {
 			return nil, false
 		}
 	}
@@ -163,17 +163,17 @@ func (c *Counter) Enter(customer Customer, each, most int64) (leave func(), ok b
 
 // HalfFull reports whether a customer has more than half as many resources open as Enter allows with the same
 // arguments. Like Enter, it also checks the customer's IPv6 networks.
-func (c *Counter) HalfFull(customer Customer, each, most int64) bool {
+func (c *Counter) HalfFull(customer Customer, each, maximum int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, times := range customer.Counted {
-		if 2*c.open[name] > limitOf(times, each, most) {
+		if 2*c.open[name] > limitOf(times, each, maximum) {
 			return true
 		}
 	}
 	return false
 }
 
-// limitOf returns the limit of a customer or network: times*each, capped by `most`. The result is
+// limitOf returns the limit of a customer or network: times*each, capped by `maximum`. The result is
 // never below `each`, the limit of one customer.
-func limitOf(times, each, most int64) int64 { return min(times*each, max(each, most)) }
+func limitOf(times, each, maximum int64) int64 { return min(times*each, max(each, maximum)) }

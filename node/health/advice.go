@@ -259,8 +259,8 @@ func Examine(dir string) []Finding {
 	if perm := st.Mode().Perm(); perm&0o077 != 0 {
 		add(findPermission, fmt.Sprintf("%s is open to others (%s)", dir, perm), "Others on this machine may read content and secrets.", "chmod 700 "+dir)
 	}
-	if most := httpserver.DescriptorLimit(); most < openFilesMin {
-		add(findOpenFiles, fmt.Sprintf("%d open files are allowed", most), "The databases and clients of a node need more.", fmt.Sprintf("Raise the limit to %d or more (LimitNOFILE=, ulimit -n).", openFilesMin))
+	if maximum := httpserver.DescriptorLimit(); maximum < openFilesMin {
+		add(findOpenFiles, fmt.Sprintf("%d open files are allowed", maximum), "The databases and clients of a node need more.", fmt.Sprintf("Raise the limit to %d or more (LimitNOFILE=, ulimit -n).", openFilesMin))
 	}
 	if use, err := vfs.Default.GetDiskUsage(dir); err == nil {
 		free, floor := int64(use.AvailBytes), blob.DefaultFloor(int64(use.TotalBytes))

@@ -47,7 +47,7 @@ type limitListener struct {
 	net.Listener
 	slots   chan struct{}
 	each    int64 // largest number of connections from one address
-	most    int64 // largest number of connections from one network
+	maximum int64 // largest number of connections from one network
 	open    fairshare.Counter
 	proxies []netip.Prefix
 	once    sync.Once
@@ -56,7 +56,7 @@ type limitListener struct {
 
 func limitConnections(l net.Listener, limit int, proxies []netip.Prefix) net.Listener {
 	return &limitListener{
-		Listener: l, slots: make(chan struct{}, limit), each: max(1, int64(limit/addressShare)), most: int64(limit / networkShare),
+		Listener: l, slots: make(chan struct{}, limit), each: max(1, int64(limit/addressShare)), maximum: int64(limit / networkShare),
 		proxies: proxies, done: make(chan struct{}),
 	}
 }
@@ -77,7 +77,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 		client := l.clientAt(conn.RemoteAddr())
 		leave, ok := func() {}, true
 		if client != (fairshare.Customer{}) {
-			leave, ok = l.open.Enter(client, l.each, l.most)
+			leave, ok = l.open.Enter(client, l.each, l.maximum)
 		}
 		if !ok {
 			_ = conn.Close() // its address or network has reached the limit
@@ -133,7 +133,7 @@ func Crowded(ctx context.Context) bool {
 		return false
 	}
 	l := c.from
-	return len(l.slots) > cap(l.slots)-cap(l.slots)/keyShare || l.open.HalfFull(c.client, l.each, l.most)
+	return len(l.slots) > cap(l.slots)-cap(l.slots)/keyShare || l.open.HalfFull(c.client, l.each, l.maximum)
 }
 
 // Close implements net.Conn.

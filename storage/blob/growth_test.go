@@ -36,7 +36,7 @@ const (
 	growthLook     = 50 * time.Millisecond
 	growthStill    = 4       // checks in a row without a compaction
 	growthHot      = 1000    // blobs that are read repeatedly
-	growthMost     = 100_000 // blobs, unless RINGBIN_GROWTH has another number
+	growthMax      = 100_000 // blobs, unless RINGBIN_GROWTH has another number
 )
 
 func (g *growth) open() {
@@ -177,17 +177,17 @@ func (g *growth) measured(n uint64) map[string]float64 {
 // BenchmarkGrowth measures what a growing store of 1 KiB blobs costs, in CPU time
 // of the whole process. RINGBIN_GROWTH is the largest number of blobs.
 func BenchmarkGrowth(b *testing.B) {
-	most := uint64(growthMost)
+	maximum := uint64(growthMax)
 	if text, given := os.LookupEnv("RINGBIN_GROWTH"); given {
 		var err error
-		if most, err = strconv.ParseUint(text, 10, 64); err != nil {
+		if maximum, err = strconv.ParseUint(text, 10, 64); err != nil {
 			b.Fatal(err)
 		}
 	}
 	g := &growth{b: b, dir: b.TempDir(), body: content(1, growthSize)}
 	g.open()
 	defer func() { g.close() }()
-	for n := uint64(1000); n <= most; n *= 10 {
+	for n := uint64(1000); n <= maximum; n *= 10 {
 		m := g.measured(n)
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {

@@ -14,7 +14,7 @@ import (
 // Sizes of [BenchmarkVersions].
 const (
 	versionNames = 1000 // names with objects
-	versionsMost = 10_000
+	versionsMax  = 10_000
 	versionPages = 2000 // pages over which the cost of a page is averaged
 	versionPacks = 100  // entries of growthPack uploads for each measurement of an upload
 	versionQuiet = 10   // looks at Pebble without a compaction after which none is due
@@ -165,7 +165,7 @@ func BenchmarkVersions(b *testing.B) {
 	}
 	g := newVersionGrowth(b)
 	var few [2]float64
-	for _, n := range []uint64{versionNames, sizeFrom(b, "RINGBIN_VERSIONS", versionsMost)} {
+	for _, n := range []uint64{versionNames, sizeFrom(b, "RINGBIN_VERSIONS", versionsMax)} {
 		g.grow(n)
 		objects, versions := g.page(g.objects), g.page(g.objectVersions)
 		if few[0] == 0 {

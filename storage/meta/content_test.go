@@ -103,8 +103,8 @@ func TestReuploadsGainNothing(t *testing.T) {
 		r := w.mustUpload(w.upload("ann", cid, 30))
 		paid += r.CostCents
 		days := (r.Expires - r.Uploaded) / dayMillis
-		if least := PriceCents(gib, int(days), 3); paid < least {
-			t.Fatalf("%d days for %d cents, they cost %d", days, paid, least)
+		if minimum := PriceCents(gib, int(days), 3); paid < minimum {
+			t.Fatalf("%d days for %d cents, they cost %d", days, paid, minimum)
 		}
 		w.now += 11*60*minute + 7*1000 + 13
 	}

@@ -57,7 +57,7 @@ type lost struct {
 	before   string // the operation that the power loss prevented
 	unsynced int
 	disk     *crashDisk
-	least    uint64 // index up to which raft was told that the state is durable
+	minimum  uint64 // index up to which raft was told that the state is durable
 	swapped  bool   // a restore was acknowledged
 }
 
@@ -69,7 +69,7 @@ type crasher struct {
 	mu      sync.Mutex // protects the fields below; held while cloning, so that nothing is acknowledged in between
 	on      bool
 	news    bool // something was synced or acknowledged since the last crash
-	least   uint64
+	minimum uint64
 	swapped bool
 	crashes []lost
 	rng     *rand.Rand
@@ -102,7 +102,7 @@ func (c *crasher) crash(before string) {
 			continue // the disk is the same as at the last crash
 		}
 		c.crashes = append(c.crashes, lost{
-			before: before, unsynced: percent, disk: c.disk.losePower(percent, c.rng), least: c.least, swapped: c.swapped,
+			before: before, unsynced: percent, disk: c.disk.losePower(percent, c.rng), minimum: c.minimum, swapped: c.swapped,
 		})
 	}
 	c.news = false
@@ -158,13 +158,13 @@ func madeUp(t *testing.T, entries int) *chronicle {
 }
 
 // judge returns what is wrong with the state after a power loss.
-func (h *chronicle) judge(ctx context.Context, f *FSM, least uint64) error {
+func (h *chronicle) judge(ctx context.Context, f *FSM, minimum uint64) error {
 	index, hash, err := f.StateHash()
 	switch {
 	case err != nil:
 		return err
-	case index < least:
-		return fmt.Errorf("the state is at index %d, and raft may have dropped what goes before %d", index, least)
+	case index < minimum:
+		return fmt.Errorf("the state is at index %d, and raft may have dropped what goes before %d", index, minimum)
 	case hash != h.hashes[index]:
 		return fmt.Errorf("the state at index %d is not what the log gives", index)
 	}
@@ -173,7 +173,7 @@ func (h *chronicle) judge(ctx context.Context, f *FSM, least uint64) error {
 
 // replay opens the metadata after a power loss, judges it, and applies the rest
 // of the log, as a restarted node does.
-func (h *chronicle) replay(t *testing.T, disk *crashDisk, least uint64) {
+func (h *chronicle) replay(t *testing.T, disk *crashDisk, minimum uint64) {
 	t.Helper()
 	f, err := Open(testDir, testOptions(disk))
 	if err != nil {
@@ -181,7 +181,7 @@ func (h *chronicle) replay(t *testing.T, disk *crashDisk, least uint64) {
 		return
 	}
 	index := f.AppliedIndex()
-	if err := h.judge(t.Context(), f, least); err != nil {
+	if err := h.judge(t.Context(), f, minimum); err != nil {
 		t.Error(err)
 	}
 	applyInBatches(f, h.log[index:], func(n int) int { return int(index) % n })
@@ -217,7 +217,7 @@ func TestPowerLossAtEveryWrite(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.Release()
-			c.note(func() { c.least = f.AppliedIndex() })
+			c.note(func() { c.minimum = f.AppliedIndex() })
 		case 1:
 			if err := f.Close(); err != nil {
 				t.Fatal(err)
@@ -239,7 +239,7 @@ func TestPowerLossAtEveryWrite(t *testing.T) {
 		t.Error("too few power losses")
 	}
 	for i, crash := range c.crashes {
-		h.replay(t, crash.disk, crash.least)
+		h.replay(t, crash.disk, crash.minimum)
 		if t.Failed() {
 			t.Fatalf("power loss %d, before %s, with %d %% of what was not synced", i, crash.before, crash.unsynced)
 		}
@@ -294,7 +294,7 @@ func TestPowerLossDuringRestore(t *testing.T) {
 	if err := f.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	c.note(func() { c.on, c.least = true, oldIndex })
+	c.note(func() { c.on, c.minimum = true, oldIndex })
 	if err := restore(f, b); err != nil {
 		t.Fatal(err)
 	}

@@ -466,9 +466,9 @@ func sizeFrom(b *testing.B, variable string, normal uint64) uint64 {
 // RINGBIN_GROWTH is the largest number of references: ten million take half an
 // hour and 12 GB.
 func BenchmarkGrowth(b *testing.B) {
-	most := sizeFrom(b, "RINGBIN_GROWTH", growthMax)
+	maximum := sizeFrom(b, "RINGBIN_GROWTH", growthMax)
 	g := newGrowth(b)
-	for n := uint64(1000); n <= most; n *= 10 {
+	for n := uint64(1000); n <= maximum; n *= 10 {
 		m := g.measured(n)
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {

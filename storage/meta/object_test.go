@@ -172,8 +172,8 @@ func TestListSeeksBehindPrefix(t *testing.T) {
 func TestLists(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2)) // the same names in each run
-	text := func(most int) string {
-		b := make([]byte, random.IntN(most+1))
+	text := func(maximum int) string {
+		b := make([]byte, random.IntN(maximum+1))
 		for i := range b {
 			b[i] = "ab/"[random.IntN(3)]
 		}

@@ -327,7 +327,7 @@ func TestSplitCounts(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		var c AddCounts
-		n := func(most int, what string) int { return rapid.IntRange(0, most).Draw(rt, what) }
+		n := func(maximum int, what string) int { return rapid.IntRange(0, maximum).Draw(rt, what) }
 		for i := range n(2*CountsMax+10, "views") {
 			c.Views = append(c.Views, ViewCount{ID: fmt.Sprintf("p%d", i), N: 1})
 		}

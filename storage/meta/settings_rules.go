@@ -15,33 +15,33 @@ import (
 // settingRule describes one setting: its valid values and its help text. The defaults are in settings_defaults.go.
 type settingRule struct {
 	name string // as in "ringbin settings set NAME=VALUE"
-	// least and most bound a number, or the length of a text or list. If most is 0, no range is checked.
-	least, most int64
-	level       Level                  // the setting is stored from this feature level on
-	wrong       func(*Settings) string // if the setting is invalid, describes valid values; nil: check the range
-	text        string                 // what it does
+	// minimum and maximum bound a number, or the length of a text or list. If maximum is 0, no range is checked.
+	minimum, maximum int64
+	level            Level                  // the setting is stored from this feature level on
+	wrong            func(*Settings) string // if the setting is invalid, describes valid values; nil: check the range
+	text             string                 // what it does
 }
 
 // settingRules are checked in this order. The refusal names the first invalid setting, and all
 // members must store the same refusal. So new rules are only added at the end.
 var settingRules = []settingRule{
-	{name: "max_upload_bytes", most: storage.ContentMax, text: "Largest content that HashBin accepts."},
-	{name: "price_cents_per_gib_month", most: priceMax, text: "What an account pays for 1 GiB kept for a month, in cents. Each upload costs at least 1 cent; with 0 everything is free."},
-	{name: "rate_limit_key_per_minute", most: rateMax, text: "Requests to HashBin or S3 a minute with one key. 0: no limit."},
-	{name: "rate_limit_ip_per_minute", most: rateMax, text: "Requests to HashBin or S3 a minute from one address without a valid key. 0: no limit."},
-	{name: "quota_bytes", most: quotaMax, text: "What an account may store. An account can have a quota of its own. 0: no quota."},
-	{name: "anonymous_quota_bytes", most: quotaMax, text: "What all uploads without a key may take together. 0: no quota."},
-	{name: "free_quota_bytes", most: quotaMax, level: LevelBuckets, text: "What an account may store without paying for it. 0: no quota."},
-	{name: "anonymous_daily_bytes", most: quotaMax, level: LevelBuckets, text: "What one address may store in a day through each node, without a key. 0: no limit."},
-	{name: "copies", least: 1, most: storage.OwnersMax, text: "Copies of each content, on as many nodes."},
-	{name: "voter_target", most: storage.OwnersMax, text: "Nodes that vote in Raft. 0: chosen by the number of nodes."},
-	{name: "cors_origins", most: originsMax, text: "Sites whose pages may call HashBin or S3 in a browser; * stands for all."},
-	{name: "deletion_grace_seconds", least: 1, most: graceMax, text: "How long deleted content stays on the disks, so that a takedown can be undone."},
-	{name: "clock_proof_seconds", most: graceMax, level: LevelDates, text: "How long the clocks must agree on a date before anything that ended by it is removed. A clock that is wrong for a shorter time costs no content; 0 for 3 days."},
-	{name: "concurrent_requests_key", most: rateMax, level: LevelBuckets, text: "Requests that the keys of one account may have open on a node. 0: no limit."},
-	{name: "concurrent_requests_ip", most: rateMax, level: LevelBuckets, text: "Requests that one address may have open on a node without a key. 0: no limit."},
-	{name: "hide_after_reports", most: ReportersMax, level: LevelBuckets, text: "How many people must report something as abuse to hide it until the operator has looked. 0: never."},
-	{name: "contact", most: urlMaxBytes, level: LevelBuckets, text: "How people reach the operator: a mail address or a URL. All pages show it."},
+	{name: "max_upload_bytes", maximum: storage.ContentMax, text: "Largest content that HashBin accepts."},
+	{name: "price_cents_per_gib_month", maximum: priceMax, text: "What an account pays for 1 GiB kept for a month, in cents. Each upload costs at least 1 cent; with 0 everything is free."},
+	{name: "rate_limit_key_per_minute", maximum: rateMax, text: "Requests to HashBin or S3 a minute with one key. 0: no limit."},
+	{name: "rate_limit_ip_per_minute", maximum: rateMax, text: "Requests to HashBin or S3 a minute from one address without a valid key. 0: no limit."},
+	{name: "quota_bytes", maximum: quotaMax, text: "What an account may store. An account can have a quota of its own. 0: no quota."},
+	{name: "anonymous_quota_bytes", maximum: quotaMax, text: "What all uploads without a key may take together. 0: no quota."},
+	{name: "free_quota_bytes", maximum: quotaMax, level: LevelBuckets, text: "What an account may store without paying for it. 0: no quota."},
+	{name: "anonymous_daily_bytes", maximum: quotaMax, level: LevelBuckets, text: "What one address may store in a day through each node, without a key. 0: no limit."},
+	{name: "copies", minimum: 1, maximum: storage.OwnersMax, text: "Copies of each content, on as many nodes."},
+	{name: "voter_target", maximum: storage.OwnersMax, text: "Nodes that vote in Raft. 0: chosen by the number of nodes."},
+	{name: "cors_origins", maximum: originsMax, text: "Sites whose pages may call HashBin or S3 in a browser; * stands for all."},
+	{name: "deletion_grace_seconds", minimum: 1, maximum: graceMax, text: "How long deleted content stays on the disks, so that a takedown can be undone."},
+	{name: "clock_proof_seconds", maximum: graceMax, level: LevelDates, text: "How long the clocks must agree on a date before anything that ended by it is removed. A clock that is wrong for a shorter time costs no content; 0 for 3 days."},
+	{name: "concurrent_requests_key", maximum: rateMax, level: LevelBuckets, text: "Requests that the keys of one account may have open on a node. 0: no limit."},
+	{name: "concurrent_requests_ip", maximum: rateMax, level: LevelBuckets, text: "Requests that one address may have open on a node without a key. 0: no limit."},
+	{name: "hide_after_reports", maximum: ReportersMax, level: LevelBuckets, text: "How many people must report something as abuse to hide it until the operator has looked. 0: never."},
+	{name: "contact", maximum: urlMaxBytes, level: LevelBuckets, text: "How people reach the operator: a mail address or a URL. All pages show it."},
 	{name: "admin_api", text: "Whether the public port serves the operator's API. The admin port always does."},
 	{name: "unlimited_ok", level: LevelBuckets, text: "Whether health keeps quiet about missing limits."},
 	{name: "hide_after_reports", wrong: func(s *Settings) string {
@@ -50,48 +50,48 @@ var settingRules = []settingRule{
 
 	{name: "hashbin.plain_uploads", level: LevelBuckets, text: "Whether uploads with neither X-Content-Hash nor X-Retention-Days are accepted, and kept for a month."},
 
-	{name: "jsonbin.access_keys_max", most: AccessKeysMax, text: "Access keys of an account. 0: as many as the program allows."},
-	{name: "jsonbin.name_max", least: 1, most: nameCharsMax, text: "Characters in the name of a key, a collection or a schema doc."},
-	{name: "jsonbin.bin_name_max", least: 1, most: nameCharsMax, text: "Characters in the name of a bin."},
-	{name: "jsonbin.versions_max", most: binVersionsMax, text: "Versions of a bin, in addition to its first content."},
-	{name: "jsonbin.record_max_bytes", least: 1, most: recordBytesMax, text: "Largest record of a bin."},
-	{name: "jsonbin.xl_max_bytes", least: 1, most: storage.ContentMax, text: "Largest record of an XL bin."},
-	{name: "jsonbin.schema_max_bytes", least: 1, most: schemaBytesMax, text: "Largest schema doc."},
-	{name: "jsonbin.page_size", least: 1, most: pageSizeMax, text: "Entries in a page of a list."},
-	{name: "jsonbin.requests_per_month", most: balanceMax, text: "Requests of an account in a month. 0: no limit."},
-	{name: "jsonbin.requests_per_minute", most: rateMax, text: "Requests of an account in a minute. 0: no limit."},
-	{name: "jsonbin.pricing_url", most: urlMaxBytes, text: "Link to prices in messages about limits."},
-	{name: "jsonbin.upgrade_url", most: urlMaxBytes, text: "Link to a larger plan in messages about limits."},
-	{name: "jsonbin.log_retention_days", least: 1, most: daysAheadMax, text: "How long usage logs are kept."},
+	{name: "jsonbin.access_keys_max", maximum: AccessKeysMax, text: "Access keys of an account. 0: as many as the program allows."},
+	{name: "jsonbin.name_max", minimum: 1, maximum: nameCharsMax, text: "Characters in the name of a key, a collection or a schema doc."},
+	{name: "jsonbin.bin_name_max", minimum: 1, maximum: nameCharsMax, text: "Characters in the name of a bin."},
+	{name: "jsonbin.versions_max", maximum: binVersionsMax, text: "Versions of a bin, in addition to its first content."},
+	{name: "jsonbin.record_max_bytes", minimum: 1, maximum: recordBytesMax, text: "Largest record of a bin."},
+	{name: "jsonbin.xl_max_bytes", minimum: 1, maximum: storage.ContentMax, text: "Largest record of an XL bin."},
+	{name: "jsonbin.schema_max_bytes", minimum: 1, maximum: schemaBytesMax, text: "Largest schema doc."},
+	{name: "jsonbin.page_size", minimum: 1, maximum: pageSizeMax, text: "Entries in a page of a list."},
+	{name: "jsonbin.requests_per_month", maximum: balanceMax, text: "Requests of an account in a month. 0: no limit."},
+	{name: "jsonbin.requests_per_minute", maximum: rateMax, text: "Requests of an account in a minute. 0: no limit."},
+	{name: "jsonbin.pricing_url", maximum: urlMaxBytes, text: "Link to prices in messages about limits."},
+	{name: "jsonbin.upgrade_url", maximum: urlMaxBytes, text: "Link to a larger plan in messages about limits."},
+	{name: "jsonbin.log_retention_days", minimum: 1, maximum: daysAheadMax, text: "How long usage logs are kept."},
 	{name: "jsonbin.versioning", text: "Whether updates keep former records as versions: for public bins by default, for private ones if the request asks for it."},
 	{name: "jsonbin.public_update", text: "Whether public bins can be updated without a key."},
 	{name: "jsonbin.allow_blank", text: "Whether empty records are accepted."},
 
-	{name: "pastewizard.content_max_bytes", least: 1, most: noteBytesMax, text: "Largest text of a paste."},
-	{name: "pastewizard.rate_limit_default", most: TokenRateMax, text: "Requests a minute of a token that was made without a limit. 0: no limit."},
-	{name: "pastewizard.expired_keep_days", most: daysAheadMax, text: "How long an expired paste is reported as expired, and not as unknown."},
-	{name: "pastewizard.log_retention_days", least: 1, most: daysAheadMax, text: "How long the API log is kept."},
-	{name: "pastewizard.base_url", most: urlMaxBytes, text: "Beginning of the links in answers; empty: the host of the request."},
+	{name: "pastewizard.content_max_bytes", minimum: 1, maximum: noteBytesMax, text: "Largest text of a paste."},
+	{name: "pastewizard.rate_limit_default", maximum: TokenRateMax, text: "Requests a minute of a token that was made without a limit. 0: no limit."},
+	{name: "pastewizard.expired_keep_days", maximum: daysAheadMax, text: "How long an expired paste is reported as expired, and not as unknown."},
+	{name: "pastewizard.log_retention_days", minimum: 1, maximum: daysAheadMax, text: "How long the API log is kept."},
+	{name: "pastewizard.base_url", maximum: urlMaxBytes, text: "Beginning of the links in answers; empty: the host of the request."},
 	{name: "pastewizard.cors", text: "Whether pages of other sites may call PasteWizard in a browser."},
 
-	{name: "s3.lock_days", most: daysAheadMax, level: LevelDates, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
-	{name: "s3.upload_days", most: daysAheadMax, level: LevelBuckets, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
+	{name: "s3.lock_days", maximum: daysAheadMax, level: LevelDates, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
+	{name: "s3.upload_days", maximum: daysAheadMax, level: LevelBuckets, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
 	{name: "s3.encrypted_volumes", level: LevelDates, text: "Whether the volumes of all nodes are encrypted, by your word. Answers then say that objects are encrypted (AES256), and clients can ask for it."},
 
-	{name: "paste69.max_upload", least: 1, most: storage.ContentMax, text: "Largest paste without a key."},
-	{name: "paste69.max_upload_key", least: 1, most: storage.ContentMax, text: "Largest paste with a key."},
-	{name: "paste69.anonymous_min_days", least: 1, most: daysAheadMax, text: "How long a large paste without a key is kept."},
+	{name: "paste69.max_upload", minimum: 1, maximum: storage.ContentMax, text: "Largest paste without a key."},
+	{name: "paste69.max_upload_key", minimum: 1, maximum: storage.ContentMax, text: "Largest paste with a key."},
+	{name: "paste69.anonymous_min_days", minimum: 1, maximum: daysAheadMax, text: "How long a large paste without a key is kept."},
 	{name: "paste69.anonymous_max_days", wrong: func(s *Settings) string {
 		return between(s.Paste69.AnonymousMaxDays, s.Paste69.AnonymousMinDays, daysAheadMax)
 	}, text: "How long a small paste without a key is kept."},
-	{name: "paste69.key_min_days", least: 1, most: daysAheadMax, text: "How long a large paste with a key is kept."},
+	{name: "paste69.key_min_days", minimum: 1, maximum: daysAheadMax, text: "How long a large paste with a key is kept."},
 	{name: "paste69.key_max_days", wrong: func(s *Settings) string { return between(s.Paste69.KeyMaxDays, s.Paste69.KeyMinDays, daysAheadMax) }, text: "How long a small paste with a key is kept."},
-	{name: "paste69.retention_reference", least: 1, most: storage.ContentMax, text: "Size from which a paste counts as large. Pastes in between are kept for a time in between."},
-	{name: "paste69.fetch_ports", most: fetchPortsMax, text: "Ports that nodes may fetch from."},
-	{name: "paste69.fetch_deny", most: fetchDenyMax, text: "Networks that nodes must not fetch from, in addition to private ones."},
-	{name: "paste69.cors_origins", most: originsMax, text: "Sites whose pages may call Paste69 in a browser; * stands for all."},
-	{name: "paste69.flush_millis", least: 1, most: flushMillisMax, text: "How long views and clicks are counted in memory before they are written. A crash loses them."},
-	{name: "paste69.flush_count", least: 1, most: flushCountMax, text: "How many views and clicks are written at once at the latest."},
+	{name: "paste69.retention_reference", minimum: 1, maximum: storage.ContentMax, text: "Size from which a paste counts as large. Pastes in between are kept for a time in between."},
+	{name: "paste69.fetch_ports", maximum: fetchPortsMax, text: "Ports that nodes may fetch from."},
+	{name: "paste69.fetch_deny", maximum: fetchDenyMax, text: "Networks that nodes must not fetch from, in addition to private ones."},
+	{name: "paste69.cors_origins", maximum: originsMax, text: "Sites whose pages may call Paste69 in a browser; * stands for all."},
+	{name: "paste69.flush_millis", minimum: 1, maximum: flushMillisMax, text: "How long views and clicks are counted in memory before they are written. A crash loses them."},
+	{name: "paste69.flush_count", minimum: 1, maximum: flushCountMax, text: "How many views and clicks are written at once at the latest."},
 	{name: "paste69.fetch_ports", wrong: func(s *Settings) string {
 		for _, port := range s.Paste69.FetchPorts {
 			if want := between(port, 1, 65535); want != "" {
@@ -100,16 +100,16 @@ var settingRules = []settingRule{
 		}
 		return ""
 	}},
-	{name: "paste69.rates.key_requests_per_hour", most: rateMax, text: "Keys that one address may ask for in an hour. 0: no limit."},
-	{name: "paste69.rates.key_requests_per_day_email", most: rateMax, text: "Keys that may be asked for in a day for one mail address. 0: no limit."},
-	{name: "paste69.rates.wrong_secrets_per_minute", most: rateMax, text: "Wrong passwords, delete keys and short codes that one address may try in a minute. 0: no limit."},
-	{name: "paste69.rates.write_addr.per_second", most: rateMax, text: "Writes a second from one address, without a key. 0: no limit."},
+	{name: "paste69.rates.key_requests_per_hour", maximum: rateMax, text: "Keys that one address may ask for in an hour. 0: no limit."},
+	{name: "paste69.rates.key_requests_per_day_email", maximum: rateMax, text: "Keys that may be asked for in a day for one mail address. 0: no limit."},
+	{name: "paste69.rates.wrong_secrets_per_minute", maximum: rateMax, text: "Wrong passwords, delete keys and short codes that one address may try in a minute. 0: no limit."},
+	{name: "paste69.rates.write_addr.per_second", maximum: rateMax, text: "Writes a second from one address, without a key. 0: no limit."},
 	{name: "paste69.rates.write_addr.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.WriteAddr.burst() }, text: "Such writes that may come at once."},
-	{name: "paste69.rates.write_key.per_second", most: rateMax, text: "Writes a second with one key. 0: no limit."},
+	{name: "paste69.rates.write_key.per_second", maximum: rateMax, text: "Writes a second with one key. 0: no limit."},
 	{name: "paste69.rates.write_key.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.WriteKey.burst() }, text: "Such writes that may come at once."},
-	{name: "paste69.rates.read_addr.per_second", most: rateMax, text: "Reads a second from one address, without a key. 0: no limit."},
+	{name: "paste69.rates.read_addr.per_second", maximum: rateMax, text: "Reads a second from one address, without a key. 0: no limit."},
 	{name: "paste69.rates.read_addr.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.ReadAddr.burst() }, text: "Such reads that may come at once."},
-	{name: "paste69.rates.read_key.per_second", most: rateMax, text: "Reads a second with one key. 0: no limit."},
+	{name: "paste69.rates.read_key.per_second", maximum: rateMax, text: "Reads a second with one key. 0: no limit."},
 	{name: "paste69.rates.read_key.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.ReadKey.burst() }, text: "Such reads that may come at once."},
 	{name: "paste69.retention_never", wrong: func(s *Settings) string { return oneOf(s.Paste69.RetentionNever, "key", "nobody", "anyone") }, text: "Who may make pastes that never expire."},
 	{name: "paste69.keys_mode", wrong: func(s *Settings) string { return oneOf(s.Paste69.KeysMode, "closed", "log", "open") }, text: "What POST /keys/request does without a mail server: closed refuses it, log writes the link to the key into the node's log, open answers with the key."},
@@ -165,8 +165,8 @@ func orElse(ok bool, want string) string {
 	return want
 }
 
-func between(v, least, most int64) string {
-	return orElse(least <= v && v <= most, fmt.Sprintf("%d to %d", least, most))
+func between(v, minimum, maximum int64) string {
+	return orElse(minimum <= v && v <= maximum, fmt.Sprintf("%d to %d", minimum, maximum))
 }
 
 func oneOf(v string, all ...string) string {
@@ -207,11 +207,11 @@ func checkSettings(s *Settings) error {
 		switch v := values[r.name]; {
 		case r.wrong != nil:
 			want = r.wrong(s)
-		case r.most == 0:
+		case r.maximum == 0:
 		case v.CanInt():
-			want = between(v.Int(), r.least, r.most)
+			want = between(v.Int(), r.minimum, r.maximum)
 		default:
-			want = between(int64(v.Len()), r.least, r.most)
+			want = between(int64(v.Len()), r.minimum, r.maximum)
 		}
 		if want != "" {
 			return invalid(r.name, want)

@@ -39,7 +39,7 @@ func (s *soak) restartAndAudit() {
 // drain skips days without load until only the permanent content and the records that are kept by design are left. Unlike
 // the measurements under load, this finds a leak of a few rows or blobs.
 func (s *soak) drain() {
-	const daysPerStep, daysMost, pause = 10, 150, 500 * time.Millisecond
+	const daysPerStep, daysMax, pause = 10, 150, 500 * time.Millisecond
 	s.logf("the idle cluster cleans up")
 	// An acknowledged write issues at most two ids (a paste's hash and code), and a ledger entry has two accounts.
 	burned := int(s.load.Burned.Load())
@@ -47,8 +47,8 @@ func (s *soak) drain() {
 		tableEntries: s.audit.Entries, tableEntriesOf: s.audit.Entries, tableDeposits: s.audit.Entries,
 		tableRemoved: s.events[eventReplacement], tableIssued: 2 * s.writes, tableNotes: burned, tableNoteCodes: burned,
 	}
-	// No record is kept for daysMost. Single days follow, for a machine that needs more steps.
-	lastDay := s.calendar.days.Load() + daysMost
+	// No record is kept for daysMax. Single days follow, for a machine that needs more steps.
+	lastDay := s.calendar.days.Load() + daysMax
 	s.waitFor("clean-up", func() string {
 		if s.calendar.days.Load() < lastDay {
 			s.skipDays(daysPerStep)

@@ -173,11 +173,11 @@ func (w *watcher) events(load *workload.Steady) map[string]int {
 	return counts
 }
 
-// tooRare describes each required event that has happened less than `least` times.
-func tooRare(counts map[string]int, least int) (rare []string) {
+// tooRare describes each required event that has happened less than `minimum` times.
+func tooRare(counts map[string]int, minimum int) (rare []string) {
 	for _, event := range required {
-		if counts[event] < least {
-			rare = append(rare, fmt.Sprintf("%s happened %d times, want at least %d", event, counts[event], least))
+		if counts[event] < minimum {
+			rare = append(rare, fmt.Sprintf("%s happened %d times, want at least %d", event, counts[event], minimum))
 		}
 	}
 	return rare

@@ -75,12 +75,12 @@ func grown(early, late []usage) (found []string) {
 	for k, r := range early[0].readings {
 		value := func(u usage) float64 { return u.readings[k].value }
 		from, to := median(early, value), median(late, value)
-		most := from + r.slack + r.perKeptByte*keptBytes/r.unit
+		maximum := from + r.slack + r.perKeptByte*keptBytes/r.unit
 		if r.withData {
-			most += (2*faster - 1) * from
+			maximum += (2*faster - 1) * from
 		}
-		if to > most {
-			found = append(found, fmt.Sprintf("%s of %s grew from %.1f to %.1f, want at most %.1f", r.name, r.of, from, to, most))
+		if to > maximum {
+			found = append(found, fmt.Sprintf("%s of %s grew from %.1f to %.1f, want at most %.1f", r.name, r.of, from, to, maximum))
 		}
 	}
 	return found

@@ -108,8 +108,8 @@ func start(t *testing.T, length time.Duration, seed uint64) *soak {
 	return s
 }
 
-// eventsLeast returns how often each event must happen.
-func (s *soak) eventsLeast() int { return int(s.length / time.Minute) }
+// eventsMin returns how often each event must happen.
+func (s *soak) eventsMin() int { return int(s.length / time.Minute) }
 
 // runYear runs the load, and repeats absences and replacements under it.
 func (s *soak) runYear() {
@@ -156,7 +156,7 @@ func (s *soak) runYear() {
 
 func (s *soak) needsRound() bool {
 	elapsed := s.load.Elapsed()
-	incomplete := s.calendar.days.Load() < daysPerYear || len(s.usages) < 2 || len(tooRare(s.watcher.events(s.load), s.eventsLeast())) > 0
+	incomplete := s.calendar.days.Load() < daysPerYear || len(s.usages) < 2 || len(tooRare(s.watcher.events(s.load), s.eventsMin())) > 0
 	return elapsed < s.length || incomplete && elapsed < s.length+overtimeMax
 }
 
@@ -392,7 +392,7 @@ func (s *soak) judgeYear() {
 	if s.t.Failed() {
 		s.t.FailNow()
 	}
-	for _, text := range tooRare(s.events, s.eventsLeast()) {
+	for _, text := range tooRare(s.events, s.eventsMin()) {
 		s.t.Error(text)
 	}
 	for text := range s.warnings {

@@ -36,7 +36,7 @@ func (s *soak) printSummary() {
 	}
 	fmt.Fprintf(&w, "soak: %d nodes, %d days in %.0f s, seed %d\n", nodes, s.days, s.took.Seconds(), s.seed)
 	line("writes acknowledged, reads checked", "%d, %d", s.writes, s.reads)
-	fmt.Fprintf(&w, "events, each required %d times\n", s.eventsLeast())
+	fmt.Fprintf(&w, "events, each required %d times\n", s.eventsMin())
 	for _, event := range required {
 		line(event, "%d", s.events[event])
 	}

@@ -89,12 +89,12 @@ var contentTables = []byte{0x06, 0x07, 0x08, 0x09, 0x0a, tableBlobs, 0x72}
 // The argument `kept` has the most rows that the clients can have caused in each table of keptForEver.
 func (c census) leftovers(permanent int, kept map[byte]int) (found []string) {
 	for _, table := range slices.Sorted(maps.Keys(c)) {
-		most := strayRows + kept[table]
+		maximum := strayRows + kept[table]
 		if slices.Contains(contentTables, table) {
-			most += permanent
+			maximum += permanent
 		}
-		if c[table].rows > most {
-			found = append(found, fmt.Sprintf("table %#02x has %d rows, want at most %d", table, c[table].rows, most))
+		if c[table].rows > maximum {
+			found = append(found, fmt.Sprintf("table %#02x has %d rows, want at most %d", table, c[table].rows, maximum))
 		}
 	}
 	return found

@@ -280,8 +280,8 @@ func (a *Auditor) join(id string, entries []entry, lines []client.Acknowledged, 
 		a.w.tb.Errorf("I8: account %s: %d deposits that nobody made", id, len(deposits)-depositsOpen)
 	}
 	for b, n := range paid {
-		if most := owed[b] + open[b]; n > most {
-			a.DoubleCharges += n - most
+		if maximum := owed[b] + open[b]; n > maximum {
+			a.DoubleCharges += n - maximum
 			a.w.tb.Errorf("I7, I8: account %s: %d times %s for %s, and %d acknowledged", id, n, b.kind, b.cid, owed[b])
 		}
 	}

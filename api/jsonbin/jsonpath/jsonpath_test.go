@@ -164,7 +164,7 @@ func TestMemoryIsReserved(t *testing.T) {
 	list := "[" + strings.Repeat(`{"a":1},`, 100_000) + "1]"
 	for _, tt := range []struct {
 		record, path string
-		least        int64 // bytes
+		minimum      int64 // bytes
 	}{
 		{users, "$..*", 0}, {list, "$[0]", 0}, {list, "$.length", 0}, {list, "$[*]", 100_000 * 64}, {list, "$..a", 200_000 * 64}, {list, "$..z", 200_000 * 64},
 	} {
@@ -174,10 +174,10 @@ func TestMemoryIsReserved(t *testing.T) {
 		}
 		reserved := int64(0)
 		reserve := func(size int64) error { reserved += size; return nil }
-		if _, err := p.Find(t.Context(), []byte(tt.record), reserve); err != nil || reserved < tt.least || tt.least == 0 && reserved > 0 {
-			t.Errorf("%s: %d bytes reserved, not %d: %v", tt.path, reserved, tt.least, err)
+		if _, err := p.Find(t.Context(), []byte(tt.record), reserve); err != nil || reserved < tt.minimum || tt.minimum == 0 && reserved > 0 {
+			t.Errorf("%s: %d bytes reserved, not %d: %v", tt.path, reserved, tt.minimum, err)
 		}
-		if _, err := p.Find(t.Context(), []byte(tt.record), func(int64) error { return errFull }); tt.least > 0 && !errors.Is(err, errFull) {
+		if _, err := p.Find(t.Context(), []byte(tt.record), func(int64) error { return errFull }); tt.minimum > 0 && !errors.Is(err, errFull) {
 			t.Errorf("%s without memory: %v", tt.path, err)
 		}
 	}

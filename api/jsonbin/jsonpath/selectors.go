@@ -120,14 +120,14 @@ func (s slice) choose(w *walk, n *node, next func([]byte)) {
 	}
 	items := w.list(n)
 	length := len(items)
-	bound := func(p *int, unset, least, most int) int {
+	bound := func(p *int, unset, minimum, maximum int) int {
 		switch {
 		case p == nil:
 			return unset
 		case *p < 0:
-			return min(max(*p+length, least), most)
+			return min(max(*p+length, minimum), maximum)
 		}
-		return min(*p, most)
+		return min(*p, maximum)
 	}
 	if s.gap > 0 {
 		end := bound(s.last, length, 0, length)

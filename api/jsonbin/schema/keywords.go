@@ -236,8 +236,8 @@ func (r *rule) forArrays(s *jsonschema.Schema) {
 	r.bound(rawjson.TypeArray, "minItems", s.MinItems, (*checker).count, "should NOT have fewer than %d items")
 	r.bound(rawjson.TypeArray, "maxItems", s.MaxItems, (*checker).count, "should NOT have more than %d items")
 	if items, ok := s.Items.([]*jsonschema.Schema); ok && s.AdditionalItems == false {
-		most := len(items)
-		r.bound(rawjson.TypeArray, "maxItems", &most, (*checker).count, "should NOT have more than %d items")
+		maximum := len(items)
+		r.bound(rawjson.TypeArray, "maxItems", &maximum, (*checker).count, "should NOT have more than %d items")
 		r.keywords[len(r.keywords)-1].name = "additionalItems"
 	}
 	if s.UniqueItems {

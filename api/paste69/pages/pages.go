@@ -276,11 +276,11 @@ func New(code *highlight.Highlighter) (*Pages, error) {
 
 // share returns n as a percentage of the largest count in rows. It sets the length of a bar in a bar chart.
 func share(rows []Tally, n int64) int64 {
-	most := int64(1)
+	maximum := int64(1)
 	for _, row := range rows {
-		most = max(most, row.Count)
+		maximum = max(maximum, row.Count)
 	}
-	return 100 * n / most
+	return 100 * n / maximum
 }
 
 // Page is one of the page types of this package.

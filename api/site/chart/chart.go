@@ -79,14 +79,14 @@ func (c *canvas) finish(class string, below []string, caption string) template.H
 	return template.HTML(c.out.String()) //nolint:gosec // numbers and escaped words only
 }
 
-// ticks returns at most n+1 round values for the ticks of an axis. The first is zero, and the last is at least `most`.
-func ticks(most float64, n int) []float64 {
-	if most <= 0 {
-		most = 1
+// ticks returns at most n+1 round values for the ticks of an axis. The first is zero, and the last is at least `maximum`.
+func ticks(maximum float64, n int) []float64 {
+	if maximum <= 0 {
+		maximum = 1
 	}
-	step := math.Pow(10, math.Floor(math.Log10(most/float64(n))))
+	step := math.Pow(10, math.Floor(math.Log10(maximum/float64(n))))
 	for _, factor := range []float64{1, 2, 2.5, 5, 10} {
-		if f := math.Max(1, step*factor); f == math.Trunc(f) && most/f <= float64(n) {
+		if f := math.Max(1, step*factor); f == math.Trunc(f) && maximum/f <= float64(n) {
 			step = f
 			break
 		}
@@ -94,7 +94,7 @@ func ticks(most float64, n int) []float64 {
 	all := []float64{0}
 	for v := step; ; v += step {
 		all = append(all, v)
-		if v >= most {
+		if v >= maximum {
 			return all
 		}
 	}
@@ -171,16 +171,16 @@ func bars(from, to int32, days []Day) []bar {
 // Clicks draws the clicks of each day. The flag `low` makes the chart half as high.
 func Clicks(r Range, low bool) template.HTML {
 	all := bars(r.From, r.To, r.Days)
-	most, sum := int64(0), int64(0)
+	maximum, sum := int64(0), int64(0)
 	for _, b := range all {
-		most = max(most, b.number)
+		maximum = max(maximum, b.number)
 		sum += b.number
 	}
 	marks, class := 4, ""
 	if low {
 		marks, class = 2, " low"
 	}
-	scale := ticks(float64(most), marks)
+	scale := ticks(float64(maximum), marks)
 	c := &canvas{xMax: float64(max(1, len(all))), yMax: scale[len(scale)-1]}
 	c.begin("clicks", class, "Clicks by day", fmt.Sprintf("%s from %s to %s.", site.Plural(sum, "click", "clicks"), DayText(r.From), DayText(r.To)), scale)
 	gap := 0.3
@@ -207,14 +207,14 @@ func Clicks(r Range, low bool) template.HTML {
 // Spark draws the clicks of each day as a sparkline for a table row, without labels.
 func Spark(r Range) template.HTML {
 	const step, height = 5, 20
-	most, sum := int64(1), int64(0)
+	maximum, sum := int64(1), int64(0)
 	for _, d := range r.Days {
-		most = max(most, d.Number)
+		maximum = max(maximum, d.Number)
 		sum += d.Number
 	}
 	var bars strings.Builder
 	for _, d := range r.Days {
-		tall := max(1, d.Number*height/most)
+		tall := max(1, d.Number*height/maximum)
 		fmt.Fprintf(&bars, "M%d %dv-%dh%dv%dz", (d.Day-r.From)*step, height, tall, step-1, tall)
 	}
 	return template.HTML(fmt.Sprintf(`<svg class="spark" viewBox="0 0 %d %d" role="img" aria-label="%s from %s to %s"><path d="%s"/></svg>`, //nolint:gosec // numbers and words only

@@ -14,14 +14,14 @@ import (
 func TestTicks(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		most := float64(rapid.Int64Range(0, 1<<50).Draw(t, "most"))
-		scale := ticks(most, 4)
-		if scale[0] != 0 || scale[len(scale)-1] < most || len(scale) < 2 || len(scale) > 6 {
-			t.Fatalf("%v: %v", most, scale)
+		maximum := float64(rapid.Int64Range(0, 1<<50).Draw(t, "most"))
+		scale := ticks(maximum, 4)
+		if scale[0] != 0 || scale[len(scale)-1] < maximum || len(scale) < 2 || len(scale) > 6 {
+			t.Fatalf("%v: %v", maximum, scale)
 		}
 		for i, v := range scale {
 			if v != float64(int64(v)) || i > 0 && v <= scale[i-1] {
-				t.Fatalf("%v: %v", most, scale)
+				t.Fatalf("%v: %v", maximum, scale)
 			}
 		}
 	})

@@ -438,8 +438,8 @@ func Explain(err error) (status int, message string) {
 	if status == http.StatusUnauthorized {
 		status = http.StatusForbidden // 401 needs WWW-Authenticate, but pages take credentials from a form
 	}
-	if most, _ := e.Details["max_bytes"].(int64); most > 0 && e.Kind == storage.KindTooLarge {
-		return status, "Too large: " + site.Size(most) + " is the limit"
+	if maximum, _ := e.Details["max_bytes"].(int64); maximum > 0 && e.Kind == storage.KindTooLarge {
+		return status, "Too large: " + site.Size(maximum) + " is the limit"
 	}
 	if want, _ := e.Details[e.Field].(string); e.Field != "" && want != "" && e.Text == "" {
 		return status, strings.ReplaceAll(e.Field, "_", " ") + " must be " + want

@@ -53,10 +53,10 @@ func TestLexKeepsTheText(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, ctx := range map[string]context.Context{"in time": t.Context(), "too late": over} {
-		for _, most := range []int{1, 7, tokensMax} {
-			tokens := lex(ctx, lexers.Get("go"), string(own), most)
-			if joined(tokens) != string(own) || len(tokens) > most+1 {
-				t.Errorf("%s, %d tokens at most: %d tokens, the text changed", name, most, len(tokens))
+		for _, maximum := range []int{1, 7, tokensMax} {
+			tokens := lex(ctx, lexers.Get("go"), string(own), maximum)
+			if joined(tokens) != string(own) || len(tokens) > maximum+1 {
+				t.Errorf("%s, %d tokens at most: %d tokens, the text changed", name, maximum, len(tokens))
 			}
 		}
 	}

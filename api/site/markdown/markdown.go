@@ -162,7 +162,7 @@ func marks(source []byte) int {
 	blockParser := parser.NewParser(parser.WithBlockParsers(parser.DefaultBlockParsers()...), parser.WithParagraphTransformers(
 		util.Prioritized(parser.LinkReferenceParagraphTransformer, 100),
 		util.Prioritized(extension.NewTableParagraphTransformer(), 200)))
-	most := 0
+	maximum := 0
 	_ = ast.Walk(blockParser.Parse(mdtext.NewReader(source)), func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if !entering || n.Type() == ast.TypeInline || n.IsRaw() {
 			return ast.WalkContinue, nil
@@ -175,10 +175,10 @@ func marks(source []byte) int {
 				}
 			}
 		}
-		most = max(most, count)
+		maximum = max(maximum, count)
 		return ast.WalkContinue, nil
 	})
-	return most
+	return maximum
 }
 
 func converter(ctx context.Context) goldmark.Markdown {

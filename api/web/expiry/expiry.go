@@ -173,11 +173,11 @@ func (p *durationParser) add(u unit, whole, thousandths int64) error {
 	return nil
 }
 
-// digits reads a decimal number that has at least one digit, and no more digits than `most`.
-func (p *durationParser) digits(most int) (int64, error) {
+// digits reads a decimal number that has at least one digit, and no more digits than `maximum`.
+func (p *durationParser) digits(maximum int) (int64, error) {
 	n, i := int64(0), 0
 	for ; i < len(p.rest) && p.rest[i] >= '0' && p.rest[i] <= '9'; i++ {
-		if i == most {
+		if i == maximum {
 			return 0, errExpiry
 		}
 		n = n*10 + int64(p.rest[i]-'0')

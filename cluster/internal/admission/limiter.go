@@ -154,7 +154,7 @@ func (p *places) add(c *Conn) *Conn {
 	if own := p.conns[c.origin]; len(own) >= p.perOrigin {
 		displaced = own[0]
 	} else if p.taken >= p.max {
-		displaced = p.oldestOfMost()
+		displaced = p.oldestOfBusiest()
 	}
 	if displaced != nil {
 		p.remove(displaced)
@@ -164,16 +164,16 @@ func (p *places) add(c *Conn) *Conn {
 	return displaced
 }
 
-// oldestOfMost finds the source network with the most connections, and returns its oldest
+// oldestOfBusiest finds the source network with the most connections, and returns its oldest
 // connection. So a flood from a few addresses does not displace connections from others.
-func (p *places) oldestOfMost() *Conn {
-	var most []*Conn
+func (p *places) oldestOfBusiest() *Conn {
+	var busiest []*Conn
 	for _, conns := range p.conns {
-		if len(conns) > len(most) || len(conns) == len(most) && conns[0].since.Before(most[0].since) {
-			most = conns
+		if len(conns) > len(busiest) || len(conns) == len(busiest) && conns[0].since.Before(busiest[0].since) {
+			busiest = conns
 		}
 	}
-	return most[0]
+	return busiest[0]
 }
 
 // remove frees c's slot, if c still has one.

@@ -199,11 +199,11 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 }
 
 // clean returns user input with CRLF converted to LF and surrounding space trimmed. It returns
-// KindInvalid if the number of characters is outside the range [least, most].
-func clean(op, field, text string, least, most int) (string, error) {
+// KindInvalid if the number of characters is outside the range [minimum, maximum].
+func clean(op, field, text string, minimum, maximum int) (string, error) {
 	text = strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n"))
-	if n := utf8.RuneCountInString(text); n < least || n > most || !utf8.ValidString(text) {
-		return "", storage.Invalid(op, "invalid_parameter", field, fmt.Sprintf("%d to %d characters", least, most))
+	if n := utf8.RuneCountInString(text); n < minimum || n > maximum || !utf8.ValidString(text) {
+		return "", storage.Invalid(op, "invalid_parameter", field, fmt.Sprintf("%d to %d characters", minimum, maximum))
 	}
 	return text, nil
 }

@@ -17,13 +17,13 @@ const (
 	tagValueMax   = 256 // characters
 )
 
-// CheckTags returns KindInvalid (invalid_tag) if a tag is not valid, or if there are more than `most` tags.
-func CheckTags(op string, tags []meta.Tag, most int) error {
+// CheckTags returns KindInvalid (invalid_tag) if a tag is not valid, or if there are more than `maximum` tags.
+func CheckTags(op string, tags []meta.Tag, maximum int) error {
 	refuse := func(text string) error {
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "invalid_tag", Text: text}
 	}
-	if len(tags) > most {
-		return refuse(fmt.Sprintf("There can be at most %d tags", most))
+	if len(tags) > maximum {
+		return refuse(fmt.Sprintf("There can be at most %d tags", maximum))
 	}
 	seen := map[string]bool{}
 	for _, t := range tags {

@@ -443,9 +443,9 @@ func invalidPart(op string, number int) error {
 }
 
 // comparedParts checks the client's list of parts (`named`) against the parts that were uploaded (`has`). Each
-// listed part except the last must have at least `least` bytes. It returns the listed parts, and the numbers of the
+// listed part except the last must have at least `minimum` bytes. It returns the listed parts, and the numbers of the
 // uploaded parts that are not listed.
-func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
+func comparedParts(op string, minimum int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
 	for _, p := range partsOf(has) {
 		if len(named) == 0 || named[0].Number > p.Number {
 			unnamed = append(unnamed, int64(p.Number))
@@ -454,7 +454,7 @@ func comparedParts(op string, least int64, named []Part, has []meta.Part) (kept 
 		if named[0].Number < p.Number || named[0].ETag != p.ETag || !agree(named[0].Checksum, p.Checksum) {
 			return nil, nil, invalidPart(op, named[0].Number)
 		}
-		if named = named[1:]; len(named) > 0 && p.Size < least {
+		if named = named[1:]; len(named) > 0 && p.Size < minimum {
 			return nil, nil, &storage.Error{
 				Op: op, Kind: storage.KindInvalid, Code: "part_too_small", Field: "parts", Details: map[string]any{"part": int64(p.Number), "size_bytes": p.Size},
 				Text: fmt.Sprintf("Part %d is below 5 MiB, which only the last part may be", p.Number),

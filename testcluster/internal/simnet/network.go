@@ -67,11 +67,11 @@ func (n *Network) SetFaults(f links.Faults) {
 func (n *Network) draw() (delay time.Duration, lost, reset bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	most := n.faults.Delay
-	if most == 0 {
-		most = time.Millisecond
+	maximum := n.faults.Delay
+	if maximum == 0 {
+		maximum = time.Millisecond
 	}
-	delay = delayShortest + time.Duration(n.rng.Int64N(int64(most)))
+	delay = delayShortest + time.Duration(n.rng.Int64N(int64(maximum)))
 	return delay, n.rng.Float64() < n.faults.Loss, n.rng.Float64() < n.faults.Reset
 }
 

@@ -288,12 +288,12 @@ func (b *bench) largeUploads(ctx context.Context) error {
 	c := &content{size: largeUpload, o: b.o, client: b.client, template: newTemplate(largeUpload)}
 	watch := b.nodes.watchMemory(ctx)
 	row, err := b.measure(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.put})
-	most, watchErr := watch()
+	maximum, watchErr := watch()
 	if err = errors.Join(err, watchErr); err != nil {
 		return err
 	}
 	b.report.Rows = append(b.report.Rows, row)
-	b.report.BusyBytes = most
+	b.report.BusyBytes = maximum
 	return nil
 }
 

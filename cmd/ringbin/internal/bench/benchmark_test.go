@@ -83,8 +83,8 @@ func TestClosedLoop(t *testing.T) {
 		if r.ops != 20 || r.failed != 0 || r.elapsed != time.Second {
 			t.Errorf("%d done, %d failed in %s", r.ops, r.failed, r.elapsed)
 		}
-		if p50, most := r.hist.ValueAtQuantile(50), r.hist.Max(); p50 < 99_000 || most > 101_000 {
-			t.Errorf("between %d and %d us", p50, most)
+		if p50, maximum := r.hist.ValueAtQuantile(50), r.hist.Max(); p50 < 99_000 || maximum > 101_000 {
+			t.Errorf("between %d and %d us", p50, maximum)
 		}
 	})
 }
@@ -99,12 +99,12 @@ func TestOpenLoopOmitsNothing(t *testing.T) {
 		if r.ops != 20 || r.elapsed != 2*time.Second {
 			t.Errorf("%d done in %s", r.ops, r.elapsed)
 		}
-		if most := r.hist.Max(); most < 1_040_000 || most > 1_060_000 { // due at 950 ms, answered at 2 s
-			t.Errorf("the last one took %d us", most)
+		if maximum := r.hist.Max(); maximum < 1_040_000 || maximum > 1_060_000 { // due at 950 ms, answered at 2 s
+			t.Errorf("the last one took %d us", maximum)
 		}
 		enough := run(t, slowly(load{concurrency: 4, duration: time.Second, rate: 20}, 100*time.Millisecond))
-		if most := enough.hist.Max(); enough.ops != 20 || most > 101_000 {
-			t.Errorf("with workers enough %d are done, and one took %d us", enough.ops, most)
+		if maximum := enough.hist.Max(); enough.ops != 20 || maximum > 101_000 {
+			t.Errorf("with workers enough %d are done, and one took %d us", enough.ops, maximum)
 		}
 	})
 }

@@ -89,15 +89,15 @@ func grown(before, after sample, name string) float64 {
 	return to - from
 }
 
-// most returns the largest value of a metric on any node. It returns -1 if no node has the metric.
-func (s sample) most(name string) float64 {
-	most := -1.0
+// maxOf returns the largest value of a metric on any node. It returns -1 if no node has the metric.
+func (s sample) maxOf(name string) float64 {
+	maximum := -1.0
 	for _, m := range s {
 		if v, ok := m[name]; ok {
-			most = max(most, v)
+			maximum = max(maximum, v)
 		}
 	}
-	return most
+	return maximum
 }
 
 // settle waits until the nodes have finished background replication and no compaction is running.
@@ -152,14 +152,14 @@ func (n *nodes) idle(ctx context.Context) (resident, cpus float64, err error) {
 		return 0, 0, ctx.Err()
 	}
 	after, err := n.sample(ctx)
-	return after.most(metricResident), grown(before, after, metricCPU) / idleWatched.Seconds(), err
+	return after.maxOf(metricResident), grown(before, after, metricCPU) / idleWatched.Seconds(), err
 }
 
 // watchMemory samples the nodes' memory until the returned function is called.
 // That function returns the largest memory use of a node in bytes.
 func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	most, failed := -1.0, error(nil)
+	maximum, failed := -1.0, error(nil)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -169,7 +169,7 @@ func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 				failed = err
 				return
 			}
-			most = max(most, s.most(metricResident))
+			maximum = max(maximum, s.maxOf(metricResident))
 		}
 	}()
 	return func() (float64, error) {
@@ -178,7 +178,7 @@ func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 		if errors.Is(failed, context.Canceled) { // during a sample
 			failed = nil
 		}
-		return most, failed
+		return maximum, failed
 	}
 }
 
