@@ -280,7 +280,7 @@ func (n *Node) status() peer.Status {
 	st.LogFailing = n.service.Requests.Failing()
 	check := n.fsm.Checkpoint()
 	st.CheckIndex, st.CheckHash = check.Index, check.Hash
-	left, pulled := n.replicas.MoveLeft(), n.replicas.Pulled()
+	left, pulled := n.replicas.RebalanceLeft(), n.replicas.Pulled()
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
 	rs := n.replicas.Status()
 	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, n.replicas.SyncedFor()

@@ -299,7 +299,7 @@ func (n *Node) openPeers() {
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n}, Logger: n.logger,
-		Catalogue: n.catalogue, Moves: moves{n}, BytesPerSecond: n.cfg.RebalanceRate,
+		Catalogue: n.catalogue, RingChanges: moves{n}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.standings, CatchUp: n.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
 	})

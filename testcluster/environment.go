@@ -14,8 +14,8 @@ import (
 type environment interface {
 	// configure sets the addresses, directory and network of node i.
 	configure(i int, c *node.Config)
-	// move gives node i new addresses.
-	move(i int, c *node.Config)
+	// readdress gives node i new addresses.
+	readdress(i int, c *node.Config)
 	// beforeOpen is called each time before node i is opened.
 	beforeOpen(i int, c *node.Config)
 	// down crashes node i: its machine or process ends without a clean shutdown.
@@ -53,7 +53,7 @@ func (l *loopback) configure(i int, c *node.Config) {
 	c.Network = l.links.Network(i)
 }
 
-func (l *loopback) move(i int, c *node.Config) { l.configure(i, c) }
+func (l *loopback) readdress(i int, c *node.Config) { l.configure(i, c) }
 
 func (*loopback) beforeOpen(int, *node.Config) {}
 

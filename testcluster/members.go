@@ -78,7 +78,7 @@ func (c *Cluster) Readdress() {
 			c.tb.Fatalf("node %d is running", i)
 		}
 		old := joinAddr(&m.cfg)
-		c.environment.move(i, &m.cfg)
+		c.environment.readdress(i, &m.cfg)
 		is[old] = joinAddr(&m.cfg)
 	}
 	for _, m := range c.nodes {

@@ -248,10 +248,10 @@ func halfWay(c *testcluster.Cluster, through, i int) {
 	})
 }
 
-// TestMoveOutlastsRestarts kills and restarts the new owner during a ring change,
+// TestRebalanceOutlastsRestarts kills and restarts the new owner during a ring change,
 // and then the leader. Partitions that were handed over stay with the new owner,
 // and the change completes.
-func TestMoveOutlastsRestarts(t *testing.T) {
+func TestRebalanceOutlastsRestarts(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: slowly})
@@ -283,10 +283,10 @@ func TestMoveOutlastsRestarts(t *testing.T) {
 	mustRead(t, c, through, cids)
 }
 
-// TestMoveIsDropped cancels a ring change half-way. No copy moves then, and all
+// TestRebalanceIsDropped cancels a ring change half-way. No copy moves then, and all
 // content can be read and written. Once the operator allows moves again, the rest
 // of the partitions move.
-func TestMoveIsDropped(t *testing.T) {
+func TestRebalanceIsDropped(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Later: 1, Configure: slowly})

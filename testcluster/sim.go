@@ -242,7 +242,7 @@ func (s *Sim) configure(i int, c *node.Config) {
 // ports is enough, because the old addresses stop working either way.
 const simMoveBy = 100
 
-func (s *Sim) move(_ int, c *node.Config) {
+func (s *Sim) readdress(_ int, c *node.Config) {
 	s.tb.Helper()
 	for _, addr := range []*string{&c.HTTP, &c.RPC, &c.Gossip, &c.Admin} {
 		host, text, err := net.SplitHostPort(*addr)

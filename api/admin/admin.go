@@ -55,7 +55,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", d.asOperator(d.removeNode))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", d.asOperator(d.leave))
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", d.asOperator(d.abortLeave))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", d.asOperator(d.holdMoves))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", d.asOperator(d.holdRebalance))
 	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", d.asBackup(d.snapshot))
 	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", d.asBackup(d.storedBlob))
 	rt.Handle(http.MethodPost, "/api/admin/backup/finished", d.asBackup(d.finishBackup))

@@ -77,7 +77,7 @@ func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httproute
 	return rest.Respond(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
 }
 
-func (d *dialect) holdMoves(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err

@@ -29,9 +29,9 @@ const (
 // leftOutShown is the maximum number of skipped items that the text form of a report lists.
 const leftOutShown = 20
 
-// bindMove adds the options that the account commands export, fetch and import share. It returns a
+// bindTransfer adds the options that the account commands export, fetch and import share. It returns a
 // function that builds their transfer.Options, with progress going to standard error.
-func bindMove(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
+func bindTransfer(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
 	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "the most requests in a minute, retries included; 0: any number")
 	return func(dir string, c *client.Client) transfer.Options {
 		return transfer.Options{Dir: dir, Client: c, PerMinute: int(perMinute), Progress: func(items int) {
@@ -40,9 +40,9 @@ func bindMove(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.C
 	}
 }
 
-// showMove prints the report of an export, fetch or import that ended with err. It also returns an
+// printTransfer prints the report of an export, fetch or import that ended with err. It also returns an
 // error if items were skipped, so that a script does not go on to delete the source.
-func showMove(cmd *cobra.Command, r transfer.Report, err error) error {
+func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
 	if err != nil && len(r.Kinds)+len(r.Remarks) == 0 {
 		return err
 	}
@@ -78,10 +78,10 @@ func accountExport() *cobra.Command {
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
 			"A second run downloads only what is new. The exit status is 1 if something was left out.",
 	}
-	o, options := bindClient(cmd), bindMove(cmd, 0)
+	o, options := bindClient(cmd), bindTransfer(cmd, 0)
 	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		report, err := transfer.Export(cmd.Context(), options(args[0], c))
-		return showMove(cmd, report, err)
+		return printTransfer(cmd, report, err)
 	})
 	return cmd
 }
@@ -94,7 +94,7 @@ func accountImport() *cobra.Command {
 			"which takes the operator's token beside the key. Files are paid for from the account's balance. Nothing is stored " +
 			"if the quota or the balance is too small. The exit status is 1 if something was left out.",
 	}
-	o, options := bindEither(cmd), bindMove(cmd, 0)
+	o, options := bindEither(cmd), bindTransfer(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the quota and the balance, and print what the import would add and cost")
 	onlyGiven(cmd.Flags(), "dry-run")
 	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
@@ -103,7 +103,7 @@ func accountImport() *cobra.Command {
 		}
 		in.Options = options(args[0], c)
 		report, err := transfer.Import(cmd.Context(), in)
-		return showMove(cmd, report, err)
+		return printTransfer(cmd, report, err)
 	})
 	return cmd
 }
@@ -117,7 +117,7 @@ func accountFetch() *cobra.Command {
 	}
 	// Do not call bindClient here. It would load the URLs and keys of the user's own cluster, and those
 	// keys must not be sent to a third-party service.
-	o, options, f := &clientOptions{cmd: cmd}, bindMove(cmd, fetchPerMinute), cmd.Flags()
+	o, options, f := &clientOptions{cmd: cmd}, bindTransfer(cmd, fetchPerMinute), cmd.Flags()
 	f.StringVar(&from, "from", "", "URL of the service (required)")
 	secretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
@@ -152,7 +152,7 @@ func accountFetch() *cobra.Command {
 			})
 		}
 		report, err := transfer.Fetch(cmd.Context(), options(args[1], c), args[0], ids)
-		return showMove(cmd, report, err)
+		return printTransfer(cmd, report, err)
 	}
 	return cmd
 }

@@ -125,8 +125,8 @@ func (h *host) putFile(name, content string) {
 	h.must("hashbin", "POST /api/content?retention_months=2&filename="+url.QueryEscape(name), content, "Content-Type", "text/plain")
 }
 
-// moves runs a command that moves, and returns its report and its message. It must end with the exit code.
-func moves(t *testing.T, code int, options []string, args ...string) (r transfer.Report, message string) {
+// runTransfer runs a command that moves, and returns its report and its message. It must end with the exit code.
+func runTransfer(t *testing.T, code int, options []string, args ...string) (r transfer.Report, message string) {
 	t.Helper()
 	var out, problems bytes.Buffer
 	args = append(append([]string{"account", "--output=json"}, args...), options...)
@@ -144,13 +144,13 @@ func moves(t *testing.T, code int, options []string, args ...string) (r transfer
 // imports imports a directory with the account's key and the operator's token.
 func (h *host) imports(code int, dir string, args ...string) (transfer.Report, string) {
 	h.t.Helper()
-	return moves(h.t, code, h.user, append([]string{"import", dir, "--admin-token=" + h.token}, args...)...)
+	return runTransfer(h.t, code, h.user, append([]string{"import", dir, "--admin-token=" + h.token}, args...)...)
 }
 
 // fetch fetches the account's items of one API into a directory.
 func (h *host) fetch(api, dir string, args ...string) transfer.Report {
 	h.t.Helper()
-	r, _ := moves(h.t, exitcode.OK, args, "fetch", api, dir, "--from="+h.url, "--from-key-file="+fileWith(h.t, h.keys[api]), "--per-minute=0")
+	r, _ := runTransfer(h.t, exitcode.OK, args, "fetch", api, dir, "--from="+h.url, "--from-key-file="+fileWith(h.t, h.keys[api]), "--per-minute=0")
 	return r
 }
 
@@ -330,14 +330,14 @@ func TestExportAndImport(t *testing.T) { //nolint:paralleltest // whole clusters
 	links = append(links, link{"", "GET " + short}, link{"pastewizard", "GET /api/v1/raw.php?hash=" + locked})
 	deleteURL := from.must("paste69", "POST /p", "to be deleted", "Content-Type", "text/plain")("delete_url")
 
-	exported, _ := moves(t, exitcode.Failed, from.user, "export", dir)
+	exported, _ := runTransfer(t, exitcode.Failed, from.user, "export", dir)
 	same(t, "left out", exported.LeftOut, []transfer.LeftOut{{Kind: "note", ID: burns, Reason: "only its one reader gets a note that burns"}})
 	same(t, "the note that burns", from.ask("pastewizard", "GET /api/v1/raw.php?hash="+burns, "").Body, "once")
 	files[unnamed] = long("no name")
 	same(t, "files", tree(t, filepath.Join(dir, "files")), files)
 	contains(t, tree(t, dir)["ledger.json"], `"amount_cents": 100`)
 	items := totals(exported)[0]
-	again, _ := moves(t, exitcode.OK, from.user, "export", dir)
+	again, _ := runTransfer(t, exitcode.OK, from.user, "export", dir)
 	same(t, "second export", totals(again), [3]int{0, items, 0})
 
 	imported, _ := to.imports(exitcode.OK, dir)
@@ -383,12 +383,12 @@ func TestImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole cluste
 	from.putFile("a.txt", long("a"))
 	from.putFile("b.txt", long("b"))
 	links := from.addPastes(2)
-	moves(t, exitcode.OK, from.user, "export", dir)
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
 
 	to.operate("settings", "set", "free_quota_bytes=2KiB")
 	_, message := to.imports(exitcode.Refused, dir)
 	contains(t, message, `free_quota_bytes has room for 2 items, and the move has 4. The operator gives more with "ringbin account quota `+to.account+` --set 1GiB"`)
-	_, message = moves(t, exitcode.Refused, to.user, "quota", "--bytes=1MiB")
+	_, message = runTransfer(t, exitcode.Refused, to.user, "quota", "--bytes=1MiB")
 	contains(t, message, "free_quota_bytes has room for 2.0 KiB, and the move has 1.0 MiB")
 	to.operate("account", "quota", to.account, "--set=1GiB")
 	_, message = to.imports(exitcode.Refused, dir)
@@ -402,17 +402,17 @@ func TestImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole cluste
 	if err := os.WriteFile(filepath.Join(dir, "files", "b.txt"), []byte(long("c")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	report, _ = moves(t, exitcode.Failed, to.user, "import", dir)
+	report, _ = runTransfer(t, exitcode.Failed, to.user, "import", dir)
 	same(t, "import of a user", totals(report), [3]int{1, 0, 5})
 	contains(t, report.LeftOut[0].Reason, "files/b.txt has changed since the export")
 	contains(t, report.LeftOut[1].Reason, "only the operator can keep its id")
-	moves(t, exitcode.OK, from.user, "export", dir)
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
 	report, _ = to.imports(exitcode.OK, dir)
 	same(t, "import after another export", totals(report), [3]int{5, 1, 0})
 
-	_, message = moves(t, exitcode.Usage, to.user, "export", dir)
+	_, message = runTransfer(t, exitcode.Usage, to.user, "export", dir)
 	contains(t, message, "has another account")
-	_, message = moves(t, exitcode.Usage, to.user, "export", filepath.Join(dir, "files"))
+	_, message = runTransfer(t, exitcode.Usage, to.user, "export", filepath.Join(dir, "files"))
 	contains(t, message, "it is no export")
 }
 
@@ -460,12 +460,12 @@ func TestMoveManyFiles(t *testing.T) { //nolint:paralleltest // whole clusters, 
 		}
 		from.must("s3", "PUT /many/"+s3utils.EncodePath(key), want["buckets/many/"+key])
 	}
-	moves(t, exitcode.OK, from.user, "export", first)
+	runTransfer(t, exitcode.OK, from.user, "export", first)
 	imported, _ := to.imports(exitcode.OK, first)
 	same(t, "import", totals(imported), [3]int{len(want) + 1, 0, 0})
 	imported, _ = to.imports(exitcode.OK, first)
 	same(t, "second import", totals(imported), [3]int{0, len(want) + 1, 0})
-	moves(t, exitcode.OK, to.user, "export", second)
+	runTransfer(t, exitcode.OK, to.user, "export", second)
 	got := tree(t, second)
 	for _, own := range []string{"account.json", "items.jsonl", "ledger.json", "left-out.json"} {
 		delete(got, own)
@@ -481,7 +481,7 @@ func TestMoveManyLinks(t *testing.T) { //nolint:paralleltest // whole clusters, 
 	links := from.addPastes(1000)
 	from.fetch("paste69", fetched)
 	second.imports(exitcode.OK, fetched)
-	moves(t, exitcode.OK, second.user, "export", exported)
+	runTransfer(t, exitcode.OK, second.user, "export", exported)
 	imported, _ := third.imports(exitcode.OK, exported)
 	same(t, "import", totals(imported), [3]int{2000, 0, 0})
 	sameResponses(t, from, second, links)

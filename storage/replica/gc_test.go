@@ -276,9 +276,9 @@ func TestCondemnedGoesAtOnce(t *testing.T) {
 	})
 }
 
-// TestMovingAwaitsErasing: before a node checks what it holds under a ring, it
+// TestRebalanceAwaitsErasing: before a node checks what it holds under a ring, it
 // waits for erasures that were decided earlier.
-func TestMovingAwaitsErasing(t *testing.T) {
+func TestRebalanceAwaitsErasing(t *testing.T) {
 	t.Parallel()
 	c, l := newCollecting(t)
 	cid := c.keep(content(1, 1000), "n1", "n2", "n3", "n4")
@@ -295,9 +295,9 @@ func TestMovingAwaitsErasing(t *testing.T) {
 	go func() { erased <- c.r.Collect(t.Context()) }()
 	<-reached
 	c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n2", "n3"))
-	c.r.o.Moves = &oneMove{partition: cid.Partition()}
+	c.r.o.RingChanges = &oneRebalance{partition: cid.Partition()}
 	synced := make(chan error, 1)
-	go func() { synced <- c.r.move(t.Context()) }()
+	go func() { synced <- c.r.rebalance(t.Context()) }()
 	for c.r.collector.running.TryRLock() { // until somebody waits for the exclusive lock
 		c.r.collector.running.RUnlock()
 		select {
@@ -317,20 +317,20 @@ func TestMovingAwaitsErasing(t *testing.T) {
 	}
 }
 
-// oneMove is a ring change that assigns one partition to this node.
-type oneMove struct {
+// oneRebalance is a ring change that assigns one partition to this node.
+type oneRebalance struct {
 	partition int
 	said      atomic.Bool
 }
 
-func (m *oneMove) PartitionsToFetch() (uint64, []int, error) {
+func (m *oneRebalance) PartitionsToFetch() (uint64, []int, error) {
 	if m.said.Load() {
 		return 0, nil, nil
 	}
 	return 2, []int{m.partition}, nil
 }
 
-func (m *oneMove) ReportComplete(context.Context, uint64, []int) error {
+func (m *oneRebalance) ReportComplete(context.Context, uint64, []int) error {
 	m.said.Store(true)
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 
 // Limits and times of moving copies to the owners of a new ring.
 const (
-	// moveMissingMax is the most missing CIDs that one scan of the cluster's blobs keeps in memory. The
+	// rebalanceMissingMax is the most missing CIDs that one scan of the cluster's blobs keeps in memory. The
 	// next scan finds the others.
-	moveMissingMax = 1 << 18
+	rebalanceMissingMax = 1 << 18
 	// reportEvery is how often a node reports the partitions that it has finished fetching. So a restart
 	// repeats at most the work of one such interval.
 	reportEvery = time.Second
@@ -40,38 +40,38 @@ type RingChangeBacklog struct {
 	Blobs, Bytes int64
 }
 
-// moveLeft has the counters that MoveLeft returns.
-type moveLeft struct{ blobs, bytes atomic.Int64 }
+// rebalanceLeft has the counters that RebalanceLeft returns.
+type rebalanceLeft struct{ blobs, bytes atomic.Int64 }
 
-func (l *moveLeft) add(cid storage.CID, n int64) {
+func (l *rebalanceLeft) add(cid storage.CID, n int64) {
 	l.blobs.Add(n)
 	l.bytes.Add(n * cid.Size())
 }
 
-func (l *moveLeft) clear() {
+func (l *rebalanceLeft) clear() {
 	l.blobs.Store(0)
 	l.bytes.Store(0)
 }
 
-// MoveLeft returns how many copies are left to fetch for the ring change in progress, and their size.
-func (r *Replicator) MoveLeft() RingChangeBacklog {
+// RebalanceLeft returns how many copies are left to fetch for the ring change in progress, and their size.
+func (r *Replicator) RebalanceLeft() RingChangeBacklog {
 	return RingChangeBacklog{Blobs: r.left.blobs.Load(), Bytes: r.left.bytes.Load()}
 }
 
 // RingChanged schedules a check of which copies the rings assign to this node. It does not block.
 func (r *Replicator) RingChanged() { notify(r.ringChanged) }
 
-// moving runs until ctx ends. During a ring change it fetches the blobs that the next ring assigns to this
+// runRebalancer runs until ctx ends. During a ring change it fetches the blobs that the next ring assigns to this
 // node, partition by partition. It records each finished partition in the metadata, so after a restart the
 // node continues with the remaining ones.
-func (r *Replicator) moving(ctx context.Context) {
-	if r.o.Moves == nil {
+func (r *Replicator) runRebalancer(ctx context.Context) {
+	if r.o.RingChanges == nil {
 		return
 	}
 	retry := retryFirst
 	for {
 		wait := reconcileEvery // RingChanged ends this wait early
-		if err := r.move(ctx); err != nil {
+		if err := r.rebalance(ctx); err != nil {
 			if ctx.Err() == nil {
 				r.o.Logger.Info("not all copies for the new ring fetched, trying again", "in", retry, "err", err)
 			}
@@ -91,13 +91,13 @@ func (r *Replicator) moving(ctx context.Context) {
 	}
 }
 
-// move fetches the blobs that the next ring assigns to this node, and reports each partition that it has
+// rebalance fetches the blobs that the next ring assigns to this node, and reports each partition that it has
 // finished. All nodes fetch partitions in the same order. move lists the cluster's blobs only after it has
 // read the ring, so the list includes every blob that was committed before that ring.
-func (r *Replicator) move(ctx context.Context) error {
+func (r *Replicator) rebalance(ctx context.Context) error {
 	defer r.left.clear()
 	for {
-		version, partitions, err := r.o.Moves.PartitionsToFetch()
+		version, partitions, err := r.o.RingChanges.PartitionsToFetch()
 		if err != nil || len(partitions) == 0 {
 			return err
 		}
@@ -120,7 +120,7 @@ type missingOf struct {
 }
 
 // findMissing returns for each partition the CIDs that this node lacks, in the order of partitions. If it
-// lacks more than moveMissingMax CIDs in all, it omits the last partitions.
+// lacks more than rebalanceMissingMax CIDs in all, it omits the last partitions.
 func (r *Replicator) findMissing(ctx context.Context, partitions []int) ([]missingOf, error) {
 	r.left.clear()
 	s := &search{missing: make([]missingOf, len(partitions)), at: make(map[int]int, len(partitions))}
@@ -170,7 +170,7 @@ func (s *search) add(cid storage.CID) {
 		return // the partition was omitted
 	}
 	s.missing[i].cids = append(s.missing[i].cids, cid)
-	for s.count++; s.count > moveMissingMax && len(s.missing) > 1; {
+	for s.count++; s.count > rebalanceMissingMax && len(s.missing) > 1; {
 		last := len(s.missing) - 1
 		s.count -= len(s.missing[last].cids)
 		s.missing = s.missing[:last]
@@ -234,7 +234,7 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 			}
 		}
 		for _, l := range window {
-			if !r.moves(version) {
+			if !r.isRebalancing(version) {
 				return errRingChanged
 			}
 			if err := r.fetchUnlessLost(ctx, l); err != nil {
@@ -261,8 +261,8 @@ func (r *Replicator) fetchUnlessLost(ctx context.Context, l *missingCopy) error 
 // errRingChanged stops the fetching of blobs for a ring change that is no longer in progress.
 var errRingChanged = errors.New("the next ring has changed")
 
-// moves reports whether the change to the ring with this version is still in progress.
-func (r *Replicator) moves(version uint64) bool {
+// isRebalancing reports whether the change to the ring with this version is still in progress.
+func (r *Replicator) isRebalancing(version uint64) bool {
 	_, next := r.o.Placement.Rings()
 	return next != nil && next.Version == version
 }
@@ -277,7 +277,7 @@ func (r *Replicator) reportComplete(ctx context.Context, version uint64, complet
 			return
 		}
 		slices.Sort(batch)
-		reportErr = r.o.Moves.ReportComplete(ctx, version, batch)
+		reportErr = r.o.RingChanges.ReportComplete(ctx, version, batch)
 		batch = nil
 	}
 	tick := time.NewTicker(reportEvery)

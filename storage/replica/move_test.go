@@ -28,9 +28,9 @@ type said struct {
 	fail   error
 }
 
-func (c *testCluster) moves() *said {
+func (c *testCluster) ringChanges() *said {
 	s := &said{c: c, whole: map[int]bool{}}
-	c.r.o.Moves = s
+	c.r.o.RingChanges = s
 	return s
 }
 
@@ -81,15 +81,15 @@ func (s *said) count() int {
 	return len(s.whole)
 }
 
-// TestMoveByPartition: a new owner fetches from the owners in the current ring,
+// TestRebalanceByPartition: a new owner fetches from the owners in the current ring,
 // and reports a partition only when it is complete. A copy that can't be fetched
 // blocks no other partition.
-func TestMoveByPartition(t *testing.T) {
+func TestRebalanceByPartition(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n2", "n3", "n4"), nil)
-		s := c.moves()
+		s := c.ringChanges()
 		s.before = func(partitions []int) {
 			for _, p := range partitions {
 				for _, cid := range c.alive {
@@ -128,7 +128,7 @@ func TestMoveByPartition(t *testing.T) {
 		if got := s.count(); got != storage.Partitions {
 			t.Errorf("%d partitions are whole", got)
 		}
-		if left := c.r.MoveLeft(); left != (RingChangeBacklog{}) {
+		if left := c.r.RebalanceLeft(); left != (RingChangeBacklog{}) {
 			t.Errorf("left: %+v", left)
 		}
 	})
@@ -141,7 +141,7 @@ func TestLostHoldsUpNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
-		s := c.moves()
+		s := c.ringChanges()
 		kept, lost := c.keep(content(1, 1000), "n2"), c.keep(content(2, 1000))
 		c.set("n3", fault{down: true})
 		c.run()
@@ -160,14 +160,14 @@ func TestLostHoldsUpNothing(t *testing.T) {
 	})
 }
 
-// TestDeletedDuringMoveIsNotLost: the owners have erased a blob that this node's metadata still lists,
+// TestDeletedDuringRebalanceIsNotLost: the owners have erased a blob that this node's metadata still lists,
 // as happens when a paste is burned. Only the blob that is still referenced is reported as lost.
-func TestDeletedDuringMoveIsNotLost(t *testing.T) {
+func TestDeletedDuringRebalanceIsNotLost(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
-		s := c.moves()
+		s := c.ringChanges()
 		deleted, lost := c.keep(content(1, 1000)), c.keep(content(2, 1000))
 		var log bytes.Buffer
 		c.r.o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
@@ -176,7 +176,7 @@ func TestDeletedDuringMoveIsNotLost(t *testing.T) {
 		c.r.o.Standings = func(cids []storage.CID) ([]storage.Standing, error) {
 			return []storage.Standing{{Referenced: !current.Load() || cids[0] == lost}}, nil
 		}
-		if err := c.r.move(t.Context()); err != nil || s.count() != storage.Partitions {
+		if err := c.r.rebalance(t.Context()); err != nil || s.count() != storage.Partitions {
 			t.Errorf("%d partitions are whole: %v", s.count(), err)
 		}
 		if text := log.String(); strings.Contains(text, deleted.LogValue().String()) || !strings.Contains(text, lost.LogValue().String()) {
@@ -185,28 +185,28 @@ func TestDeletedDuringMoveIsNotLost(t *testing.T) {
 	})
 }
 
-// TestMoveGoesOn: reports are permanent. After a restart a node checks only the
+// TestRebalanceGoesOn: reports are permanent. After a restart a node checks only the
 // other partitions, and repeats reports that failed.
-func TestMoveGoesOn(t *testing.T) {
+func TestRebalanceGoesOn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
-		s := c.moves()
+		s := c.ringChanges()
 		done, rest := c.keep(content(1, 1000), "n2"), c.keep(content(2, 1000), "n2")
 		for p := range storage.Partitions {
 			s.whole[p] = p != rest.Partition()
 		}
 		delete(s.whole, rest.Partition())
 		s.fail = errBroke
-		if err := c.r.move(t.Context()); err == nil {
+		if err := c.r.rebalance(t.Context()); err == nil {
 			t.Error("what was not said counts")
 		}
 		c.mustHold(done, "n2")
 		c.mustHold(rest, "n1", "n2")
 		s.fail = nil
 		c.takeOpens()
-		if err := c.r.move(t.Context()); err != nil || s.count() != storage.Partitions {
+		if err := c.r.rebalance(t.Context()); err != nil || s.count() != storage.Partitions {
 			t.Errorf("%d partitions are whole: %v", s.count(), err)
 		}
 		if opens := c.takeOpens(); len(opens) != 0 {
@@ -215,13 +215,13 @@ func TestMoveGoesOn(t *testing.T) {
 	})
 }
 
-// TestMoveIsDropped: if a ring change is cancelled, its fetching ends.
-func TestMoveIsDropped(t *testing.T) {
+// TestRebalanceIsDropped: if a ring change is cancelled, its fetching ends.
+func TestRebalanceIsDropped(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
-		s := c.moves()
+		s := c.ringChanges()
 		for i := range 50 {
 			c.keep(content(uint64(i), 300<<10), "n2")
 		}
@@ -237,20 +237,20 @@ func TestMoveIsDropped(t *testing.T) {
 	})
 }
 
-// TestMoveIsPaced: the rate limit applies to all pulls together.
-func TestMoveIsPaced(t *testing.T) {
+// TestRebalanceIsPaced: the rate limit applies to all pulls together.
+func TestRebalanceIsPaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
-		c.moves()
+		c.ringChanges()
 		const blobs, size, perSecond = 40, 100 << 10, 256 << 10
 		for i := range blobs {
 			c.keep(content(uint64(i), size), "n2")
 		}
 		c.r.pulls = newPulls(perSecond)
 		began := time.Now()
-		if err := c.r.move(t.Context()); err != nil {
+		if err := c.r.rebalance(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if got := c.r.Pulled(); got.Bytes != blobs*size {

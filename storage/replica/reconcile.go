@@ -71,7 +71,7 @@ func (r *Replicator) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { r.commits.run(ctx, r.look) })
 	wg.Go(func() { r.lacking.run(ctx, r.fetch) })
-	wg.Go(func() { r.moving(ctx) })
+	wg.Go(func() { r.runRebalancer(ctx) })
 	wg.Go(func() { r.scrub(ctx) })
 	for range wantsWork {
 		wg.Go(func() { r.runWants(ctx) })
@@ -208,7 +208,7 @@ func (p *pass) run() error {
 
 // owns reports whether this node owns a CID in the ring that was current when the pass began. It
 // ignores the next ring of a pending ring change, because the pass reports its result for the
-// current ring; see SyncedFor. [Replicator.moving] fetches the blobs of the next ring.
+// current ring; see SyncedFor. [Replicator.runRebalancer] fetches the blobs of the next ring.
 func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, cid) }
 
 // check queues a blob for restoring if this node should store it but has no good copy. While a corrupt database

@@ -27,7 +27,7 @@ type Options struct {
 	CatchUp      func(ctx context.Context) error
 	CollectEvery time.Duration // time between full garbage collections; 0: ten minutes
 	Logger       *slog.Logger
-	Moves        RingChanges // nil: the ring never changes
+	RingChanges  RingChanges // nil: the ring never changes
 	// BytesPerSecond limits the rate of fetching copies for ring changes and repair. It must be at
 	// least RateMin; 0 means no limit.
 	BytesPerSecond int64
@@ -61,7 +61,7 @@ type Replicator struct {
 	pulls     *pulls
 
 	ringChanged chan struct{}
-	left        moveLeft
+	left        rebalanceLeft
 
 	mu     sync.Mutex // protects the fields below
 	status Status

@@ -25,8 +25,8 @@ bins() { curl -fsS -H "X-Master-Key: $MASTER" -H 'Content-Type: application/json
 	curl -fsS -H "Authorization: Bearer $T" -d content=hello http://127.0.0.1:8080/api/v1/paste_create.php | cut -d'"' -f10 >$READER/links.txt
 } >/dev/null 2>&1 && basename $(curl -fsS -H "Authorization: Bearer $P69" -T notes.txt http://127.0.0.1:8080/) .txt`
 
-// TestMovingPage types docs/moving.md with a second cluster as the old host.
-func TestMovingPage(t *testing.T) {
+// TestTransferPage types docs/moving.md with a second cluster as the old host.
+func TestTransferPage(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for _, program := range []string{"bash", "curl", "rclone"} {

@@ -195,7 +195,7 @@ func (p *replayer) turn() error {
 			return err
 		}
 	case 1:
-		return p.move()
+		return p.restoreSnapshot()
 	case 2:
 		p.res.Crashes++
 		left := p.disk.AfterPowerLoss(p.r.IntN(101), p.r)
@@ -207,8 +207,8 @@ func (p *replayer) turn() error {
 	return p.open()
 }
 
-// move takes a snapshot of the database and restores it into a new, empty one. The replay continues on the new one.
-func (p *replayer) move() error {
+// restoreSnapshot takes a snapshot of the database and restores it into a new, empty one. The replay continues on the new one.
+func (p *replayer) restoreSnapshot() error {
 	p.res.Moves++
 	was := p.fsm
 	snap, err := was.Snapshot()
