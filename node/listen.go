@@ -137,7 +137,7 @@ func (n *Node) openGossip() error {
 	if err != nil {
 		return err
 	}
-	n.listeners.GossipTaken = true
+	n.listeners.GossipHandedOver = true
 	n.gossipNow.Store(g)
 	if n.ctx.Err() != nil {
 		return g.Close()
@@ -155,6 +155,6 @@ func (n *Node) reopenGossip(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.listeners.Gossip, n.listeners.GossipTaken = transport, false
+	n.listeners.Gossip, n.listeners.GossipHandedOver = transport, false
 	return n.openGossip() // gossip outlives this call
 }

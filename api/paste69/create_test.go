@@ -32,8 +32,8 @@ type sent struct {
 	headers                  map[string]string
 }
 
-// taken is the paste that results from it.
-type taken struct {
+// parsedPaste is the paste that results from it.
+type parsedPaste struct {
 	Content, URL, Name, Extension, Type string
 	UTF8, Private                       bool
 	Expiry                              pastes.Expiry
@@ -59,7 +59,7 @@ func at(now time.Time) func() time.Time { return func() time.Time { return now }
 
 // take creates a paste as package node does: it reads the content to its end, and then
 // the remaining fields. chunks sets the size of reads from the body.
-func take(t *testing.T, s sent, chunks func(io.Reader) io.Reader) taken {
+func take(t *testing.T, s sent, chunks func(io.Reader) io.Reader) parsedPaste {
 	t.Helper()
 	target := "/p"
 	if s.query != "" {
@@ -79,7 +79,7 @@ func take(t *testing.T, s sent, chunks func(io.Reader) io.Reader) taken {
 		if storage.KindOf(err) == storage.KindInternal || errors.Is(err, io.EOF) {
 			t.Errorf("%.100q: %v", s.body, err)
 		}
-		got = taken{Fault: textOf(err)}
+		got = parsedPaste{Fault: textOf(err)}
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left on disk: %v, %v", left, err)
@@ -87,10 +87,10 @@ func take(t *testing.T, s sent, chunks func(io.Reader) io.Reader) taken {
 	return got
 }
 
-func takeRequest(r *http.Request, o createOptions) (taken, error) {
+func takeRequest(r *http.Request, o createOptions) (parsedPaste, error) {
 	c, err := readCreate(r, o)
 	if err != nil {
-		return taken{}, err
+		return parsedPaste{}, err
 	}
 	defer c.close()
 	if c.URL() != "" {
@@ -98,13 +98,13 @@ func takeRequest(r *http.Request, o createOptions) (taken, error) {
 	}
 	content, err := io.ReadAll(c)
 	if err != nil {
-		return taken{}, err
+		return parsedPaste{}, err
 	}
 	p, err := c.finish(content[:min(len(content), 3072)])
 	if err != nil {
-		return taken{}, err
+		return parsedPaste{}, err
 	}
-	return taken{
+	return parsedPaste{
 		Content: string(content), URL: c.URL(), Name: p.Filename, Extension: p.Extension, Type: p.MediaType,
 		UTF8: p.UTF8, Private: p.Private, Expiry: p.Expiry,
 	}, nil
@@ -147,49 +147,49 @@ func packed(content string) string {
 	return b.String()
 }
 
-func text(content string) taken {
-	return taken{Content: content, Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true}
+func text(content string) parsedPaste {
+	return parsedPaste{Content: content, Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true}
 }
 
 const otherCharset = "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252"
 
-func fault(message string) taken { return taken{Fault: message} }
+func fault(message string) parsedPaste { return parsedPaste{Fault: message} }
 
 var hourly = pastes.Expiry{Seconds: 3600}
 
 var createTests = []struct {
 	name string
 	sent sent
-	want taken
+	want parsedPaste
 }{
 	// Raw bodies.
 	{"raw", sent{contentType: "text/plain", body: "hello"}, text("hello")},
 	{"raw, no type", sent{body: "hello"}, text("hello")},
 	{"raw, blank type", sent{contentType: " ", body: "hello"}, text("hello")},
-	{"raw, a type that is none", sent{contentType: "foo", body: `{"content":"x"}`}, taken{Content: `{"content":"x"}`, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}},
-	{"raw, +json", sent{contentType: "application/problem+json", body: `{"content":"x"}`}, taken{Content: `{"content":"x"}`, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}},
+	{"raw, a type that is none", sent{contentType: "foo", body: `{"content":"x"}`}, parsedPaste{Content: `{"content":"x"}`, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}},
+	{"raw, +json", sent{contentType: "application/problem+json", body: `{"content":"x"}`}, parsedPaste{Content: `{"content":"x"}`, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}},
 	{"raw, empty", sent{contentType: "text/plain"}, fault("Empty file")},
 	{"raw, empty, no type", sent{}, fault("Empty file")},
-	{"raw, binary", sent{contentType: "image/png", body: "\x00\xff\x01"}, taken{Content: "\x00\xff\x01", Name: "paste", Type: "application/octet-stream"}},
+	{"raw, binary", sent{contentType: "image/png", body: "\x00\xff\x01"}, parsedPaste{Content: "\x00\xff\x01", Name: "paste", Type: "application/octet-stream"}},
 	{
 		"raw, headers",
 		sent{contentType: "text/plain", body: "x", headers: map[string]string{
 			"X-Filename": "a.py", "X-Expires-In": "1h", "X-Private": "YES", "X-Extension": ".RB",
 		}},
-		taken{Content: "x", Name: "a.py", Extension: "rb", Type: "text/plain", UTF8: true, Private: true, Expiry: hourly},
+		parsedPaste{Content: "x", Name: "a.py", Extension: "rb", Type: "text/plain", UTF8: true, Private: true, Expiry: hourly},
 	},
 	{
 		"raw, query beats header",
 		sent{contentType: "text/plain", body: "x", query: "filename=q.c&ext=d&expires=1h&private=0", headers: map[string]string{
 			"X-Filename": "a.py", "X-Expires-In": "60min", "X-Private": "yes", "X-Extension": "rb",
 		}},
-		taken{Content: "x", Name: "q.c", Extension: "d", Type: "text/plain", UTF8: true, Expiry: hourly},
+		parsedPaste{Content: "x", Name: "q.c", Extension: "d", Type: "text/plain", UTF8: true, Expiry: hourly},
 	},
 	{"raw, bad expiry before the body", sent{contentType: "text/plain", query: "expires_in=90"}, fault("Invalid expiration format")},
 	{"raw, bad private", sent{contentType: "text/plain", body: "x", query: "private=maybe"}, fault("Invalid value for private")},
 	{"raw, empty private", sent{contentType: "text/plain", body: "x", query: "private"}, fault("Invalid value for private")},
-	{"raw, empty expiry", sent{contentType: "text/plain", body: "x", query: "expires_in=&expires_at=&expires=1h"}, taken{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
-	{"raw, repeated name", sent{contentType: "text/plain", body: "x", query: "filename=&filename=1&filename=2"}, taken{Content: "x", Name: "1", Extension: "txt", Type: "text/plain", UTF8: true}},
+	{"raw, empty expiry", sent{contentType: "text/plain", body: "x", query: "expires_in=&expires_at=&expires=1h"}, parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
+	{"raw, repeated name", sent{contentType: "text/plain", body: "x", query: "filename=&filename=1&filename=2"}, parsedPaste{Content: "x", Name: "1", Extension: "txt", Type: "text/plain", UTF8: true}},
 	{"raw, query and header differ", sent{contentType: "text/plain", body: "x", query: "expires_at=2027-01-01", headers: map[string]string{"X-Expires-In": "1h"}}, fault("Give either expires_in or expires_at")},
 	{"raw, url in the query is none", sent{contentType: "text/plain", body: "x", query: "url=https://e.example/"}, text("x")},
 	{"raw, content in the query", sent{contentType: "text/plain", query: "content=hello"}, text("hello")},
@@ -212,16 +212,16 @@ var createTests = []struct {
 	{"raw, at the limit", sent{contentType: "text/plain", body: strings.Repeat("x", testLimit)}, text(strings.Repeat("x", testLimit))},
 
 	// Multipart.
-	{"parts", sent{contentType: partsType, body: parts("file; filename=\"a.go\": package a")}, taken{Content: "package a", Name: "a.go", Extension: "go", Type: "text/plain", UTF8: true}},
+	{"parts", sent{contentType: partsType, body: parts("file; filename=\"a.go\": package a")}, parsedPaste{Content: "package a", Name: "a.go", Extension: "go", Type: "text/plain", UTF8: true}},
 	{
 		"parts, options on both sides",
 		sent{contentType: partsType, query: "filename=q&expires_in=2h", body: parts("expires_in: 1h", "file; filename=\"a.go\": x", "private: on", "filename: b.md")},
-		taken{Content: "x", Name: "b.md", Extension: "md", Type: "text/markdown", UTF8: true, Private: true, Expiry: hourly},
+		parsedPaste{Content: "x", Name: "b.md", Extension: "md", Type: "text/markdown", UTF8: true, Private: true, Expiry: hourly},
 	},
 	{"parts, headers are none", sent{contentType: partsType, body: parts("content: x"), headers: map[string]string{"X-Private": "yes"}}, text("x")},
-	{"parts, content", sent{contentType: partsType, body: parts("content: x", "ext: c")}, taken{Content: "x", Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
-	{"parts, extension beats ext", sent{contentType: partsType, body: parts("content: x", "ext: c", "extension: d")}, taken{Content: "x", Name: "paste.d", Extension: "d", Type: "text/plain", UTF8: true}},
-	{"parts, body's ext beats the query's extension", sent{contentType: partsType, query: "extension=d", body: parts("content: x", "ext: c")}, taken{Content: "x", Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"parts, content", sent{contentType: partsType, body: parts("content: x", "ext: c")}, parsedPaste{Content: "x", Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"parts, extension beats ext", sent{contentType: partsType, body: parts("content: x", "ext: c", "extension: d")}, parsedPaste{Content: "x", Name: "paste.d", Extension: "d", Type: "text/plain", UTF8: true}},
+	{"parts, body's ext beats the query's extension", sent{contentType: partsType, query: "extension=d", body: parts("content: x", "ext: c")}, parsedPaste{Content: "x", Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
 	{"parts, the first content counts", sent{contentType: partsType, body: parts("content: ", "content: x", "content: y")}, text("x")},
 	{"parts, blank file input", sent{contentType: partsType, body: parts("file; filename=\"\": ", "content: x", "expires_at: ")}, text("x")},
 	{"parts, blank file input last", sent{contentType: partsType, body: parts("content: x", "file; filename=\"\": ")}, text("x")},
@@ -235,7 +235,7 @@ var createTests = []struct {
 	{"parts, file and url", sent{contentType: partsType, body: parts("file; filename=\"a\": x", "url: https://e.example")}, fault("Give only one of file, content or url")},
 	{"parts, file and query's content", sent{contentType: partsType, query: "content=q", body: parts("file; filename=\"a\": x")}, fault("Give only one of file, content or url")},
 	{"parts, content beats query's", sent{contentType: partsType, query: "content=q", body: parts("content: x")}, text("x")},
-	{"parts, url", sent{contentType: partsType, body: parts("url: https://e.example", "private: 1")}, taken{Content: "fetched", URL: "https://e.example", Name: "from.url", Extension: "url", Type: "text/plain", UTF8: true, Private: true}},
+	{"parts, url", sent{contentType: partsType, body: parts("url: https://e.example", "private: 1")}, parsedPaste{Content: "fetched", URL: "https://e.example", Name: "from.url", Extension: "url", Type: "text/plain", UTF8: true, Private: true}},
 	{"parts, api_key before", sent{contentType: partsType, body: parts("api_key: k", "content: x")}, fault("api_key must be a header or query parameter")},
 	{"parts, api_key after", sent{contentType: partsType, body: parts("content: x", "api_key: k")}, fault("api_key must be a header or query parameter")},
 	{"parts, unknown ones", sent{contentType: partsType, body: parts("a: "+strings.Repeat("b", fields.ValueMax+1), "content: x", "title: t")}, text("x")},
@@ -250,7 +250,7 @@ var createTests = []struct {
 	{"parts, other multipart", sent{contentType: "multipart/mixed; boundary=B", body: "x"}, text("x")},
 	{"parts, both expiries", sent{contentType: partsType, query: "expires_at=2027-01-01", body: parts("content: x", "expires_in: 1h")}, fault("Give either expires_in or expires_at")},
 	{"parts, unlike", sent{contentType: partsType, query: "expires=2h", body: parts("content: x", "expires_in: 1h")}, fault("Give either expires_in or expires_at")},
-	{"parts, alike", sent{contentType: partsType, query: "expires=60m", body: parts("content: x", "expires_in: 1h")}, taken{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
+	{"parts, alike", sent{contentType: partsType, query: "expires=60m", body: parts("content: x", "expires_in: 1h")}, parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
 
 	// JSON.
 	{"json", sent{contentType: jsonType, body: `{"content":"Hello World"}`}, text("Hello World")},
@@ -258,7 +258,7 @@ var createTests = []struct {
 	{
 		"json, all",
 		sent{contentType: jsonType, body: `{"expires_in":"1h","unknown":{"a":[1,2.5e-3,{}],"b":[]},"content":"x","private":true,"filename":"f.md","extension":null}`},
-		taken{Content: "x", Name: "f.md", Extension: "md", Type: "text/markdown", UTF8: true, Private: true, Expiry: hourly},
+		parsedPaste{Content: "x", Name: "f.md", Extension: "md", Type: "text/markdown", UTF8: true, Private: true, Expiry: hourly},
 	},
 	{"json, null is absent", sent{contentType: jsonType, body: `{"content":null,"url":null,"api_key":null,"private":null,"content":"x","content":"y"}`}, text("x")},
 	{"json, empty is absent", sent{contentType: jsonType, body: `{"content":"","url":""}`}, fault("No file provided")},
@@ -288,7 +288,7 @@ var createTests = []struct {
 	{"json, very many members", sent{contentType: jsonType, body: `{` + strings.Repeat(`"a":1,`, 10_000) + `"content":"x"}`}, text("x")},
 
 	// JSON without a type.
-	{"bare json", sent{body: " \n{\"content\":\"x\",\"expires\":\"1h\"}"}, taken{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
+	{"bare json", sent{body: " \n{\"content\":\"x\",\"expires\":\"1h\"}"}, parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
 	{"bare json, unknown member", sent{body: `{"content":"x","a":1}`}, rawJSON(`{"content":"x","a":1}`)},
 	{"bare json, api_key", sent{body: `{"content":"x","api_key":"k"}`}, rawJSON(`{"content":"x","api_key":"k"}`)},
 	{"bare json, no content", sent{body: `{"private":true}`}, rawJSON(`{"private":true}`)},
@@ -296,18 +296,18 @@ var createTests = []struct {
 	{"bare json, content as number", sent{body: `{"content":1}`}, rawJSON(`{"content":1}`)},
 	{"bare json, name in the query", sent{body: `{"content":"x"}`, query: "ext=json"}, rawJSON(`{"content":"x"}`)},
 	{"bare json, name in the headers", sent{body: `{"content":"x"}`, headers: map[string]string{"X-Filename": "paste.json"}}, rawJSON(`{"content":"x"}`)},
-	{"bare json, url", sent{body: `{"url":"https://e.example"}`}, taken{Content: "fetched", URL: "https://e.example", Name: "from.url", Extension: "url", Type: "text/plain", UTF8: true}},
+	{"bare json, url", sent{body: `{"url":"https://e.example"}`}, parsedPaste{Content: "fetched", URL: "https://e.example", Name: "from.url", Extension: "url", Type: "text/plain", UTF8: true}},
 	{"bare json, bad expiry", sent{body: `{"content":"x","expires_in":"soon"}`}, fault("Invalid expiration format")},
 	{"bare json, at the limit of the test", sent{body: `{"content":"` + strings.Repeat("x", jsonTestMax-14) + `"}`}, text(strings.Repeat("x", jsonTestMax-14))},
 	{"bare json, above it", sent{body: `{"content":"` + strings.Repeat("x", jsonTestMax-13) + `"}`}, rawJSON(`{"content":"` + strings.Repeat("x", jsonTestMax-13) + `"}`)},
 	{"bare json, text behind", sent{body: `{"content":"x"} x`}, text(`{"content":"x"} x`)},
 
 	// Forms.
-	{"form", sent{contentType: urlencoded, body: "content=hello+w%C3%B6rld%0a&expires_in=1h&&private=off"}, taken{Content: "hello wörld\n", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
-	{"form, unescaped", sent{contentType: urlencoded, body: "content=a = b\r\nc&filename=a b.c"}, taken{Content: "a = b\r\nc", Name: "a b.c", Extension: "c", Type: "text/plain", UTF8: true}},
-	{"form, content last", sent{contentType: urlencoded, body: "filename=a.c&content=x"}, taken{Content: "x", Name: "a.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"form", sent{contentType: urlencoded, body: "content=hello+w%C3%B6rld%0a&expires_in=1h&&private=off"}, parsedPaste{Content: "hello wörld\n", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
+	{"form, unescaped", sent{contentType: urlencoded, body: "content=a = b\r\nc&filename=a b.c"}, parsedPaste{Content: "a = b\r\nc", Name: "a b.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"form, content last", sent{contentType: urlencoded, body: "filename=a.c&content=x"}, parsedPaste{Content: "x", Name: "a.c", Extension: "c", Type: "text/plain", UTF8: true}},
 	{"form, a file", sent{contentType: urlencoded, body: "hello world\n"}, text("hello world\n")},
-	{"form, a file with headers", sent{contentType: urlencoded, body: "hello\n", headers: map[string]string{"X-Filename": "h.c"}}, taken{Content: "hello\n", Name: "h.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"form, a file with headers", sent{contentType: urlencoded, body: "hello\n", headers: map[string]string{"X-Filename": "h.c"}}, parsedPaste{Content: "hello\n", Name: "h.c", Extension: "c", Type: "text/plain", UTF8: true}},
 	{"form, unknown name", sent{contentType: urlencoded, body: "content=x&a=b"}, text("content=x&a=b")},
 	{"form, title is no field of create", sent{contentType: urlencoded, body: "content=x&title=b"}, text("content=x&title=b")},
 	{"form, file is no field of it", sent{contentType: urlencoded, body: "file=x"}, text("file=x")},
@@ -321,15 +321,15 @@ var createTests = []struct {
 	{"form, empty", sent{contentType: urlencoded}, fault("Empty file")},
 	{"form, only &", sent{contentType: urlencoded, body: "&&"}, text("&&")},
 	{"form, both", sent{contentType: urlencoded, body: "content=x&url=https://e.example"}, fault("Give only one of file, content or url")},
-	{"form, large", sent{contentType: urlencoded, body: "content=" + strings.Repeat("x", 1<<20) + "&ext=c"}, taken{Content: strings.Repeat("x", 1<<20), Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"form, large", sent{contentType: urlencoded, body: "content=" + strings.Repeat("x", 1<<20) + "&ext=c"}, parsedPaste{Content: strings.Repeat("x", 1<<20), Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
 	{"form, large file", sent{contentType: urlencoded, body: "content=" + strings.Repeat("x", 1<<20) + "&c"}, text("content=" + strings.Repeat("x", 1<<20) + "&c")},
 	{"form, too large", sent{contentType: urlencoded, body: "content=" + strings.Repeat("x", testLimit+framingMax)}, fault("Request Entity Too Large")},
 	{"form, large file is too large", sent{contentType: urlencoded, body: strings.Repeat("x", testLimit+1)}, fault("Request Entity Too Large")},
 	{"form, very many fields", sent{contentType: urlencoded, body: strings.Repeat("a=b&", 10_000)}, text(strings.Repeat("a=b&", 10_000))},
 
 	// XML.
-	{"xml", sent{contentType: "application/xml", body: `<?xml version="1.0" encoding="UTF-8"?><paste><content>a &lt;b&gt; &#x41;<![CDATA[<&>]]></content><expires_in>1h</expires_in></paste>`}, taken{Content: "a <b> A<&>", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
-	{"xml, text/xml", sent{contentType: "text/xml; charset=utf-8", body: "<r b='c'>\n <filename>x.c</filename> <!-- no --> <content>x</content>\r\n</r >\n"}, taken{Content: "x", Name: "x.c", Extension: "c", Type: "text/plain", UTF8: true}},
+	{"xml", sent{contentType: "application/xml", body: `<?xml version="1.0" encoding="UTF-8"?><paste><content>a &lt;b&gt; &#x41;<![CDATA[<&>]]></content><expires_in>1h</expires_in></paste>`}, parsedPaste{Content: "a <b> A<&>", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
+	{"xml, text/xml", sent{contentType: "text/xml; charset=utf-8", body: "<r b='c'>\n <filename>x.c</filename> <!-- no --> <content>x</content>\r\n</r >\n"}, parsedPaste{Content: "x", Name: "x.c", Extension: "c", Type: "text/plain", UTF8: true}},
 	{"xml, DTD", sent{contentType: "text/xml", body: `<!DOCTYPE r [<!ENTITY b "c">]><r><content>&b;</content></r>`}, text(`<!DOCTYPE r [<!ENTITY b "c">]><r><content>&b;</content></r>`)},
 	{"xml, a document", sent{contentType: "text/xml", body: `<note><to>x</to></note>`}, text(`<note><to>x</to></note>`)},
 	{"xml, no content", sent{contentType: "text/xml", body: `<r><filename>x</filename></r>`}, text(`<r><filename>x</filename></r>`)},
@@ -337,10 +337,10 @@ var createTests = []struct {
 	{"xml, nested", sent{contentType: "text/xml", body: `<r><content>x<b/></content></r>`}, text(`<r><content>x<b/></content></r>`)},
 	{"xml, text beside", sent{contentType: "text/xml", body: `<r>t<content>x</content></r>`}, text(`<r>t<content>x</content></r>`)},
 	{"xml, broken", sent{contentType: "text/xml", body: `<r><content>x</content>`}, text(`<r><content>x</content>`)},
-	{"xml, other encoding", sent{contentType: "text/xml", body: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`}, taken{Content: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`, Name: "paste.xml", Extension: "xml", Type: "text/xml", UTF8: true}},
+	{"xml, other encoding", sent{contentType: "text/xml", body: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`}, parsedPaste{Content: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`, Name: "paste.xml", Extension: "xml", Type: "text/xml", UTF8: true}},
 	{"xml, byte order mark", sent{contentType: "text/xml", body: "\ufeff<r><content>x</content></r>"}, text("x")},
 	{"xml, UTF-16", sent{contentType: "text/xml", body: inUTF16("\ufeff<?xml version='1.0' encoding='utf-16'?><r><content>é</content></r>")}, text("é")},
-	{"xml, UTF-16, a document", sent{contentType: "text/xml", body: inUTF16("\ufeff<note/>")}, taken{Content: inUTF16("\ufeff<note/>"), Name: "paste.txt", Extension: "txt", Type: "text/plain"}},
+	{"xml, UTF-16, a document", sent{contentType: "text/xml", body: inUTF16("\ufeff<note/>")}, parsedPaste{Content: inUTF16("\ufeff<note/>"), Name: "paste.txt", Extension: "txt", Type: "text/plain"}},
 	{"xml, empty content", sent{contentType: "text/xml", body: `<r><content/></r>`}, fault("No file provided")},
 	{"xml, private", sent{contentType: "text/xml", body: `<r><content>x</content><private>perhaps</private></r>`}, fault("Invalid value for private")},
 	{"xml, empty", sent{contentType: "text/xml"}, fault("Empty file")},
@@ -363,8 +363,8 @@ func manyParts(n int) []string {
 	return list
 }
 
-func rawJSON(content string) taken {
-	return taken{Content: content, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}
+func rawJSON(content string) parsedPaste {
+	return parsedPaste{Content: content, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}
 }
 
 func TestCreate(t *testing.T) {
@@ -373,23 +373,23 @@ func TestCreate(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			got := take(t, tt.sent, whole)
-			compareTaken(t, "whole", got, tt.want)
+			compareParsed(t, "whole", got, tt.want)
 			for name, chunks := range map[string]func(io.Reader) io.Reader{"halves": iotest.HalfReader, "end with data": iotest.DataErrReader, "bytes": iotest.OneByteReader} {
 				if name == "bytes" && len(tt.sent.body) > 64<<10 {
 					continue // slow, and the same
 				}
-				compareTaken(t, name, take(t, tt.sent, chunks), tt.want)
+				compareParsed(t, name, take(t, tt.sent, chunks), tt.want)
 			}
 		})
 	}
 }
 
-func compareTaken(t *testing.T, chunks string, got, want taken) {
+func compareParsed(t *testing.T, chunks string, got, want parsedPaste) {
 	t.Helper()
 	if got == want {
 		return
 	}
-	short := func(s taken) taken {
+	short := func(s parsedPaste) parsedPaste {
 		if len(s.Content) > 200 {
 			s.Content = fmt.Sprintf("%s… (%d bytes)", s.Content[:100], len(s.Content))
 		}
@@ -503,7 +503,7 @@ func FuzzCreate(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, contentType, query string, body []byte) {
-		run := func(chunks func(io.Reader) io.Reader) (taken, storage.Kind) {
+		run := func(chunks func(io.Reader) io.Reader) (parsedPaste, storage.Kind) {
 			r := httptest.NewRequest(http.MethodPost, "/p", chunks(bytes.NewReader(body)))
 			r.ContentLength = -1
 			r.URL.RawQuery = query
@@ -513,7 +513,7 @@ func FuzzCreate(f *testing.F) {
 				if storage.KindOf(err) != storage.KindInvalid || errors.Is(err, io.EOF) {
 					t.Fatal(err)
 				}
-				return taken{Fault: textOf(err)}, storage.KindOf(err)
+				return parsedPaste{Fault: textOf(err)}, storage.KindOf(err)
 			}
 			return got, 0
 		}

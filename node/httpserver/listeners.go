@@ -25,7 +25,7 @@ type Listeners struct {
 	HTTP, RPC, Admin net.Listener // Admin is nil if that port is off
 	Gossip           cluster.GossipTransport
 	GossipBind       string
-	GossipTaken      bool // memberlist has taken over Gossip, and will close it
+	GossipHandedOver bool // memberlist has taken over Gossip, and will close it
 }
 
 // Open listens on the given addresses. If a port is in use, it returns a KindConflict error that
@@ -74,7 +74,7 @@ func (l *Listeners) Close() error {
 			errs = append(errs, fmt.Errorf("close a port: %w", err))
 		}
 	}
-	if l.Gossip != nil && !l.GossipTaken {
+	if l.Gossip != nil && !l.GossipHandedOver {
 		errs = append(errs, l.Gossip.Shutdown())
 	}
 	return errors.Join(errs...)

@@ -105,7 +105,7 @@ func TestCheckFindsWrongBins(t *testing.T) {
 		}, "the reference of"},
 		"a version of a bin that is not": {func(x *tx, b, _ Bin) {
 			b.ID = "x"
-			table.Put(x, b.version(1).key(), versionRecord{CID: record(9), Taken: true})
+			table.Put(x, b.version(1).key(), versionRecord{CID: record(9), TakenDown: true})
 		}, "version 1 of bin x does not belong to the bin"},
 		"a reference of nobody": {func(x *tx, _, _ Bin) {
 			h := heldContent{kind: refBin, holder: "bx", account: "ann", cid: record(2)}

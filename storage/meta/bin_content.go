@@ -14,12 +14,12 @@ import (
 // record (a bin, a bin version or a schema) or an S3 record (an object or an upload part). The holder's reference keeps
 // the bytes stored until the holder is removed, or the operator takes the content down permanently.
 type heldContent struct {
-	kind    byte // refBin or refObject
-	holder  string
-	account string // account whose quota the content uses
-	cid     storage.CID
-	taken   bool
-	class   usageClass // the quota counters for a new reference; classNone means classFree here
+	kind      byte // refBin or refObject
+	holder    string
+	account   string // account whose quota the content uses
+	cid       storage.CID
+	takenDown bool
+	class     usageClass // the quota counters for a new reference; classNone means classFree here
 }
 
 // Kinds of JSONBin records that can refer to content: a bin, a bin version or a schema. A reference names its record
@@ -52,11 +52,11 @@ func splitVersionHolder(holder string) (v versionID) {
 }
 
 func (b Bin) base() heldContent {
-	return heldContent{kind: refBin, holder: baseHolder(b.ID), account: b.Account, cid: b.Base, taken: b.BaseTaken}
+	return heldContent{kind: refBin, holder: baseHolder(b.ID), account: b.Account, cid: b.Base, takenDown: b.BaseTaken}
 }
 
 func (d SchemaDoc) content() heldContent {
-	return heldContent{kind: refBin, holder: schemaHolder(d.ID), account: d.Account, cid: d.CID, taken: d.Taken}
+	return heldContent{kind: refBin, holder: schemaHolder(d.ID), account: d.Account, cid: d.CID, takenDown: d.Taken}
 }
 
 func (h heldContent) ref() refID { return refID{cid: h.cid, kind: h.kind, holder: h.holder} }
@@ -69,7 +69,7 @@ func (h heldContent) record() refRecord {
 // roomFor refuses new content that would exceed a quota of the account. The argument `old` is the
 // content that it replaces, or nil.
 func (t *tx) roomFor(a Account, cid storage.CID, old *heldContent) {
-	if old == nil || old.taken {
+	if old == nil || old.takenDown {
 		t.withinQuota(a, cid, true, nil)
 		return
 	}
@@ -80,10 +80,10 @@ func (t *tx) roomFor(a Account, cid storage.CID, old *heldContent) {
 // not nil. b is the blob record of h's CID; `known` is false if that record is not stored yet. The caller
 // must have validated the content.
 func (t *tx) putContent(h heldContent, b blobRecord, known bool, old *heldContent) {
-	if old != nil && old.holder == h.holder && old.cid == h.cid && old.taken == h.taken {
+	if old != nil && old.holder == h.holder && old.cid == h.cid && old.takenDown == h.takenDown {
 		return // the holder has this content already
 	}
-	if !h.taken {
+	if !h.takenDown {
 		a := t.owner(h.account)
 		t.addReference(&a, h.ref(), b, known, nil, h.record(), Entry{})
 	}
@@ -94,7 +94,7 @@ func (t *tx) putContent(h heldContent, b blobRecord, known bool, old *heldConten
 
 // dropContent removes the reference that keeps the content h stored, unless a takedown has already removed it.
 func (t *tx) dropContent(h heldContent) {
-	if !h.taken {
+	if !h.takenDown {
 		t.dropRef(h.ref(), h.record())
 	}
 }
@@ -109,7 +109,7 @@ func (t *tx) markTakenDown(holder string) {
 	case holderSchema:
 		change(t, schemaDocKey(id), func(d *SchemaDoc) { d.Taken = true })
 	case holderVersion:
-		change(t, splitVersionHolder(holder).key(), func(r *versionRecord) { r.Taken = true })
+		change(t, splitVersionHolder(holder).key(), func(r *versionRecord) { r.TakenDown = true })
 	default:
 		table.Damaged("holder %q", holder)
 	}
@@ -139,7 +139,7 @@ func contentOf(r table.Reader, holder string) (h heldContent, found bool) {
 		return d.content(), ok
 	case holderVersion:
 		rec, ok := table.Get[versionRecord](r, splitVersionHolder(holder).key())
-		return heldContent{kind: refBin, holder: holder, cid: rec.CID, taken: rec.Taken}, ok
+		return heldContent{kind: refBin, holder: holder, cid: rec.CID, takenDown: rec.TakenDown}, ok
 	}
 	return h, false
 }
@@ -147,7 +147,7 @@ func contentOf(r table.Reader, holder string) (h heldContent, found bool) {
 // referenceOf reports a problem if the reference that keeps the content h stored is missing. It skips content that the
 // operator took down, whose reference was removed.
 func (c *check) referenceOf(h heldContent) {
-	if !h.taken {
+	if !h.takenDown {
 		c.mustRef(h.ref(), new(h.record()), "the reference of %q to %s", h.holder, h.cid)
 	}
 }
@@ -155,7 +155,7 @@ func (c *check) referenceOf(h heldContent) {
 // binHolderOf reports a problem if the bin, version or schema doc to which a reference
 // belongs does not exist or has other content.
 func (c *check) binHolderOf(id refID) {
-	if h, ok := contentOf(c.r, id.holder); !ok || h.taken || h.cid != id.cid {
+	if h, ok := contentOf(c.r, id.holder); !ok || h.takenDown || h.cid != id.cid {
 		c.report("%q has a reference to %s, but no record", id.holder, id.cid)
 	}
 }

@@ -44,8 +44,8 @@ type versionID struct {
 
 // versionRecord is a stored version.
 type versionRecord struct {
-	CID   storage.CID `cbor:"1,keyasint"`
-	Taken bool        `cbor:"2,keyasint,omitempty"` // taken down, and its bytes are erased
+	CID       storage.CID `cbor:"1,keyasint"`
+	TakenDown bool        `cbor:"2,keyasint,omitempty"` // taken down, and its bytes are erased
 }
 
 func versionsOf(bin string, clearing uint64) keyBuilder {
@@ -62,7 +62,7 @@ func (b Bin) versionContent(n int64, r versionRecord) heldContent {
 	if n == 0 {
 		return b.base()
 	}
-	return heldContent{kind: refBin, holder: versionHolder(b.version(n)), account: b.Account, cid: r.CID, taken: r.Taken}
+	return heldContent{kind: refBin, holder: versionHolder(b.version(n)), account: b.Account, cid: r.CID, takenDown: r.TakenDown}
 }
 
 // contentAt reads version n of a bin from the database and returns its content. Version 0 is the base.
@@ -90,7 +90,7 @@ func (t *tx) content(b Bin, n int64, isNew bool) *heldContent {
 //
 //nolint:revive // the parts of one decision; a struct of them would have no other use
 func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usageClass, content blobRecord, known bool, old *heldContent) {
-	r := versionRecord{CID: cid, Taken: taken}
+	r := versionRecord{CID: cid, TakenDown: taken}
 	if n == 0 {
 		b.Base, b.BaseTaken = cid, taken
 	} else {
@@ -135,7 +135,7 @@ func (t *tx) preserve(b *Bin) {
 	latest := t.content(*b, b.Versions, false)
 	content, known := blobIn(t, latest.cid)
 	base := b.base()
-	t.setContent(b, 0, latest.cid, latest.taken, classNone, content, known, &base)
+	t.setContent(b, 0, latest.cid, latest.takenDown, classNone, content, known, &base)
 }
 
 // leaveVersions schedules the removal of all versions of a bin. Later [Sweep] commands
@@ -179,7 +179,7 @@ func (t *tx) removeDetachedVersion(k []byte) {
 	v := splitVersionKey(k)
 	r, ok := table.Get[versionRecord](t, k)
 	damagedIf(!ok, "version that is not there")
-	if !r.Taken {
+	if !r.TakenDown {
 		id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
 		ref, ok := t.reference(id)
 		damagedIf(!ok, "version without its reference")
@@ -222,7 +222,7 @@ func binVersionAt(r table.Reader, id string, n int64) (v BinVersion, found bool)
 		return v, false
 	}
 	h := b.contentAt(r, n)
-	v.Version, v.CID, v.Blocked = n, h.cid, h.taken
+	v.Version, v.CID, v.Blocked = n, h.cid, h.takenDown
 	if !v.Blocked {
 		v.Blocked = blockedAt(r, h.cid)
 	}
@@ -240,7 +240,7 @@ func blockedAt(r table.Reader, cid storage.CID) bool {
 func (c *check) versions() {
 	each(c, tableBinVersions, func(k []byte, r versionRecord) {
 		v := splitVersionKey(k)
-		if !r.Taken {
+		if !r.TakenDown {
 			id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
 			c.mustRef(id, nil, "the reference of %q to %s", id.holder, id.cid)
 		}

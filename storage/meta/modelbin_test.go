@@ -31,10 +31,10 @@ type binModel struct {
 }
 
 type heldInModel struct {
-	account string
-	cid     storage.CID
-	taken   bool
-	keyless bool // written without a key, from LevelDates on
+	account   string
+	cid       storage.CID
+	takenDown bool
+	keyless   bool // written without a key, from LevelDates on
 }
 
 type binInModel struct {
@@ -58,13 +58,13 @@ func newBinModel() *binModel {
 // head returns the bin as readers see it.
 func (b *binInModel) head() Bin {
 	h := b.Bin
-	h.Base, h.BaseTaken, h.Versions = b.base.cid, b.base.taken, int64(len(b.versions))
+	h.Base, h.BaseTaken, h.Versions = b.base.cid, b.base.takenDown, int64(len(b.versions))
 	return h
 }
 
 func (d *docInModel) doc() SchemaDoc {
 	s := d.SchemaDoc
-	s.CID, s.Taken = d.held.cid, d.held.taken
+	s.CID, s.Taken = d.held.cid, d.held.takenDown
 	return s
 }
 
@@ -80,7 +80,7 @@ func (m *binModel) put(account string, cid storage.CID, old *heldInModel) (*held
 		return nil, "content_blocked"
 	}
 	room := m.used[account] + stored(cid)
-	if old != nil && !old.taken {
+	if old != nil && !old.takenDown {
 		room -= stored(old.cid)
 	}
 	if m.quota[account] > 0 && stored(cid) > 0 && room > m.quota[account] {
@@ -89,7 +89,7 @@ func (m *binModel) put(account string, cid storage.CID, old *heldInModel) (*held
 	m.drop(old)
 	m.used[account] += stored(cid)
 	h := &heldInModel{account: account, cid: cid}
-	if old != nil && old.cid == cid && !old.taken {
+	if old != nil && old.cid == cid && !old.takenDown {
 		h.keyless = old.keyless
 	}
 	return h, ""
@@ -100,7 +100,7 @@ func (m *binModel) crowded(account string, cid storage.CID) bool {
 	share := m.quota[account] / 100
 	references, bytes := int64(0), stored(cid)
 	for _, h := range m.held() {
-		if h.account == account && h.keyless && !h.taken {
+		if h.account == account && h.keyless && !h.takenDown {
 			references++
 			bytes += stored(h.cid)
 		}
@@ -109,7 +109,7 @@ func (m *binModel) crowded(account string, cid storage.CID) bool {
 }
 
 func (m *binModel) drop(h *heldInModel) {
-	if h != nil && !h.taken {
+	if h != nil && !h.takenDown {
 		m.used[h.account] -= stored(h.cid)
 	}
 }
@@ -245,7 +245,7 @@ func (m *binModel) update(c UpdateBin) (any, string) {
 		latest = b.versions[n-1]
 	}
 	if m.dates && c.Keyless && versioned && m.crowded(b.Account, c.CID) {
-		versioned = !latest.keyless || latest.taken
+		versioned = !latest.keyless || latest.takenDown
 	}
 	at := &b.base
 	if versioned {
@@ -258,7 +258,7 @@ func (m *binModel) update(c UpdateBin) (any, string) {
 	if code != "" {
 		return nil, code
 	}
-	if old == nil || old.cid != c.CID || old.taken {
+	if old == nil || old.cid != c.CID || old.takenDown {
 		h.keyless = m.dates && c.Keyless
 	}
 	*at = h
@@ -300,9 +300,9 @@ func (m *binModel) clear(c ClearVersions) (any, string) {
 		res.Deleted--
 		m.drop(b.base)
 		latest, base := *b.versions[n-1], b.base
-		latest.keyless = base.keyless && base.cid == latest.cid && !base.taken && !latest.taken
+		latest.keyless = base.keyless && base.cid == latest.cid && !base.takenDown && !latest.takenDown
 		b.base = &latest
-		if !latest.taken {
+		if !latest.takenDown {
 			m.used[b.Account] += stored(latest.cid)
 		}
 	}
@@ -468,9 +468,9 @@ func (s *binScript) aside() {
 			return
 		}
 		for _, h := range m.held() {
-			if h.cid == cid && !h.taken {
+			if h.cid == cid && !h.takenDown {
 				m.drop(h)
-				h.taken = true
+				h.takenDown = true
 			}
 		}
 	}
@@ -529,7 +529,7 @@ func (m *binModel) compare(t *testing.T, rt *rapid.T, w *world) {
 		for n, h := range append([]*heldInModel{b.base}, b.versions...) {
 			v, found := w.version(id, int64(n))
 			_, blocked := m.blocked[h.cid]
-			equal(rt, "version", []any{found, v.CID, v.Blocked}, []any{true, h.cid, blocked || h.taken})
+			equal(rt, "version", []any{found, v.CID, v.Blocked}, []any{true, h.cid, blocked || h.takenDown})
 		}
 		if b.XL { // no list has it
 			continue
@@ -544,7 +544,7 @@ func (m *binModel) compare(t *testing.T, rt *rapid.T, w *world) {
 	references := map[storage.CID]int64{}
 	total := int64(0)
 	for _, h := range m.held() {
-		if !h.taken {
+		if !h.takenDown {
 			references[h.cid]++
 			total++
 		}

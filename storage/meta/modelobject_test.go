@@ -603,7 +603,7 @@ func (m *objectModel) take(cid storage.CID) {
 	}
 	for _, u := range m.uploads {
 		for _, p := range u.parts {
-			p.Taken = p.Taken || p.CID == cid
+			p.TakenDown = p.TakenDown || p.CID == cid
 		}
 	}
 }
@@ -666,7 +666,7 @@ func (m *objectModel) compareParts(rt *rapid.T, w *world) {
 			for _, n := range slices.Sorted(maps.Keys(o.upload.parts)) {
 				p := o.upload.parts[n]
 				_, down := m.blocked[p.CID]
-				want, blocked = append(want, p.CID), blocked || down || p.Taken
+				want, blocked = append(want, p.CID), blocked || down || p.TakenDown
 			}
 			got, err := w.f.ObjectParts(name, key, "", w.now)
 			if err != nil || got.Blocked != blocked || !slices.Equal(got.Parts, want) {
@@ -725,7 +725,7 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 		}
 		var size int64
 		for _, p := range u.parts {
-			if size += p.CID.Size(); !p.Taken {
+			if size += p.CID.Size(); !p.TakenDown {
 				used[u.bucket.account] += stored(p.CID)
 			}
 		}

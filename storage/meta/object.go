@@ -214,7 +214,7 @@ func (b Bucket) content(name string, o Object) heldContent {
 	if o.Sequence != 0 {
 		holder = string(holderNumbered) + strconv.FormatInt(b.Number, numberBase) + "." + strconv.FormatInt(o.Sequence, numberBase)
 	}
-	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.Account, cid: o.CID, taken: o.Taken}
+	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.Account, cid: o.CID, takenDown: o.Taken}
 }
 
 // splitObjectHolder returns the database key of the object version or upload part that `holder`, the refID.holder of an

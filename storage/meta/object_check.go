@@ -155,7 +155,7 @@ func (c *check) objectHolderOf(id refID) {
 	if id.holder[0] == holderPart {
 		var p Part
 		p, held = table.Get[Part](c.r, row)
-		held = held && !p.Taken && p.CID == id.cid
+		held = held && !p.TakenDown && p.CID == id.cid
 	} else {
 		var o Object
 		o, held = table.Get[Object](c.r, row)

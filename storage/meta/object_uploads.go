@@ -56,12 +56,12 @@ type UploadSums struct {
 
 // Part is a part of an upload. It keeps its number when it becomes part of an object.
 type Part struct {
-	Number   int64          `cbor:"-"` // from 1 to [PartsMax]; part of the key of the stored record
-	CID      storage.CID    `cbor:"1,keyasint"`
-	ETag     string         `cbor:"2,keyasint"`
-	Modified int64          `cbor:"3,keyasint"`
-	Checksum ObjectChecksum `cbor:"4,keyasint,omitzero"`
-	Taken    bool           `cbor:"5,keyasint,omitempty"` // taken down, and its bytes are erased
+	Number    int64          `cbor:"-"` // from 1 to [PartsMax]; part of the key of the stored record
+	CID       storage.CID    `cbor:"1,keyasint"`
+	ETag      string         `cbor:"2,keyasint"`
+	Modified  int64          `cbor:"3,keyasint"`
+	Checksum  ObjectChecksum `cbor:"4,keyasint,omitzero"`
+	TakenDown bool           `cbor:"5,keyasint,omitempty"` // taken down, and its bytes are erased
 }
 
 // Limits of uploads in parts.
@@ -155,7 +155,7 @@ func uploadOfRow(k []byte) string {
 // content describes the reference from an upload part to its content. The reference identifies the part by the upload's
 // id and the part's number.
 func (u Upload) content(p Part) heldContent {
-	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, taken: p.Taken}
+	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, takenDown: p.TakenDown}
 }
 
 func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
@@ -430,7 +430,7 @@ func (t *tx) unlistUpload(u Upload) {
 func (t *tx) markObjectTakenDown(holder string) {
 	row := splitObjectHolder(t, holder)
 	if holder[0] == holderPart {
-		change(t, row, func(p *Part) { p.Taken = true })
+		change(t, row, func(p *Part) { p.TakenDown = true })
 		return
 	}
 	change(t, row, func(o *Object) { o.Taken = true })
@@ -471,11 +471,11 @@ func partsAt(r table.Reader, upload string, after int64, limit int) (parts []Par
 		if err := table.Unmarshal(v, &p); err != nil {
 			table.Damaged("key %x: %w", k, err)
 		}
-		taken := p.Taken
-		if !taken && len(takedowns) > 0 {
-			taken = blockedAt(r, p.CID)
+		takenDown := p.TakenDown
+		if !takenDown && len(takedowns) > 0 {
+			takenDown = blockedAt(r, p.CID)
 		}
-		blocked = blocked || taken
+		blocked = blocked || takenDown
 		parts = append(parts, p)
 		return true
 	})

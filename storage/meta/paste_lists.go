@@ -108,7 +108,7 @@ func (f *FSM) ListNotes(account string, now int64, each func(Listed)) error {
 
 func (f *FSM) list(op string, prefix []byte, now int64, each func(Listed), find func(r table.Reader, id string) bool) error {
 	return f.viewAtOnce(op, func(r table.Reader) {
-		taken := takedownTags(r)
+		takenDown := takedownTags(r)
 		table.Scan(r, prefix, func(k, v []byte) bool {
 			if len(k) <= len(prefix)+2*8 || len(v) < listedBytes {
 				table.Damaged("key %x", k)
@@ -119,10 +119,10 @@ func (f *FSM) list(op string, prefix []byte, now int64, each func(Listed), find 
 				return true
 			}
 			tag := uint64(number(3))
-			shown, some := taken[tag]
+			shown, some := takenDown[tag]
 			if some && shown == nil { // not known yet: the takedown may have been lifted
 				shown = new(find(r, string(l.ID)))
-				taken[tag] = shown
+				takenDown[tag] = shown
 			}
 			if !some || *shown {
 				each(l)

@@ -201,7 +201,7 @@ type xmlSource struct {
 
 	cutAfter  int
 	kind      xmlKind
-	taken     int    // bytes of the current token
+	consumed  int    // bytes of the current token
 	last      byte   // the byte that was read last
 	reference bool   // between & and ;
 	inserted  string // bytes to return before the rest of the body
@@ -222,14 +222,14 @@ const cdataOpen = "<![CDATA["
 // begin resets the per-token state before the decoder reads the next XML token. It keeps the state if the
 // decoder has already read that token's opening <, which happens because a < is what ends a run of text.
 func (s *xmlSource) begin() {
-	if s.kind == xmlText || s.taken > 1 {
-		s.kind, s.taken = xmlText, 0
+	if s.kind == xmlText || s.consumed > 1 {
+		s.kind, s.consumed = xmlText, 0
 	}
 }
 
 // ReadByte returns the next byte for the decoder.
 func (s *xmlSource) ReadByte() (byte, error) {
-	if s.taken >= tokenMax {
+	if s.consumed >= tokenMax {
 		s.err = malformed("XML", "a token above 1 MiB")
 		return 0, s.err
 	}
@@ -239,14 +239,14 @@ func (s *xmlSource) ReadByte() (byte, error) {
 		s.err = err
 		return 0, err
 	}
-	s.taken++
+	s.consumed++
 	s.last = b
 	if s.kind != xmlText {
 		return b, nil
 	}
 	switch b {
 	case '<':
-		s.kind, s.taken = xmlMarkup, 1
+		s.kind, s.consumed = xmlMarkup, 1
 		if s.follows(cdataOpen[1:]) {
 			s.kind = xmlLiteral
 		}
@@ -279,7 +279,7 @@ func (s *xmlSource) follows(text string) bool {
 // cut splits a long text token at the current position. It never splits a UTF-8 character, a
 // reference such as &amp;, a CRLF or a ]]>.
 func (s *xmlSource) cut() {
-	if s.taken < s.cutAfter || s.inserted != "" || s.reference ||
+	if s.consumed < s.cutAfter || s.inserted != "" || s.reference ||
 		s.last == '\r' && s.follows("\n") || s.last == ']' && (s.follows(">") || s.follows("]>")) {
 		return
 	}
@@ -289,7 +289,7 @@ func (s *xmlSource) cut() {
 	switch {
 	case s.kind == xmlText:
 		s.inserted = "<!---->"
-	case s.kind == xmlLiteral && s.taken > len(cdataOpen):
+	case s.kind == xmlLiteral && s.consumed > len(cdataOpen):
 		s.inserted = "]]>" + cdataOpen
 	}
 }

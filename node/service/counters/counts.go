@@ -51,10 +51,10 @@ type Counts struct {
 
 	// The fields below hold the counts that a flush has started to write but has not committed yet.
 	// The lock `turn` protects them.
-	taken      *tally           // counts that still need the salts for hashing visitors; nil: none
-	takenNotes []meta.ViewCount // written together with taken
-	queue      []meta.AddCounts // commands to propose, in this order
-	first      sending          // state of the first command in the queue
+	flushing      *tally           // counts that still need the salts for hashing visitors; nil: none
+	flushingNotes []meta.ViewCount // written together with taken
+	queue         []meta.AddCounts // commands to propose, in this order
+	first         sending          // state of the first command in the queue
 
 	gathered, flushed, dropped atomic.Int64 // views and clicks
 	PastesMade, LinksMade      atomic.Int64
@@ -237,27 +237,27 @@ func (c *Counts) flush(ctx context.Context) bool {
 	if !c.drain(ctx) || !c.write(ctx) {
 		return false
 	}
-	c.taken = c.take()
+	c.flushing = c.take()
 	if c.notesDue.Swap(false) {
-		c.takenNotes = c.notes.take()
+		c.flushingNotes = c.notes.take()
 	}
 	return c.write(ctx)
 }
 
-// write commits the counts in c.taken and c.takenNotes. It reports whether all of them are
+// write commits the counts in c.taken and c.flushingNotes. It reports whether all of them are
 // committed.
 func (c *Counts) write(ctx context.Context) bool {
-	if c.taken == nil {
+	if c.flushing == nil {
 		return true
 	}
-	salts, err := c.salts(ctx, c.taken)
+	salts, err := c.salts(ctx, c.flushing)
 	if err != nil {
 		c.logger.Debug("counts not written", "err", err)
 		return false
 	}
-	cmd := c.taken.command(salts)
-	cmd.Notes = c.takenNotes
-	c.queue, c.taken, c.takenNotes = cmd.Split(), nil, nil
+	cmd := c.flushing.command(salts)
+	cmd.Notes = c.flushingNotes
+	c.queue, c.flushing, c.flushingNotes = cmd.Split(), nil, nil
 	return c.drain(ctx)
 }
 

@@ -255,7 +255,7 @@ func (s *Service) Put(
 			o, err = s.replace(ctx, c, w, now, in)
 		}
 	}
-	return o, takenDown(op, err)
+	return o, denyTakenDown(op, err)
 }
 
 // replace stores a received body as an object, in place of the object `old` if there is one.
@@ -367,7 +367,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 			return writtenObject(to.Bucket, to.Key, header, written), nil
 		}
 		if storage.CodeOf(err) != "source_changed" || try == copyTries {
-			return Object{}, takenDown(op, content.ExplainQuota(err))
+			return Object{}, denyTakenDown(op, content.ExplainQuota(err))
 		}
 	}
 }

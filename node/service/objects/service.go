@@ -101,8 +101,8 @@ func missing(op, code string) error {
 	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
 }
 
-// takenDown replaces the error for blocked content by access_denied.
-func takenDown(op string, err error) error {
+// denyTakenDown replaces the error for blocked content by access_denied.
+func denyTakenDown(op string, err error) error {
 	if storage.CodeOf(err) == "content_blocked" {
 		return denied(op)
 	}

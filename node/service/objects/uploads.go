@@ -111,7 +111,7 @@ func (s *Service) checkPart(
 		return content.Claim{}, meta.UploadSums{}, err
 	}
 	claim := content.Claim{Account: u.Upload.Account}
-	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].Taken {
+	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].TakenDown {
 		claim.Replaces = &u.Parts[0].CID
 	}
 	return claim, u.Upload.Sums, s.content.CheckRoom(ctx, claim, size)
@@ -142,7 +142,7 @@ func (s *Service) PutPart(
 		return meta.PutPart{Upload: upload, Number: int64(number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r}
 	})
 	if err != nil {
-		return Part{}, takenDown(op, err)
+		return Part{}, denyTakenDown(op, err)
 	}
 	return writtenPart(number, written), nil
 }
@@ -204,7 +204,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 		return meta.PutPart{Upload: upload, Number: int64(number), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
 	})
 	if err != nil {
-		return Part{}, takenDown(op, err)
+		return Part{}, denyTakenDown(op, err)
 	}
 	return writtenPart(number, written), nil
 }

@@ -42,8 +42,8 @@ const PageMax = 500
 
 // The reasons why content can't be exported, as reported in Item.Withheld.
 const (
-	withheldBurn  = "only its one reader gets a note that burns"
-	withheldTaken = "the operator took it down"
+	withheldBurn      = "only its one reader gets a note that burns"
+	withheldTakenDown = "the operator took it down"
 )
 
 // notePrivacies has the word for each meta.Privacy.
@@ -177,7 +177,7 @@ func (s *Service) describe(kind Kind, id string, version int64) (item Item, owne
 		}, n.Account, err
 	case Schema:
 		d, _, err := applied.SchemaDoc(id)
-		return Item{Name: d.Name, Created: timeOf(d.Created), CID: d.CID, Withheld: reasonIf(d.Taken, withheldTaken)}, d.Account, err
+		return Item{Name: d.Name, Created: timeOf(d.Created), CID: d.CID, Withheld: reasonIf(d.Taken, withheldTakenDown)}, d.Account, err
 	case Collection:
 		c, _, err := applied.Collection(id)
 		return Item{Name: c.Name, Created: timeOf(c.Created), Schema: c.SchemaDoc}, c.Account, err
@@ -190,7 +190,7 @@ func (s *Service) describe(kind Kind, id string, version int64) (item Item, owne
 	b := v.Bin
 	return Item{
 		Name: b.Name, Created: timeOf(b.Created), Privacy: PrivacyOf(b.Private), CID: v.CID, Collection: b.Collection, XL: b.XL,
-		Withheld: reasonIf(v.Blocked, withheldTaken),
+		Withheld: reasonIf(v.Blocked, withheldTakenDown),
 	}, b.Account, err
 }
 
