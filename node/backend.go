@@ -70,16 +70,16 @@ func (b backend) StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.C
 	return holdings, nil
 }
 
-func (b backend) Propose(ctx context.Context, p peer.Pack) (peer.PackReply, error) {
+func (b backend) Propose(ctx context.Context, p peer.ProposalBatch) (peer.ProposalReply, error) {
 	if err := b.n.knownPeer(ctx); err != nil {
-		return peer.PackReply{}, err
+		return peer.ProposalReply{}, err
 	}
 	if leader, term, ok := b.n.detour.forwardTo(ctx, p.Forward); ok {
 		p.Forward, p.Term = false, term
 		return b.n.peers.Propose(ctx, leader, p)
 	}
 	index, err := b.n.proposer.Accept(ctx, p)
-	return peer.PackReply{Index: index}, err
+	return peer.ProposalReply{Index: index}, err
 }
 
 func (b backend) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {

@@ -79,9 +79,9 @@ func (n *Node) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64,
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, propose.PackTimeout)
+	ctx, cancel := context.WithTimeout(ctx, propose.BatchTimeout)
 	defer cancel()
-	if _, err := n.proposer.Accept(ctx, peer.Pack{Origin: n.self(), Term: term, Commands: [][]byte{command}}); err != nil {
+	if _, err := n.proposer.Accept(ctx, peer.ProposalBatch{Origin: n.self(), Term: term, Commands: [][]byte{command}}); err != nil {
 		return err
 	}
 	if n.fsm.Level() >= level {

@@ -310,8 +310,8 @@ func (n *Node) openPeers() {
 			r, ok := n.raft()
 			return r, ok
 		},
-		Send: func(ctx context.Context, leader storage.NodeID, p peer.Pack) (peer.PackReply, error) {
-			return toLeader(ctx, &n.detour, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.PackReply, error) {
+		Send: func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error) {
+			return toLeader(ctx, &n.detour, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
 				p.Forward = forward
 				return n.peers.Propose(ctx, to, p)
 			})

@@ -124,7 +124,7 @@ func (h *heavy) apply(commands ...meta.Command) {
 		}
 	}
 	h.now += int64(len(commands))
-	if err := cluster.ApplyOffline(h.fsm, h.fsm.AppliedIndex()+1, 1, table.Pack(clock.Stamp{Running: h.now}, encoded)); err != nil {
+	if err := cluster.ApplyOffline(h.fsm, h.fsm.AppliedIndex()+1, 1, table.EncodeEntry(clock.Stamp{Running: h.now}, encoded)); err != nil {
 		h.b.Fatal(err)
 	}
 }

@@ -64,7 +64,7 @@ func (c *call) readForm(in *bins.IncomingXL) error {
 	if c.r.ContentLength > limit+xlFormMax {
 		return recordTooLarge(limit)
 	}
-	body, _, err := web.Unpacked(c.r, limit+xlFormMax)
+	body, _, err := web.Decompress(c.r, limit+xlFormMax)
 	if err != nil {
 		return err
 	}

@@ -81,12 +81,12 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	if r.ContentLength > o.Limit+framingMax {
 		return nil, tooLarge(o.Limit)
 	}
-	unpacked, packed, err := web.Unpacked(r, o.Limit+framingMax)
+	decompressed, compressed, err := web.Decompress(r, o.Limit+framingMax)
 	if err != nil {
 		return nil, err
 	}
 	c := &create{o: o, options: newOptions(r, createFields), declared: -1, length: r.ContentLength}
-	if packed {
+	if compressed {
 		c.length = -1
 	}
 	if o.Hours {
@@ -97,10 +97,10 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	}
 	delete(c.options.query, contentField)
 	delete(c.options.query, urlField)
-	body := web.Limited(unpacked, o.Limit+framingMax, tooLarge(o.Limit))
+	body := web.Limited(decompressed, o.Limit+framingMax, tooLarge(o.Limit))
 	if err := c.open(r, body); err != nil {
 		c.close()
-		if e, ok := errors.AsType[*storage.Error](err); ok && packed && e.Code == "invalid_body" {
+		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == "invalid_body" {
 			explained := *e // the compressed body may not have the declared type
 			explained.Text += ": unpacked as its Content-Encoding says, it does not fit its Content-Type"
 			return nil, &explained

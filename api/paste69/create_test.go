@@ -135,7 +135,7 @@ func parts(list ...string) string {
 // gzipped are the headers of a body that packed has made.
 var gzipped = map[string]string{"Content-Encoding": "gzip"}
 
-func packed(content string) string {
+func compressed(content string) string {
 	var b strings.Builder
 	z := gzip.NewWriter(&b)
 	if _, err := io.WriteString(z, content); err != nil {
@@ -195,16 +195,16 @@ var createTests = []struct {
 	{"raw, content in the query", sent{contentType: "text/plain", query: "content=hello"}, text("hello")},
 	{"raw, content in the query, too", sent{contentType: "text/plain", body: "x", query: "content=hello"}, fault("Give only one of file, content or url")},
 	{"raw, past", sent{contentType: "text/plain", body: "x", query: "expires_at=2026-03-04"}, fault("Expiration time must be in the future")},
-	{"gzip", sent{contentType: "text/plain", body: packed("hello"), headers: gzipped}, text("hello")},
-	{"gzip, json", sent{contentType: jsonType, body: packed(`{"content":"Hello World"}`), headers: gzipped}, text("Hello World")},
-	{"gzip, text that is called json", sent{contentType: jsonType, body: packed("some text"), headers: gzipped}, fault("Invalid request body: unpacked as its Content-Encoding says, it does not fit its Content-Type")},
-	{"gzip, parts", sent{contentType: partsType, body: packed(parts("content: x")), headers: gzipped}, text("x")},
-	{"gzip, a form or a file", sent{contentType: urlencoded, body: packed("no form"), headers: gzipped}, text("no form")},
+	{"gzip", sent{contentType: "text/plain", body: compressed("hello"), headers: gzipped}, text("hello")},
+	{"gzip, json", sent{contentType: jsonType, body: compressed(`{"content":"Hello World"}`), headers: gzipped}, text("Hello World")},
+	{"gzip, text that is called json", sent{contentType: jsonType, body: compressed("some text"), headers: gzipped}, fault("Invalid request body: unpacked as its Content-Encoding says, it does not fit its Content-Type")},
+	{"gzip, parts", sent{contentType: partsType, body: compressed(parts("content: x")), headers: gzipped}, text("x")},
+	{"gzip, a form or a file", sent{contentType: urlencoded, body: compressed("no form"), headers: gzipped}, text("no form")},
 	{"gzip, empty", sent{contentType: "text/plain", headers: gzipped}, fault("Empty file")},
-	{"gzip, at the limit", sent{contentType: "text/plain", body: packed(strings.Repeat("x", testLimit)), headers: gzipped}, text(strings.Repeat("x", testLimit))},
-	{"gzip, above the limit", sent{contentType: "text/plain", body: packed(strings.Repeat("x", testLimit+1)), headers: gzipped}, fault("Request Entity Too Large")},
-	{"gzip, a bomb in a form", sent{contentType: partsType, body: packed(parts("other: "+strings.Repeat("x", testLimit+framingMax), "content: x")), headers: gzipped}, fault("Request Entity Too Large")},
-	{"gzip, broken off", sent{contentType: "text/plain", body: packed("hello")[:20], headers: gzipped}, fault("Invalid request body")},
+	{"gzip, at the limit", sent{contentType: "text/plain", body: compressed(strings.Repeat("x", testLimit)), headers: gzipped}, text(strings.Repeat("x", testLimit))},
+	{"gzip, above the limit", sent{contentType: "text/plain", body: compressed(strings.Repeat("x", testLimit+1)), headers: gzipped}, fault("Request Entity Too Large")},
+	{"gzip, a bomb in a form", sent{contentType: partsType, body: compressed(parts("other: "+strings.Repeat("x", testLimit+framingMax), "content: x")), headers: gzipped}, fault("Request Entity Too Large")},
+	{"gzip, broken off", sent{contentType: "text/plain", body: compressed("hello")[:20], headers: gzipped}, fault("Invalid request body")},
 	{"gzip, none", sent{contentType: "text/plain", body: "this is no gzip", headers: gzipped}, fault("The body is not gzip, as its Content-Encoding says")},
 	{"brotli", sent{contentType: "text/plain", body: "x", headers: map[string]string{"Content-Encoding": "br"}}, fault("Content-Encoding must be gzip, or be left out")},
 	{"identity", sent{contentType: "text/plain", body: "x", headers: map[string]string{"Content-Encoding": "Identity"}}, text("x")},

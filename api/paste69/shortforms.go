@@ -151,11 +151,11 @@ func readSmall(r *http.Request, names []string) (*options, error) {
 	if r.ContentLength > smallMax {
 		return nil, tooLarge(smallMax)
 	}
-	unpacked, _, err := web.Unpacked(r, smallMax)
+	decompressed, _, err := web.Decompress(r, smallMax)
 	if err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(web.Limited(unpacked, smallMax, tooLarge(smallMax)))
+	body, err := io.ReadAll(web.Limited(decompressed, smallMax, tooLarge(smallMax)))
 	if err != nil {
 		return nil, fields.Fault(err)
 	}

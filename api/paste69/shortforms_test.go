@@ -75,7 +75,7 @@ func TestReadShorten(t *testing.T) {
 		"two expiries":          {sent: sent{body: target, query: "expires_in=1h&expires_at=2027-01-01"}, fault: "Give either expires_in or expires_at"},
 		"no boundary":           {sent: sent{contentType: "multipart/form-data", body: "x"}, fault: badBody},
 		"compressed":            {sent: sent{body: target, headers: map[string]string{"Content-Encoding": "br"}}, fault: "Content-Encoding must be gzip, or be left out"},
-		"gzip":                  {sent: sent{body: packed(target), headers: gzipped}, want: shortenForm{URL: target}},
+		"gzip":                  {sent: sent{body: compressed(target), headers: gzipped}, want: shortenForm{URL: target}},
 		"too large":             {sent: sent{body: strings.Repeat("x", smallMax+1)}, fault: "Request Entity Too Large"},
 		"too large, undeclared": {sent: sent{body: strings.Repeat("x", smallMax+1), query: "undeclared"}, fault: "Request Entity Too Large"},
 	} {

@@ -19,10 +19,10 @@ import (
 
 // asset is a file that pages load from the node.
 type asset struct {
-	plain, packed []byte
-	mediaType     string
-	version       string // hash of its bytes, part of its URL
-	integrity     string // the same hash, in the form for Subresource Integrity
+	plain, compressed []byte
+	mediaType         string
+	version           string // hash of its bytes, part of its URL
+	integrity         string // the same hash, in the form for Subresource Integrity
 }
 
 // scriptName is the asset that all pages run.
@@ -68,20 +68,20 @@ func newAsset(extension string, content []byte) asset {
 	case ".js":
 		content = indents.ReplaceAll(remarks.ReplaceAll(content, nil), []byte("\n"))
 	}
-	var packed bytes.Buffer
-	packer, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
+	var compressed bytes.Buffer
+	compressor, err := gzip.NewWriterLevel(&compressed, gzip.BestCompression)
 	if err == nil {
-		_, err = packer.Write(content)
+		_, err = compressor.Write(content)
 	}
 	if err == nil {
-		err = packer.Close()
+		err = compressor.Close()
 	}
 	if err != nil {
 		panic(err) // writes to a bytes.Buffer never fail
 	}
 	sum := sha256.Sum256(content)
 	return asset{
-		plain: content, packed: packed.Bytes(), mediaType: assetTypes[extension],
+		plain: content, compressed: compressed.Bytes(), mediaType: assetTypes[extension],
 		version: hex.EncodeToString(sum[:6]), integrity: "sha256-" + base64.StdEncoding.EncodeToString(sum[:]),
 	}
 }
@@ -140,7 +140,7 @@ func ServeAsset(w http.ResponseWriter, r *http.Request) {
 	content := a.plain
 	if web.AcceptsGzip(r.Header) {
 		h.Set("Content-Encoding", "gzip")
-		content = a.packed
+		content = a.compressed
 	}
 	h.Set("Content-Type", a.mediaType)
 	h.Set("Content-Length", strconv.Itoa(len(content)))

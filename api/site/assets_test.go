@@ -38,8 +38,8 @@ func TestStyle(t *testing.T) {
 func TestAssetsAreSmall(t *testing.T) {
 	t.Parallel()
 	for name, maximum := range map[string]int{"style.css": 8 << 10, scriptName: 8 << 10, "bucket.js": 4 << 10, "icon.svg": 1 << 10} {
-		if a, found := assets()[name]; !found || len(a.packed) > maximum {
-			t.Errorf("%s has %d packed bytes, of at most %d", name, len(a.packed), maximum)
+		if a, found := assets()[name]; !found || len(a.compressed) > maximum {
+			t.Errorf("%s has %d packed bytes, of at most %d", name, len(a.compressed), maximum)
 		}
 	}
 }

@@ -210,15 +210,15 @@ func cacheOf(page Page) string {
 	return CacheCheck
 }
 
-// packedMin is the minimum size in bytes of a page that is compressed. A smaller page fits into one network
+// compressedMin is the minimum size in bytes of a page that is compressed. A smaller page fits into one network
 // packet anyway.
-const packedMin = 1200
+const compressedMin = 1200
 
 // send sends a rendered page. Errors of writing mean that the client is gone.
 func send(w http.ResponseWriter, r *http.Request, page Page, text []byte) error {
 	h := w.Header()
 	status := max(page.Status, http.StatusOK)
-	if page.Text == nil && (page.Secret || len(text) < packedMin) {
+	if page.Text == nil && (page.Secret || len(text) < compressedMin) {
 		h.Set("Content-Length", strconv.Itoa(len(text)))
 		w.WriteHeader(status)
 		_, _ = w.Write(text)
@@ -229,9 +229,9 @@ func send(w http.ResponseWriter, r *http.Request, page Page, text []byte) error 
 		h.Add("Vary", "Accept-Encoding")
 		if web.AcceptsGzip(r.Header) {
 			h.Set("Content-Encoding", "gzip")
-			packer := gzip.NewWriter(w)
-			defer func() { _ = packer.Close() }()
-			out = packer
+			compressor := gzip.NewWriter(w)
+			defer func() { _ = compressor.Close() }()
+			out = compressor
 		}
 	}
 	w.WriteHeader(status)

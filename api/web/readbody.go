@@ -15,9 +15,9 @@ import (
 
 // Limits of ReadBody.
 const (
-	BodyStep      = 64 << 10 // bytes of a body that are read before any memory must be reserved
-	bodyDrainMax  = 16 << 20 // most bytes to read and discard from a body that is refused as too large
-	packedOverMax = 64 << 10 // bytes by which a compressed body may exceed its content, plus 1/1024 of the content
+	BodyStep          = 64 << 10 // bytes of a body that are read before any memory must be reserved
+	bodyDrainMax      = 16 << 20 // most bytes to read and discard from a body that is refused as too large
+	compressedOverMax = 64 << 10 // bytes by which a compressed body may exceed its content, plus 1/1024 of the content
 )
 
 // Reserve reserves memory, in bytes, and returns a function that frees it.
@@ -54,21 +54,21 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 		return nil, release, nil
 	}
 	large := tooLarge(op, limit, -1)
-	if r.ContentLength > packedMax(limit) {
+	if r.ContentLength > compressedMax(limit) {
 		drain(r)
 		return nil, release, large
 	}
-	from, packed, err := Unpacked(r, limit)
+	from, compressed, err := Decompress(r, limit)
 	if err != nil {
 		return nil, release, err
 	}
-	if !packed && r.ContentLength > limit {
+	if !compressed && r.ContentLength > limit {
 		drain(r)
 		return nil, release, large
 	}
 	from = decode(from)
 	first := int64(BodyStep)
-	if r.ContentLength >= 0 && !packed {
+	if r.ContentLength >= 0 && !compressed {
 		first = min(r.ContentLength+1, BodyStep)
 	}
 	body = make([]byte, 0, first)
@@ -98,10 +98,10 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 	}
 }
 
-// packedMax returns the largest accepted size of a compressed body whose content has at most `limit` bytes.
-func packedMax(limit int64) int64 { return limit + limit/1024 + packedOverMax }
+// compressedMax returns the largest accepted size of a compressed body whose content has at most `limit` bytes.
+func compressedMax(limit int64) int64 { return limit + limit/1024 + compressedOverMax }
 
-// Unpacked returns the body of a request, decompressed if its Content-Encoding is gzip. The result
+// Decompress returns the body of a request, decompressed if its Content-Encoding is gzip. The result
 // packed reports whether it was compressed; the Content-Length is then not the length of the
 // content. The caller must read at most limit bytes, because a small body can decompress to a huge
 // one. Unpacked also caps the compressed input at a little over limit bytes, because a gzip stream
@@ -110,7 +110,7 @@ func packedMax(limit int64) int64 { return limit + limit/1024 + packedOverMax }
 // Unpacked and the reader return KindInvalid (invalid_encoding), with a message for the client, if
 // the body has another encoding or is not valid gzip. Otherwise the reader fails only with an error
 // of the connection or io.ErrUnexpectedEOF.
-func Unpacked(r *http.Request, limit int64) (body io.Reader, packed bool, err error) {
+func Decompress(r *http.Request, limit int64) (body io.Reader, compressed bool, err error) {
 	if r.Body == nil {
 		return http.NoBody, false, nil
 	}
@@ -121,7 +121,7 @@ func Unpacked(r *http.Request, limit int64) (body io.Reader, packed bool, err er
 	default:
 		return nil, false, badEncoding("Content-Encoding must be gzip, or be left out")
 	}
-	file := bufio.NewReader(io.LimitReader(r.Body, packedMax(limit)))
+	file := bufio.NewReader(io.LimitReader(r.Body, compressedMax(limit)))
 	if first, _ := file.Peek(len(gzipMagic)); len(first) > 0 && !strings.HasPrefix(gzipMagic, string(first)) {
 		return nil, true, badEncoding(notGzip) // gzip.NewReader would report a short non-gzip body as truncated
 	}

@@ -163,8 +163,8 @@ func receive[A any](h *http.Client, op string, req *http.Request) (A, error) {
 
 // Propose sends a batch of commands to the leader. After KindUnavailable the commands are certainly
 // not applied. After KindUnknown they may be.
-func (c *Client) Propose(ctx context.Context, to storage.NodeID, p Pack) (PackReply, error) {
-	return exchange[PackReply](ctx, c.byID, string(to), pathPropose, proposeTimeout, p)
+func (c *Client) Propose(ctx context.Context, to storage.NodeID, p ProposalBatch) (ProposalReply, error) {
+	return exchange[ProposalReply](ctx, c.byID, string(to), pathPropose, proposeTimeout, p)
 }
 
 // ReadIndex asks the leader for the index that a node must have applied before it answers a

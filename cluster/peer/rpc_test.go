@@ -27,7 +27,7 @@ import (
 type stub struct {
 	putBlob  func(ctx context.Context, cid storage.CID, body io.Reader) (storage.Receipt, error)
 	openBlob func(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error)
-	propose  func(ctx context.Context, p Pack) (PackReply, error)
+	propose  func(ctx context.Context, p ProposalBatch) (ProposalReply, error)
 	term     func(ctx context.Context) (uint64, error)
 	putBlobs func(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply
 	receipt  storage.Receipt
@@ -76,7 +76,9 @@ func (s *stub) StatBlobs(_ context.Context, cids []storage.CID) ([]storage.CopyS
 	return out, s.err
 }
 
-func (s *stub) Propose(ctx context.Context, p Pack) (PackReply, error) { return s.propose(ctx, p) }
+func (s *stub) Propose(ctx context.Context, p ProposalBatch) (ProposalReply, error) {
+	return s.propose(ctx, p)
+}
 
 func (s *stub) ReadIndex(context.Context, ReadIndexRequest) (ReadIndexReply, error) {
 	return ReadIndexReply{Index: 5, Term: 6}, s.err
@@ -211,12 +213,12 @@ func TestControlCalls(t *testing.T) {
 	t.Parallel()
 	r := newRPC(t)
 	ctx := t.Context()
-	pack := Pack{Origin: "client", Seq: 3, Term: 4, Commands: [][]byte{{1}, {}, bytes.Repeat([]byte{7}, 1<<20)}}
-	r.back.propose = func(_ context.Context, p Pack) (PackReply, error) {
-		if !reflect.DeepEqual(p, pack) {
+	batch := ProposalBatch{Origin: "client", Seq: 3, Term: 4, Commands: [][]byte{{1}, {}, bytes.Repeat([]byte{7}, 1<<20)}}
+	r.back.propose = func(_ context.Context, p ProposalBatch) (ProposalReply, error) {
+		if !reflect.DeepEqual(p, batch) {
 			t.Errorf("%d commands of %s", len(p.Commands), p.Origin)
 		}
-		return PackReply{Index: 1<<64 - 1}, nil
+		return ProposalReply{Index: 1<<64 - 1}, nil
 	}
 	r.back.term = func(context.Context) (uint64, error) { return 77, nil }
 	r.back.receipt = storage.Receipt{Node: "server", Incarnation: 2, CID: someCID, Generation: 3, Time: 4, RingVersion: 5}
@@ -224,7 +226,7 @@ func TestControlCalls(t *testing.T) {
 	join := JoinRequest{ID: "client", Name: "two", Incarnation: 1, RPC: "r:1", Gossip: "g:2", HTTP: "h:3", Zone: "z", Capacity: 1 << 63, Version: "v"}
 	joined := JoinReply{ClusterID: "c", Leader: "client", Nodes: []NodeAddr{{ID: "n1", RPC: "a:1"}}, CommitIndex: 9}
 
-	must0(t, PackReply{Index: 1<<64 - 1})(r.Propose(ctx, "server", pack))
+	must0(t, ProposalReply{Index: 1<<64 - 1})(r.Propose(ctx, "server", batch))
 	must0(t, ReadIndexReply{Index: 5, Term: 6})(r.ReadIndex(ctx, "server", ReadIndexRequest{}))
 	must0(t, uint64(77))(r.Term(ctx, "server"))
 	must0(t, Status{ID: "server", Name: "one", Clock: -5, Applied: 1<<64 - 1, StateHash: [32]byte{1, 31: 2}, CheckIndex: 4096})(r.Status(ctx, "server"))
@@ -309,7 +311,7 @@ func TestUnreachable(t *testing.T) {
 	_ = l.Close()
 	calls := map[string]func() error{
 		"nobody listens":    func() error { _, err := r.HelloAddr(t.Context(), l.Addr().String(), nil); return err },
-		"another's address": func() error { _, err := r.Propose(t.Context(), "another", Pack{}); return err },
+		"another's address": func() error { _, err := r.Propose(t.Context(), "another", ProposalBatch{}); return err },
 		"blob":              func() error { _, err := r.PutBlob(t.Context(), "another", someCID, bytes.NewReader(nil)); return err },
 		"read":              func() error { _, err := r.OpenBlob(t.Context(), "another", someCID, 0, -1); return err },
 		"confirm":           func() error { _, _, err := r.ConfirmBlob(t.Context(), "another", someCID); return err },
@@ -341,12 +343,12 @@ func TestServerDies(t *testing.T) {
 				t.Fatal(err)
 			}
 			var calls atomic.Int32
-			r.back.propose = func(context.Context, Pack) (PackReply, error) {
+			r.back.propose = func(context.Context, ProposalBatch) (ProposalReply, error) {
 				calls.Add(1)
 				die(r)
-				return PackReply{}, nil
+				return ProposalReply{}, nil
 			}
-			_, err := r.Propose(t.Context(), "server", Pack{Origin: "client"})
+			_, err := r.Propose(t.Context(), "server", ProposalBatch{Origin: "client"})
 			if storage.KindOf(err) != storage.KindUnknown || storage.CodeOf(err) != "outcome_unknown" || calls.Load() != 1 {
 				t.Errorf("%v after %d calls", err, calls.Load())
 			}
@@ -378,11 +380,11 @@ func TestGivenUp(t *testing.T) {
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	r := newRPC(t)
-	r.back.propose = func(context.Context, Pack) (PackReply, error) { return PackReply{}, nil }
-	if _, err := r.Propose(t.Context(), "server", Pack{Commands: [][]byte{make([]byte, packBytesMax-100)}}); err != nil {
+	r.back.propose = func(context.Context, ProposalBatch) (ProposalReply, error) { return ProposalReply{}, nil }
+	if _, err := r.Propose(t.Context(), "server", ProposalBatch{Commands: [][]byte{make([]byte, batchBytesMax-100)}}); err != nil {
 		t.Errorf("the largest pack: %v", err)
 	}
-	if _, err := r.Propose(t.Context(), "server", Pack{Commands: [][]byte{make([]byte, packBytesMax)}}); storage.KindOf(err) != storage.KindInvalid {
+	if _, err := r.Propose(t.Context(), "server", ProposalBatch{Commands: [][]byte{make([]byte, batchBytesMax)}}); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("a pack too large: %v", err)
 	}
 	if _, err := r.HelloAddr(t.Context(), r.addr, make([]byte, controlBytesMax)); storage.KindOf(err) != storage.KindInvalid {

@@ -56,7 +56,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.call(s.controls, aboutBlob(b.ConfirmBlob)))
 	mux.HandleFunc("POST "+pathBlob+"{cid}", s.call(s.controls, aboutBlob(b.StatBlob)))
 	mux.HandleFunc("POST "+pathStats, s.call(s.controls, control(statBytesMax, controlTimeout, s.statBlobs)))
-	mux.HandleFunc("POST "+pathPropose, s.call(s.controls, control(packBytesMax, proposeTimeout, b.Propose)))
+	mux.HandleFunc("POST "+pathPropose, s.call(s.controls, control(batchBytesMax, proposeTimeout, b.Propose)))
 	mux.HandleFunc("POST "+pathReadIndex, s.call(s.controls, control(controlBytesMax, controlTimeout, b.ReadIndex)))
 	mux.HandleFunc("POST "+pathTerm, s.call(s.controls, ask(controlTimeout, b.Term)))
 	mux.HandleFunc("POST "+pathHello, s.call(s.controls, control(controlBytesMax, controlTimeout, b.Hello)))

@@ -15,7 +15,7 @@ import (
 
 // Limits and timeouts of the RPC.
 const (
-	packBytesMax    = 8 << 20
+	batchBytesMax   = 8 << 20
 	controlBytesMax = 64 << 10
 	statBytesMax    = 256 << 10 // for the CIDs of one StatBlobs
 	replyBytesMax   = 4 << 20
@@ -70,7 +70,7 @@ type Backend interface {
 	OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error)
 	StatBlob(ctx context.Context, cid storage.CID) (storage.BlobInfo, bool, error)
 	StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error)
-	Propose(ctx context.Context, p Pack) (PackReply, error)
+	Propose(ctx context.Context, p ProposalBatch) (ProposalReply, error)
 	ReadIndex(ctx context.Context, q ReadIndexRequest) (ReadIndexReply, error)
 	Term(ctx context.Context) (uint64, error)
 	Hello(ctx context.Context, body []byte) ([]byte, error)
@@ -101,17 +101,17 @@ type WindowReply struct {
 	EndsMillis int64 `cbor:"3,keyasint"` // milliseconds until the window ends
 }
 
-// Pack is a group of commands that a node sends to the leader.
-type Pack struct {
+// ProposalBatch is a group of commands that a node sends to the leader.
+type ProposalBatch struct {
 	Origin   storage.NodeID `cbor:"1,keyasint"`
 	Seq      uint64         `cbor:"2,keyasint"`
-	Term     uint64         `cbor:"3,keyasint"` // Raft term of the leader to which the pack is sent
+	Term     uint64         `cbor:"3,keyasint"` // Raft term of the leader to which the batch is sent
 	Commands [][]byte       `cbor:"4,keyasint"`
 	Forward  bool           `cbor:"5,keyasint,omitempty"` // see ReadIndexRequest.Forward
 }
 
-// PackReply has the log index at which a pack (a batch of commands) was committed.
-type PackReply struct {
+// ProposalReply has the log index at which a batch of commands was committed.
+type ProposalReply struct {
 	Index uint64 `cbor:"1,keyasint"`
 }
 

@@ -43,7 +43,7 @@ func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[stora
 	if err != nil || len(commands) < len(deleted) { // other content is gone too, so a newer snapshot is needed anyway
 		return err
 	}
-	entry := table.Pack(clock.Stamp{Running: fsm.Times().Running}, commands)
+	entry := table.EncodeEntry(clock.Stamp{Running: fsm.Times().Running}, commands)
 	if err := cluster.ApplyOffline(fsm, fsm.AppliedIndex()+1, fsm.AppliedTerm(), entry); err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func sourceAt(t *testing.T, index uint64, running time.Duration) fixedSource {
 	self, _ := fsm.Node("n1")
 	command, err := meta.Encode(meta.Header{ID: meta.RequestID{byte(index)}}, meta.PutNode{Node: self})
 	if err == nil {
-		err = cluster.ApplyOffline(fsm, index, 1, table.Pack(clock.Stamp{Running: fsm.Times().Running + running.Milliseconds()}, [][]byte{command}))
+		err = cluster.ApplyOffline(fsm, index, 1, table.EncodeEntry(clock.Stamp{Running: fsm.Times().Running + running.Milliseconds()}, [][]byte{command}))
 	}
 	if err != nil {
 		t.Fatal(err)

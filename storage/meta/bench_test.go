@@ -9,8 +9,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// benchPack is the number of commands in one entry under load.
-const benchPack = 32
+// benchBatch is the number of commands in one entry under load.
+const benchBatch = 32
 
 func BenchmarkEncode(b *testing.B) {
 	g := newGrowth(b)
@@ -32,17 +32,17 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-func BenchmarkPack(b *testing.B) {
+func BenchmarkEncodeEntry(b *testing.B) {
 	g := newGrowth(b)
-	commands := g.commands(benchPack)
+	commands := g.commands(benchBatch)
 	for b.Loop() {
-		table.Pack(clock.Stamp{Running: testStart}, commands)
+		table.EncodeEntry(clock.Stamp{Running: testStart}, commands)
 	}
 }
 
-func BenchmarkUnpack(b *testing.B) {
+func BenchmarkDecodeEntry(b *testing.B) {
 	g := newGrowth(b)
-	data := table.Pack(clock.Stamp{Running: testStart}, g.commands(benchPack))
+	data := table.EncodeEntry(clock.Stamp{Running: testStart}, g.commands(benchBatch))
 	for b.Loop() {
 		if err := table.VerifyChecksum(data); err != nil {
 			b.Fatal(err)
@@ -50,14 +50,14 @@ func BenchmarkUnpack(b *testing.B) {
 	}
 }
 
-// BenchmarkApplyUpload measures one upload in an entry of benchPack uploads.
+// BenchmarkApplyUpload measures one upload in an entry of benchBatch uploads.
 func BenchmarkApplyUpload(b *testing.B) {
 	g := newGrowth(b)
 	for b.Loop() {
 		b.StopTimer()
-		commands := g.commands(benchPack)
+		commands := g.commands(benchBatch)
 		b.StartTimer()
 		g.apply(commands)
 	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*benchPack), "ns/upload")
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*benchBatch), "ns/upload")
 }

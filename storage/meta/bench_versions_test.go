@@ -13,11 +13,11 @@ import (
 
 // Sizes of [BenchmarkVersions].
 const (
-	versionNames = 1000 // names with objects
-	versionsMax  = 10_000
-	versionPages = 2000 // pages over which the cost of a page is averaged
-	versionPacks = 100  // entries of growthPack uploads for each measurement of an upload
-	versionQuiet = 10   // looks at Pebble without a compaction after which none is due
+	versionNames   = 1000 // names with objects
+	versionsMax    = 10_000
+	versionPages   = 2000 // pages over which the cost of a page is averaged
+	versionBatches = 100  // entries of growthBatch uploads for each measurement of an upload
+	versionQuiet   = 10   // looks at Pebble without a compaction after which none is due
 )
 
 // versionGrowth is metadata with a bucket whose versions and deleted names get more and more.
@@ -132,17 +132,17 @@ func (g *versionGrowth) objectVersions(name uint64) {
 
 // puts returns the CPU time of an upload into each of two buckets, in microseconds.
 func (g *versionGrowth) puts(name func(i uint64) string) (plain, versions float64) {
-	const n = versionPacks * growthPack
-	for i := uint64(0); i < n; i += growthPack {
+	const n = versionBatches * growthBatch
+	for i := uint64(0); i < n; i += growthBatch {
 		for _, to := range []struct {
 			bucket string
 			cost   *float64
 		}{{"plain", &plain}, {"versions", &versions}} {
-			commands := make([][]byte, growthPack)
+			commands := make([][]byte, growthBatch)
 			for k := range commands {
 				commands[k] = g.put(to.bucket, name(i+uint64(k)))
 			}
-			g.now += growthPack * 1000 / growthPerSecond
+			g.now += growthBatch * 1000 / growthPerSecond
 			*to.cost += g.cost(n, func() { g.apply(commands) })
 		}
 	}
@@ -175,7 +175,7 @@ func BenchmarkVersions(b *testing.B) {
 			"cpu-us/objects-page": objects, "cpu-us/versions-page": versions, "x-objects-page": objects / few[0], "x-versions-page": versions / few[1],
 		})
 	}
-	const written = versionPacks * growthPack
+	const written = versionBatches * growthBatch
 	for i, what := range []string{"new names", "the same names"} {
 		plain, versions := g.puts(func(i uint64) string { return fmt.Sprintf("new-%07d", i) })
 		g.holds("plain", written, 0)

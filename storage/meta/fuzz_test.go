@@ -49,27 +49,27 @@ func FuzzDecodeCommand(f *testing.F) {
 	})
 }
 
-func FuzzUnpack(f *testing.F) {
-	f.Add(table.Pack(clock.Stamp{Running: testStart}, nil))
-	f.Add(table.Pack(clock.Stamp{Running: testStart}, [][]byte{{1, 2, 3}, {}, bytes.Repeat([]byte{7}, 130)}))
-	f.Add(table.Pack(clock.Stamp{Running: testStart, Date: 5}, [][]byte{{1}}))
+func FuzzDecodeEntry(f *testing.F) {
+	f.Add(table.EncodeEntry(clock.Stamp{Running: testStart}, nil))
+	f.Add(table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{{1, 2, 3}, {}, bytes.Repeat([]byte{7}, 130)}))
+	f.Add(table.EncodeEntry(clock.Stamp{Running: testStart, Date: 5}, [][]byte{{1}}))
 	f.Add(withCRC(1, append(make([]byte, 8), 0x80, 0x00))) // a length in two bytes where one is enough
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		stamp, commands, err := table.Unpack(b)
+		stamp, commands, err := table.DecodeEntry(b)
 		if err != nil {
 			// Even with a right checksum nothing may panic.
 			if len(b) < 1+4+8 {
 				return
 			}
-			if stamp, commands, err = table.Unpack(withCRC(1, b[5:])); err != nil {
+			if stamp, commands, err = table.DecodeEntry(withCRC(1, b[5:])); err != nil {
 				return
 			}
 		}
-		packed := table.Pack(stamp, commands)
-		stamp2, commands2, err := table.Unpack(packed)
+		encoded := table.EncodeEntry(stamp, commands)
+		stamp2, commands2, err := table.DecodeEntry(encoded)
 		if err != nil || stamp2 != stamp || len(commands2) != len(commands) {
-			t.Fatalf("%x is read as %d, %x, %v", packed, stamp2, commands2, err)
+			t.Fatalf("%x is read as %d, %x, %v", encoded, stamp2, commands2, err)
 		}
 		for i := range commands {
 			if !bytes.Equal(commands[i], commands2[i]) {

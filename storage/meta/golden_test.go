@@ -401,7 +401,7 @@ func TestGoldenEnvelope(t *testing.T) {
 	t.Parallel()
 	commands := [][]byte{{1, 2, 3}, {}, bytes.Repeat([]byte{7}, 130)}
 	for name, stamp := range map[string]clock.Stamp{"envelope": {Running: testStart}, "envelope-dated": {Running: testStart, Date: testStart + dayMillis}} {
-		got, after, err := table.Unpack(golden(t, name, table.Pack(stamp, commands)))
+		got, after, err := table.DecodeEntry(golden(t, name, table.EncodeEntry(stamp, commands)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -443,18 +443,18 @@ func TestHalts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := table.Pack(clock.Stamp{Running: testStart}, [][]byte{tick})
+	good := table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{tick})
 	flipped := bytes.Clone(good)
 	flipped[len(flipped)-1] ^= 1
 	unknown := bytes.Clone(tick)
 	unknown[0] = 0xee
 	stamp := make([]byte, 8)
 	for name, data := range map[string][]byte{
-		"unknown type":         table.Pack(clock.Stamp{Running: testStart}, [][]byte{tick, unknown}),
-		"empty command":        table.Pack(clock.Stamp{Running: testStart}, [][]byte{{}}),
-		"header is no CBOR":    table.Pack(clock.Stamp{Running: testStart}, [][]byte{{1, 1, 0xff, 0xa0}}),
-		"body is no CBOR":      table.Pack(clock.Stamp{Running: testStart}, [][]byte{append(bytes.Clone(tick[:len(tick)-1]), 0xff)}),
-		"header is cut":        table.Pack(clock.Stamp{Running: testStart}, [][]byte{tick[:3]}),
+		"unknown type":         table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{tick, unknown}),
+		"empty command":        table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{{}}),
+		"header is no CBOR":    table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{{1, 1, 0xff, 0xa0}}),
+		"body is no CBOR":      table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{append(bytes.Clone(tick[:len(tick)-1]), 0xff)}),
+		"header is cut":        table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{tick[:3]}),
 		"wrong checksum":       flipped,
 		"empty entry":          {},
 		"cut within the stamp": good[:7],
@@ -480,7 +480,7 @@ func TestHalts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if w.f.Apply(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: table.Pack(clock.Stamp{Running: testStart}, [][]byte{next})}) == nil {
+			if w.f.Apply(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{next})}) == nil {
 				t.Error("an entry behind it is applied")
 			}
 			equal(t, "OnHalt's calls", len(told), 1)

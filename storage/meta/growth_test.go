@@ -43,7 +43,7 @@ type growth struct {
 // Sizes of the benchmark.
 const (
 	growthPerSecond = 1000      // uploads in one second of FSM time
-	growthPack      = 64        // commands in one entry
+	growthBatch     = 64        // commands in one entry
 	growthFast      = 1024      // commands in one entry where nothing is measured
 	growthMade      = 1_000_000 // references that commands make; fill writes the others
 	growthMeasured  = 1000      // largest number of entries over which the cost of a commit is averaged
@@ -156,7 +156,7 @@ func lasting(rng *rand.Rand, n uint64) uint64 {
 // apply applies commands as one entry.
 func (g *growth) apply(commands [][]byte) {
 	g.index++
-	l := &raft.Log{Index: g.index, Term: 1, Type: raft.LogCommand, Data: table.Pack(clock.Stamp{Running: g.now}, commands)}
+	l := &raft.Log{Index: g.index, Term: 1, Type: raft.LogCommand, Data: table.EncodeEntry(clock.Stamp{Running: g.now}, commands)}
 	if err, ok := g.f.ApplyBatch([]*raft.Log{l})[0].(error); ok {
 		g.b.Fatal(err)
 	}
@@ -251,7 +251,7 @@ func (g *growth) fill(references uint64) {
 // grow makes references until there are so many. It returns the CPU time of each
 // of the last ones, in microseconds, including their compactions.
 func (g *growth) grow(references uint64) float64 {
-	const measured = growthMeasured * growthPack
+	const measured = growthMeasured * growthBatch
 	switch before := references - 2*measured; {
 	case references > growthMade:
 		g.fill(before)
@@ -259,13 +259,13 @@ func (g *growth) grow(references uint64) float64 {
 		g.growFast(before)
 	}
 	for references-g.taken > measured { // first reach normal operation
-		g.apply(g.commands(growthPack))
+		g.apply(g.commands(growthBatch))
 	}
 	n := int(references - g.taken)
 	making := g.making()
 	cost := g.cost(n, func() {
 		for g.taken < references {
-			g.apply(g.commands(int(min(growthPack, references-g.taken))))
+			g.apply(g.commands(int(min(growthBatch, references-g.taken))))
 		}
 	})
 	g.check()
@@ -276,9 +276,9 @@ func (g *growth) grow(references uint64) float64 {
 // of applying it.
 func (g *growth) making() float64 {
 	taken, refs := g.taken, g.refs
-	cost := g.cost(growthPack*growthPack, func() {
-		for range growthPack {
-			g.commands(growthPack)
+	cost := g.cost(growthBatch*growthBatch, func() {
+		for range growthBatch {
+			g.commands(growthBatch)
 		}
 	})
 	g.taken, g.refs = taken, refs
@@ -294,9 +294,9 @@ func (g *growth) check() {
 // repeat uploads existing content again, through another account.
 func (g *growth) repeat(rng *rand.Rand) float64 {
 	var entries [][][]byte
-	for range min(growthOthers, int(g.taken)/growthPack/4) {
+	for range min(growthOthers, int(g.taken)/growthBatch/4) {
 		var commands [][]byte
-		for len(commands) < growthPack {
+		for len(commands) < growthBatch {
 			if i := lasting(rng, g.taken); !g.twice[i] {
 				g.twice[i] = true
 				h, c := g.command("eve", i, 30)
@@ -305,7 +305,7 @@ func (g *growth) repeat(rng *rand.Rand) float64 {
 		}
 		entries = append(entries, commands)
 	}
-	cost := g.cost(len(entries)*growthPack, func() {
+	cost := g.cost(len(entries)*growthBatch, func() {
 		for _, commands := range entries {
 			g.apply(commands)
 		}
@@ -329,7 +329,7 @@ func (g *growth) expire() float64 {
 	g.sweep(1) // FSM time advances, so answers are dropped, too
 	swept := 0
 	cost := g.cost(1, func() {
-		for range growthOthers * growthPack / growthSweep {
+		for range growthOthers * growthBatch / growthSweep {
 			swept += g.sweep(growthSweep)
 		}
 	})
@@ -433,7 +433,7 @@ func (g *growth) measured(n uint64) map[string]float64 {
 			g.cid(lasting(rng, n))
 		}
 	})
-	m["cpu-us/cold"] = g.look(min(growthOthers*growthPack, int(n/2)), func() uint64 { return lasting(rng, n) }) - making
+	m["cpu-us/cold"] = g.look(min(growthOthers*growthBatch, int(n/2)), func() uint64 { return lasting(rng, n) }) - making
 	var hot uint64
 	again := func() uint64 { hot = (hot + 1) % growthHot; return hot/growthShort*growthShort + 1 }
 	g.look(growthHot, again)

@@ -138,7 +138,7 @@ func (w *world) append(commands ...[]byte) *raft.Log {
 	if w.ahead != 0 {
 		s.Date = w.now + w.ahead
 	}
-	l := &raft.Log{Index: uint64(len(w.log)) + 1, Term: 1, Type: raft.LogCommand, Data: table.Pack(s, commands)}
+	l := &raft.Log{Index: uint64(len(w.log)) + 1, Term: 1, Type: raft.LogCommand, Data: table.EncodeEntry(s, commands)}
 	w.log = append(w.log, l)
 	return l
 }

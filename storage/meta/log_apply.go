@@ -11,7 +11,7 @@ import (
 
 // applyEntry applies one log entry. If it fails, the node must halt.
 func (t *tx) applyEntry(index uint64, data []byte) []applied {
-	stamp, commands, err := table.Unpack(data)
+	stamp, commands, err := table.DecodeEntry(data)
 	table.Ensure(err)
 	t.index, t.ordinal, t.events, t.results = index, 0, 0, t.results[:0]
 	t.setTimes(stamp)

@@ -74,11 +74,11 @@ func releasedLogs(t *testing.T) map[string][]releasedLog {
 	}
 	all := map[string][]releasedLog{}
 	for _, archive := range archives {
-		packed, err := os.ReadFile(archive)
+		encoded, err := os.ReadFile(archive)
 		if err != nil {
 			t.Fatal(err)
 		}
-		z, err := gzip.NewReader(bytes.NewReader(packed))
+		z, err := gzip.NewReader(bytes.NewReader(encoded))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -140,7 +140,7 @@ func (log releasedLog) replay(t *testing.T) {
 			t.Fatal(log.name, err)
 		}
 		if h := stateHash(t, f); !bytes.Equal(h[:8], log.hashes[i]) {
-			_, commands, _ := table.Unpack(data)
+			_, commands, _ := table.DecodeEntry(data)
 			t.Errorf("%s: entry %d of %d, with commands %s, gives another state than in the released version", log.name, i+1, len(log.entries), names(commands))
 			return
 		}
@@ -172,7 +172,7 @@ func knownIn(t *testing.T, logs []releasedLog) known {
 	k := known{types: map[commandType]bool{}, fields: map[string]bool{}}
 	for _, log := range logs {
 		for _, data := range log.entries {
-			_, commands, err := table.Unpack(data)
+			_, commands, err := table.DecodeEntry(data)
 			if err != nil {
 				t.Fatal(log.name, err)
 			}

@@ -888,7 +888,7 @@ func TestDeterminism(t *testing.T) {
 				if err != nil {
 					rt.Fatal(err)
 				}
-				f.Apply(&raft.Log{Index: uint64(at + i + 1), Term: 1, Type: raft.LogCommand, Data: table.Pack(clock.Stamp{Running: testStart}, [][]byte{other})})
+				f.Apply(&raft.Log{Index: uint64(at + i + 1), Term: 1, Type: raft.LogCommand, Data: table.EncodeEntry(clock.Stamp{Running: testStart}, [][]byte{other})})
 			}
 			if err := restore(f, b); err != nil {
 				rt.Fatal(err)

@@ -17,7 +17,7 @@ import (
 // CheckEntry returns an error of KindCorrupt if Apply could not read the data of
 // a log entry.
 func CheckEntry(data []byte) error {
-	_, commands, err := table.Unpack(data)
+	_, commands, err := table.DecodeEntry(data)
 	if err != nil {
 		return storage.E("meta.CheckEntry", storage.KindCorrupt, err)
 	}

@@ -22,9 +22,9 @@ const (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// Pack encodes commands and the leader's timestamp as the data of one log entry. If s.Date is 0,
+// EncodeEntry encodes commands and the leader's timestamp as the data of one log entry. If s.Date is 0,
 // Pack uses the older format, which ringbin's first release can read.
-func Pack(s clock.Stamp, commands [][]byte) []byte {
+func EncodeEntry(s clock.Stamp, commands [][]byte) []byte {
 	size := datedHead
 	for _, c := range commands {
 		size += len(c) + binary.MaxVarintLen64
@@ -45,15 +45,15 @@ func Pack(s clock.Stamp, commands [][]byte) []byte {
 }
 
 // VerifyChecksum returns an error of KindCorrupt if the data of a log entry has changed
-// since [Pack] returned it.
+// since [EncodeEntry] returned it.
 func VerifyChecksum(data []byte) error {
-	_, _, err := Unpack(data)
+	_, _, err := DecodeEntry(data)
 	return storage.Wrap("table.VerifyChecksum", storage.KindCorrupt, err)
 }
 
-// Unpack reads what [Pack] has written, and verifies its checksum. The Raft log itself has no
+// DecodeEntry reads what [EncodeEntry] has written, and verifies its checksum. The Raft log itself has no
 // checksums.
-func Unpack(b []byte) (s clock.Stamp, commands [][]byte, err error) {
+func DecodeEntry(b []byte) (s clock.Stamp, commands [][]byte, err error) {
 	head := entryHead
 	if len(b) > 0 && b[0] == entryDated {
 		head = datedHead

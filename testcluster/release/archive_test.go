@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// pack writes a folder into a tar.gz archive.
-func pack(t *testing.T, folder, archive string) {
+// writeArchive writes a folder into a tar.gz archive.
+func writeArchive(t *testing.T, folder, archive string) {
 	t.Helper()
 	f, err := os.Create(archive)
 	if err != nil {
@@ -29,8 +29,8 @@ func pack(t *testing.T, folder, archive string) {
 	}
 }
 
-// unpack extracts an archive into a temporary folder and returns the folder.
-func unpack(t *testing.T, archive string) string {
+// extractArchive extracts an archive into a temporary folder and returns the folder.
+func extractArchive(t *testing.T, archive string) string {
 	t.Helper()
 	folder := filepath.Join(t.TempDir(), "data")
 	if err := os.MkdirAll(folder, 0o700); err != nil {

@@ -30,7 +30,7 @@ func (f *fixture) export(t *testing.T, p *testcluster.Processes) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "export")
 	run(t, releasedBin, "account", "export", dir, "--url", "http://"+p.Addr(0), "--key-file", tempFile(t, f.Vars["FAYKEY"]))
-	pack(t, dir, f.archive("export"))
+	writeArchive(t, dir, f.archive("export"))
 }
 
 // checkImport imports the fixture's export into the empty node at addr, and decrypts the encrypted paste from there.
@@ -38,7 +38,7 @@ func (f *fixture) checkImport(t *testing.T, bin string, r *dialogue.Fixture, add
 	t.Helper()
 	url, vars := "http://"+addr, maps.Clone(f.Vars)
 	data.RunFile(t, r, f.script("import"), vars)
-	run(t, bin, "account", "import", unpack(t, f.archive("export")),
+	run(t, bin, "account", "import", extractArchive(t, f.archive("export")),
 		"--url", url, "--key-file", tempFile(t, vars["NEWKEY"]), "--admin-token-file", tempFile(t, vars["OPERATOR"]))
 	data.RunFile(t, r, f.script("imported"), vars)
 	if got := run(t, bin, "get", url+"/"+vars["ENCRYPTED"]+"#"+vars["ENCRYPTEDKEY"], "--url", url); got != encryptedText {

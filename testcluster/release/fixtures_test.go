@@ -88,13 +88,13 @@ func TestFixtures(t *testing.T) {
 			t.Parallel()
 			t.Run("data", func(t *testing.T) {
 				t.Parallel()
-				dir := unpack(t, f.archive("data"))
+				dir := extractArchive(t, f.archive("data"))
 				fsck(t, dir)
 				f.check(t, dir, f.script("read"), f.script("members"), f.script("write"))
 			})
 			t.Run("restored", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, unpack(t, f.archive("restored")), f.script("read"), f.script("write"))
+				f.check(t, extractArchive(t, f.archive("restored")), f.script("read"), f.script("write"))
 			})
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
@@ -172,7 +172,7 @@ func tempFile(t *testing.T, text string) string {
 // restore verifies one of the fixture's backups and restores it into a new directory.
 func (f *fixture) restore(t *testing.T, archive string, access backup.Access) string {
 	t.Helper()
-	saved, dir := unpack(t, f.archive(archive)), filepath.Join(t.TempDir(), "restored")
+	saved, dir := extractArchive(t, f.archive(archive)), filepath.Join(t.TempDir(), "restored")
 	v, err := backup.Verify(t.Context(), backup.VerifyOptions{Dir: saved, Access: access})
 	if err != nil || len(v.Problems) > 0 {
 		t.Fatalf("the backup: %v %q", err, v.Problems)
@@ -199,7 +199,7 @@ func TestFixtureAfterYears(t *testing.T) {
 	for name, f := range fixtures(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := unpack(t, f.archive("data"))
+			dir := extractArchive(t, f.archive("data"))
 			t.Run("open", func(t *testing.T) {
 				r, _ := f.open(t, dir, f.Time.AddDate(10, 0, 0))
 				data.RunFile(t, r, f.script("years"), maps.Clone(f.Vars))
@@ -218,7 +218,7 @@ func TestFixtureEvents(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, events := f.open(t, unpack(t, f.archive("data")), f.Time)
+			r, events := f.open(t, extractArchive(t, f.archive("data")), f.Time)
 			events.accept()
 			data.RunFile(t, r, f.script("events"), maps.Clone(f.Vars))
 			want := []string{"Bearer test-token s3:ObjectCreated:Put uploads/a.jpg", "Bearer test-token s3:ObjectRemoved:Delete uploads/a.jpg"}

@@ -58,7 +58,7 @@ func keepLogs(t *testing.T) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	pack(t, folder, filepath.Join("../../storage/meta/testdata/released", releasedName+".tar.gz"))
+	writeArchive(t, folder, filepath.Join("../../storage/meta/testdata/released", releasedName+".tar.gz"))
 }
 
 func (f *fixture) make(t *testing.T, raftLog string) {
@@ -93,16 +93,16 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	if raftLog == "bolt" { // one is enough: it does not compress, and no backup depends on the kind of log
 		f.BackupKey = run(t, releasedBin, "backup", "key")
 		run(t, releasedBin, "backup", "create", encrypted, "--url", url, "--cluster-secret-file", secret, "--backup-key-file", tempFile(t, f.BackupKey))
-		pack(t, encrypted, f.archive("encrypted"))
+		writeArchive(t, encrypted, f.archive("encrypted"))
 	}
 	run(t, releasedBin, "backup", "restore", backup, "--data-dir", restored)
 	p.Stop(0)
 	f.Time = time.Now().UTC().Truncate(time.Second)
 	f.Vars["FILLED"] = f.Time.Add(-time.Second).Format("2006-01-02+15:04:05") // later log entries come from tests
 	f.countRows(t, p.Dir(0))
-	pack(t, p.Dir(0), f.archive("data"))
-	pack(t, backup, f.archive("backup"))
-	pack(t, restored, f.archive("restored"))
+	writeArchive(t, p.Dir(0), f.archive("data"))
+	writeArchive(t, backup, f.archive("backup"))
+	writeArchive(t, restored, f.archive("restored"))
 	b, err := json.MarshalIndent(f, "", "\t")
 	if err == nil {
 		err = os.WriteFile(f.path+".json", append(b, '\n'), 0o600)

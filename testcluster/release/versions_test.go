@@ -15,7 +15,7 @@ func TestVersionsOfReleasedObjects(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := unpack(t, f.archive("restored")) // all members in it take part, so its level rises
+			dir := extractArchive(t, f.archive("restored")) // all members in it take part, so its level rises
 			t.Run("open", func(t *testing.T) {
 				r, _ := f.open(t, dir, f.Time)
 				vars := maps.Clone(f.Vars)

@@ -139,11 +139,11 @@ func TestBallastWhereNothingIsReserved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
 	_, err = w.Write(content)
-	if err = errors.Join(err, w.Close()); err != nil || packed.Len() < size {
-		t.Errorf("%d bytes compress to %d: %v", size, packed.Len(), err)
+	if err = errors.Join(err, w.Close()); err != nil || compressed.Len() < size {
+		t.Errorf("%d bytes compress to %d: %v", size, compressed.Len(), err)
 	}
 	if b, err = OpenBallast(disk, path, size, slog.New(slog.DiscardHandler)); err != nil || b.IsOut() {
 		t.Fatal("out after a restart", err)

@@ -22,7 +22,7 @@ import (
 const (
 	appendTakes = 5 * time.Millisecond   // appending an entry and applying it on all nodes
 	blobTakes   = 5 * time.Millisecond   // work of a client before each command
-	wireTakes   = 200 * time.Microsecond // one way of a pack or its answer
+	wireTakes   = 200 * time.Microsecond // one way of a batch or its answer
 	lasts       = 400 * time.Millisecond // the whole run
 	leaderOfAll = storage.NodeID("n0")   // the leader
 	term        = uint64(1)              // its term
@@ -73,11 +73,11 @@ func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup) []*Propose
 		p := New(Options{Self: storage.NodeID(fmt.Sprint("n", i)), FSM: fsm, Logger: logger})
 		p.Raft = func() (Log, bool) { return slowLog{p.Self, log}, true }
 		p.Stamp = func(context.Context) clock.Stamp { return clock.Stamp{Running: p.Running()} }
-		p.Send = func(ctx context.Context, _ storage.NodeID, pack peer.Pack) (peer.PackReply, error) {
+		p.Send = func(ctx context.Context, _ storage.NodeID, batch peer.ProposalBatch) (peer.ProposalReply, error) {
 			time.Sleep(wireTakes)
-			index, err := all[0].Accept(ctx, pack)
+			index, err := all[0].Accept(ctx, batch)
 			time.Sleep(wireTakes)
-			return peer.PackReply{Index: index}, err
+			return peer.ProposalReply{Index: index}, err
 		}
 		all = append(all, p)
 	}

@@ -22,20 +22,20 @@ import (
 	"ringbin/storage/table"
 )
 
-// Limits and times of proposing. A pack is a batch of commands that one node sends to
+// Limits and times of proposing. A batch is a batch of commands that one node sends to
 // the leader.
 const (
-	packCommandsMax = 1024 // commands in a pack
-	waitingMax      = 8192 // commands that wait for a pack on one node
-	packsMax        = 256  // packs that wait on the leader
+	batchCommandsMax = 1024 // commands in a batch
+	waitingMax       = 8192 // commands that wait for a batch on one node
+	batchesMax       = 256  // batches that wait on the leader
 
-	// Largest size of a pack and of a log entry. A follower on a slow link must receive
+	// Largest size of a batch and of a log entry. A follower on a slow link must receive
 	// each entry within a timeout.
-	packBytesMax  = 512 << 10
+	batchBytesMax = 512 << 10
 	entryBytesMax = 512 << 10
 
 	Timeout      = 10 * time.Second      // time limit of Propose, unless the caller's deadline is earlier
-	PackTimeout  = 5 * time.Second       // for sending a pack to the leader and committing it
+	BatchTimeout = 5 * time.Second       // for sending a batch to the leader and committing it
 	RetryPause   = 20 * time.Millisecond // after a failed attempt, for example during an election
 	applyCheck   = time.Second           // between checks whether this node can still apply what is committed
 	NotAfterSpan = 60 * time.Second      // age at which a command that is not yet in the log is refused
@@ -57,9 +57,9 @@ type Options struct {
 	Self storage.NodeID
 	FSM  *meta.FSM
 	Raft func() (Log, bool) // false before the Raft group is open
-	// Send sends a pack, a batch of commands, to the leader and returns when it is
+	// Send sends a batch, a batch of commands, to the leader and returns when it is
 	// committed.
-	Send func(ctx context.Context, leader storage.NodeID, p peer.Pack) (peer.PackReply, error)
+	Send func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error)
 	// Running returns the cluster's monotonic time in Unix milliseconds. If it is nil, this machine's clock is used.
 	Running func() int64
 	// Stamp returns the timestamps that this node writes into a Raft log entry when it is the leader.
@@ -89,8 +89,8 @@ type Proposer struct {
 	seq     uint64
 	abandon context.CancelFunc // cancels the request with the current batch of commands; nil: there is none
 
-	gather chan struct{}    // signals that a proposal waits
-	queue  chan *queuedPack // batches of commands that wait on this node as the leader
+	gather chan struct{}     // signals that a proposal waits
+	queue  chan *queuedBatch // batches of commands that wait on this node as the leader
 
 	appliedBefore uint64 // the FSM has applied all entries from before this term; only runQueue uses it
 
@@ -104,15 +104,15 @@ type proposal struct {
 	tried   chan error
 }
 
-// queuedPack is a batch of commands that one node has sent to the leader, and that waits there to be committed.
-type queuedPack struct {
+// queuedBatch is a batch of commands that one node has sent to the leader, and that waits there to be committed.
+type queuedBatch struct {
 	origin   storage.NodeID
 	term     uint64
 	commands [][]byte
-	done     chan packResult
+	done     chan batchResult
 }
 
-func (r *queuedPack) bytes() int {
+func (r *queuedBatch) bytes() int {
 	n := 0
 	for _, c := range r.commands {
 		n += len(c)
@@ -120,7 +120,7 @@ func (r *queuedPack) bytes() int {
 	return n
 }
 
-type packResult struct {
+type batchResult struct {
 	index uint64
 	err   error
 }
@@ -130,7 +130,7 @@ func New(o Options) *Proposer {
 	if o.Running == nil {
 		o.Running = func() int64 { return time.Now().UnixMilli() }
 	}
-	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedPack, packsMax)}
+	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedBatch, batchesMax)}
 }
 
 // Freeze makes this node refuse all commands if frozen is true, and accept them again if it is false.
@@ -305,16 +305,16 @@ func (p *Proposer) runGather(ctx context.Context) {
 		case <-p.gather:
 		}
 		for {
-			pack := p.take()
-			if len(pack) == 0 {
+			batch := p.take()
+			if len(batch) == 0 {
 				break
 			}
 			began := time.Now()
-			err := p.sendPack(ctx, pack)
-			for _, pr := range pack {
+			err := p.sendBatch(ctx, batch)
+			for _, pr := range batch {
 				pr.tried <- err
 			}
-			if !rest(ctx, gatherPause(len(pack), time.Since(began), err)) {
+			if !rest(ctx, gatherPause(len(batch), time.Since(began), err)) {
 				return
 			}
 		}
@@ -326,23 +326,23 @@ func (p *Proposer) take() []*proposal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n, bytes := 0, 0
-	for n < len(p.waiting) && n < packCommandsMax {
+	for n < len(p.waiting) && n < batchCommandsMax {
 		bytes += len(p.waiting[n].command)
-		if n > 0 && bytes > packBytesMax {
+		if n > 0 && bytes > batchBytesMax {
 			break
 		}
 		n++
 	}
-	pack := p.waiting[:n:n]
+	batch := p.waiting[:n:n]
 	p.waiting = p.waiting[n:]
-	return pack
+	return batch
 }
 
-// sendPack sends a batch of commands to the leader and waits until it is committed. A
+// sendBatch sends a batch of commands to the leader and waits until it is committed. A
 // change of leader ends the wait at once, since a machine that has died does not close
 // its connections.
-func (p *Proposer) sendPack(ctx context.Context, pack []*proposal) error {
-	ctx, cancel := context.WithTimeout(ctx, PackTimeout)
+func (p *Proposer) sendBatch(ctx context.Context, batch []*proposal) error {
+	ctx, cancel := context.WithTimeout(ctx, BatchTimeout)
 	defer cancel()
 	raft, ok := p.Raft()
 	if !ok {
@@ -362,11 +362,11 @@ func (p *Proposer) sendPack(ctx context.Context, pack []*proposal) error {
 		p.abandon = nil
 		p.mu.Unlock()
 	}()
-	commands := make([][]byte, len(pack))
-	for i, pr := range pack {
+	commands := make([][]byte, len(batch))
+	for i, pr := range batch {
 		commands[i] = pr.command
 	}
-	wire := peer.Pack{Origin: p.Self, Seq: seq, Term: term, Commands: commands}
+	wire := peer.ProposalBatch{Origin: p.Self, Seq: seq, Term: term, Commands: commands}
 	if leader == p.Self {
 		_, err := p.Accept(ctx, wire)
 		return err
@@ -385,21 +385,21 @@ func (p *Proposer) LeaderChanged() {
 	}
 }
 
-// Accept queues a pack, a batch of commands from one node, on the leader. It returns the
-// index of the log entry with the pack once this node has applied that entry. Accept
+// Accept queues a batch of commands from one node on the leader. It returns the
+// index of the log entry with the batch once this node has applied that entry. Accept
 // returns KindUnavailable if this node is not the leader (not_leader) or has too many
-// packs waiting (overloaded). It returns KindUnknown (outcome_unknown) if ctx ends
+// batches waiting (overloaded). It returns KindUnknown (outcome_unknown) if ctx ends
 // first.
-func (p *Proposer) Accept(ctx context.Context, pack peer.Pack) (uint64, error) {
+func (p *Proposer) Accept(ctx context.Context, batch peer.ProposalBatch) (uint64, error) {
 	const op = "node.accept"
 	raft, ok := p.Raft()
-	if !ok || !raft.IsLeader() || raft.Term() != pack.Term {
+	if !ok || !raft.IsLeader() || raft.Term() != batch.Term {
 		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader"}
 	}
-	if len(pack.Commands) == 0 || len(pack.Commands) > packCommandsMax {
+	if len(batch.Commands) == 0 || len(batch.Commands) > batchCommandsMax {
 		return 0, storage.Invalid(op, "", "commands", "1 to 1024")
 	}
-	for _, c := range pack.Commands {
+	for _, c := range batch.Commands {
 		need, err := meta.Check(c)
 		if err == nil {
 			err = p.checkLevel(op, need)
@@ -408,7 +408,7 @@ func (p *Proposer) Accept(ctx context.Context, pack peer.Pack) (uint64, error) {
 			return 0, err
 		}
 	}
-	r := &queuedPack{origin: pack.Origin, term: pack.Term, commands: pack.Commands, done: make(chan packResult, 1)}
+	r := &queuedBatch{origin: batch.Origin, term: batch.Term, commands: batch.Commands, done: make(chan batchResult, 1)}
 	select {
 	case p.queue <- r:
 	default:
@@ -422,12 +422,12 @@ func (p *Proposer) Accept(ctx context.Context, pack peer.Pack) (uint64, error) {
 	}
 }
 
-// runQueue commits the packs (batches of commands) that wait on this node as the leader, until ctx
+// runQueue commits the batches (batches of commands) that wait on this node as the leader, until ctx
 // ends. It commits one entry at a time. So the uncommitted entries are always far fewer than the
 // entries that Raft keeps after a snapshot (invariant I19).
 func (p *Proposer) runQueue(ctx context.Context) {
-	var expect expectedPacks
-	var next *queuedPack // did not fit into the last entry
+	var expect expectedBatches
+	var next *queuedBatch // did not fit into the last entry
 	for {
 		if next == nil {
 			select {
@@ -437,27 +437,27 @@ func (p *Proposer) runQueue(ctx context.Context) {
 			case next = <-p.queue:
 			}
 		}
-		var packs []*queuedPack
-		packs, next = p.merge(ctx, next, expect.expected())
-		expect.merged(packs)
-		p.commit(ctx, packs)
+		var batches []*queuedBatch
+		batches, next = p.merge(ctx, next, expect.expected())
+		expect.merged(batches)
+		p.commit(ctx, batches)
 	}
 }
 
-// merge collects waiting packs (batches of commands from different nodes) for one log entry. It
-// waits up to joinMax for the expected number of packs. The result `over` is a pack that did not
+// merge collects waiting batches of commands from different nodes for one log entry. It
+// waits up to joinMax for the expected number of batches. The result `over` is a batch that did not
 // fit into the entry, or nil.
-func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (packs []*queuedPack, over *queuedPack) {
-	packs = []*queuedPack{first}
+func (p *Proposer) merge(ctx context.Context, first *queuedBatch, expected int) (batches []*queuedBatch, over *queuedBatch) {
+	batches = []*queuedBatch{first}
 	bytes := first.bytes()
 	var late <-chan time.Time
 	for {
-		var r *queuedPack
+		var r *queuedBatch
 		select {
 		case r = <-p.queue:
 		default:
-			if len(packs) >= expected {
-				return packs, nil
+			if len(batches) >= expected {
+				return batches, nil
 			}
 			if late == nil {
 				late = time.After(joinMax)
@@ -465,32 +465,32 @@ func (p *Proposer) merge(ctx context.Context, first *queuedPack, expected int) (
 			select {
 			case r = <-p.queue:
 			case <-late:
-				return packs, nil
+				return batches, nil
 			case <-ctx.Done():
-				return packs, nil
+				return batches, nil
 			}
 		}
 		if bytes += r.bytes(); bytes > entryBytesMax {
-			return packs, r
+			return batches, r
 		}
-		packs = append(packs, r)
+		batches = append(batches, r)
 	}
 }
 
-func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
+func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 	raft, ok := p.Raft()
 	if !ok {
-		deliverResult(packs, packResult{err: state.NoLeader("node.commit", nil)})
+		deliverResult(batches, batchResult{err: state.NoLeader("node.commit", nil)})
 		return
 	}
 	// Refuse batches that were sent for another Raft term. Their senders will retry, perhaps with another
 	// leader. That may reorder commands, which is allowed: the Proposer guarantees no order.
 	term := raft.Term()
 	var commands [][]byte
-	var live []*queuedPack
-	for _, r := range packs {
+	var live []*queuedBatch
+	for _, r := range batches {
 		if r.term != term {
-			deliverResult([]*queuedPack{r}, packResult{err: &storage.Error{Op: "node.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
+			deliverResult([]*queuedBatch{r}, batchResult{err: &storage.Error{Op: "node.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
 			continue
 		}
 		live = append(live, r)
@@ -504,17 +504,17 @@ func (p *Proposer) commit(ctx context.Context, packs []*queuedPack) {
 	// leader would then take its own clock for the cluster's running time, and a wrong clock could erase content.
 	if p.appliedBefore != term {
 		if err := raft.Barrier(ctx); err != nil {
-			deliverResult(live, packResult{err: err})
+			deliverResult(live, batchResult{err: err})
 			return
 		}
 		p.appliedBefore = term
 	}
-	index, err := raft.Apply(ctx, table.Pack(p.Stamp(ctx), commands))
+	index, err := raft.Apply(ctx, table.EncodeEntry(p.Stamp(ctx), commands))
 	if err == nil {
 		p.committed.entries.Add(1)
 		p.committed.commands.Add(int64(len(commands)))
 	}
-	deliverResult(live, packResult{index: index, err: err})
+	deliverResult(live, batchResult{index: index, err: err})
 	if err == nil && len(p.queue) == 0 {
 		raft.AnnounceCommit(index)
 	}
@@ -524,15 +524,15 @@ func (p *Proposer) failQueue() {
 	for {
 		select {
 		case r := <-p.queue:
-			deliverResult([]*queuedPack{r}, packResult{err: state.NoLeader("node.failQueue", errors.New("closing"))})
+			deliverResult([]*queuedBatch{r}, batchResult{err: state.NoLeader("node.failQueue", errors.New("closing"))})
 		default:
 			return
 		}
 	}
 }
 
-func deliverResult(packs []*queuedPack, res packResult) {
-	for _, r := range packs {
+func deliverResult(batches []*queuedBatch, res batchResult) {
+	for _, r := range batches {
 		r.done <- res
 	}
 }

@@ -95,8 +95,8 @@ func openProposer(t *testing.T) (*Proposer, *oneLog) {
 	p := New(Options{Self: "self", FSM: fsm, Logger: logger})
 	p.Raft = func() (Log, bool) { return l, true }
 	p.Stamp = func(context.Context) clock.Stamp { return clock.Stamp{Running: p.Running()} }
-	p.Send = func(context.Context, storage.NodeID, peer.Pack) (peer.PackReply, error) {
-		return peer.PackReply{}, storage.E("test", storage.KindUnavailable, errors.New("nobody else"))
+	p.Send = func(context.Context, storage.NodeID, peer.ProposalBatch) (peer.ProposalReply, error) {
+		return peer.ProposalReply{}, storage.E("test", storage.KindUnavailable, errors.New("nobody else"))
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -167,15 +167,15 @@ func TestProposalsShareEntries(t *testing.T) {
 	}
 }
 
-// TestEntriesAreSmall checks that waiting packs are merged into entries of limited
-// size, and that no pack is lost between two entries.
+// TestEntriesAreSmall checks that waiting batches are merged into entries of limited
+// size, and that no batch is lost between two entries.
 func TestEntriesAreSmall(t *testing.T) {
 	t.Parallel()
 	p, l := openProposer(t)
-	const packs = 40
-	var all []*queuedPack
-	for i := range packs {
-		r := &queuedPack{origin: storage.NodeID(fmt.Sprint(i)), term: 1, done: make(chan packResult, 1)}
+	const batches = 40
+	var all []*queuedBatch
+	for i := range batches {
+		r := &queuedBatch{origin: storage.NodeID(fmt.Sprint(i)), term: 1, done: make(chan batchResult, 1)}
 		for range 3 {
 			c, err := meta.Encode(p.Named(meta.Header{}), meta.CreateAccount{ID: ids.New("acc"), Name: strings.Repeat("x", 50<<10)})
 			if err != nil {
@@ -197,8 +197,8 @@ func TestEntriesAreSmall(t *testing.T) {
 	if l.largest > entryBytesMax+room {
 		t.Errorf("the largest entry has %d bytes", l.largest)
 	}
-	if n := p.committed.commands.Load(); n != 3*packs {
-		t.Errorf("%d commands are in the log, want %d", n, 3*packs)
+	if n := p.committed.commands.Load(); n != 3*batches {
+		t.Errorf("%d commands are in the log, want %d", n, 3*batches)
 	}
 }
 
@@ -258,18 +258,18 @@ func TestOutcomeIsTold(t *testing.T) {
 	})
 }
 
-// TestLeaderChangeFreesPacks checks that a pack for a dead leader is sent to the new
+// TestLeaderChangeFreesBatches checks that a batch for a dead leader is sent to the new
 // one at once, without waiting for its timeout.
-func TestLeaderChangeFreesPacks(t *testing.T) {
+func TestLeaderChangeFreesBatches(t *testing.T) {
 	t.Parallel()
 	p, l := openProposer(t)
 	l.elect("other", 1)
 	sent := make(chan struct{})
 	var once sync.Once
-	p.Send = func(ctx context.Context, _ storage.NodeID, _ peer.Pack) (peer.PackReply, error) {
+	p.Send = func(ctx context.Context, _ storage.NodeID, _ peer.ProposalBatch) (peer.ProposalReply, error) {
 		once.Do(func() { close(sent) })
 		<-ctx.Done() // a dead machine does not close its connections
-		return peer.PackReply{}, &storage.Error{Op: "test", Kind: storage.KindUnknown, Err: ctx.Err()}
+		return peer.ProposalReply{}, &storage.Error{Op: "test", Kind: storage.KindUnknown, Err: ctx.Err()}
 	}
 	done := make(chan error, 1)
 	start := time.Now()
@@ -283,7 +283,7 @@ func TestLeaderChangeFreesPacks(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(start); took >= PackTimeout {
+	if took := time.Since(start); took >= BatchTimeout {
 		t.Errorf("took %v: the pack's own timeout ended it", took)
 	}
 }
@@ -295,17 +295,17 @@ func TestAcceptRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, pack := range map[string]peer.Pack{
+	for name, batch := range map[string]peer.ProposalBatch{
 		"a pack for another term": {Term: 7, Commands: [][]byte{command}},
 		"an empty pack":           {Term: 1},
-		"too many commands":       {Term: 1, Commands: make([][]byte, packCommandsMax+1)},
+		"too many commands":       {Term: 1, Commands: make([][]byte, batchCommandsMax+1)},
 	} {
-		if _, err := p.Accept(t.Context(), pack); err == nil {
+		if _, err := p.Accept(t.Context(), batch); err == nil {
 			t.Errorf("%s was accepted", name)
 		}
 	}
 	l.elect("other", 1)
-	if _, err := p.Accept(t.Context(), peer.Pack{Term: 1, Commands: [][]byte{command}}); storage.CodeOf(err) != "not_leader" {
+	if _, err := p.Accept(t.Context(), peer.ProposalBatch{Term: 1, Commands: [][]byte{command}}); storage.CodeOf(err) != "not_leader" {
 		t.Errorf("a follower accepted a pack: %v", err)
 	}
 }
@@ -345,9 +345,9 @@ func TestDiskBecomesFull(t *testing.T) {
 		l.elect("other", 1)
 		var fails atomic.Bool
 		p.LogFails = fails.Load
-		p.Send = func(context.Context, storage.NodeID, peer.Pack) (peer.PackReply, error) {
+		p.Send = func(context.Context, storage.NodeID, peer.ProposalBatch) (peer.ProposalReply, error) {
 			fails.Store(true)
-			return peer.PackReply{}, nil
+			return peer.ProposalReply{}, nil
 		}
 		began := time.Now()
 		_, err := p.Propose(t.Context(), meta.Header{}, meta.Tick{})
@@ -365,8 +365,8 @@ func TestUnreadableCommandsStayOut(t *testing.T) {
 	if _, err := p.Propose(t.Context(), meta.Header{}, meta.RevokeKey{Account: "a", ID: "\xff"}); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("text that is no UTF-8: %v", err)
 	}
-	pack := peer.Pack{Term: 1, Commands: [][]byte{{0xee, 1, 0xa0}}}
-	if _, err := p.Accept(t.Context(), pack); storage.KindOf(err) != storage.KindInvalid {
+	batch := peer.ProposalBatch{Term: 1, Commands: [][]byte{{0xee, 1, 0xa0}}}
+	if _, err := p.Accept(t.Context(), batch); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("an unknown type of command: %v", err)
 	}
 	if l.entries != 0 {

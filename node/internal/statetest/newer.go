@@ -32,7 +32,7 @@ func MetaAt(t *testing.T, dir string, level meta.Level) *meta.FSM {
 	} {
 		command, err := meta.Encode(meta.Header{ID: meta.RequestID{byte(i + 1)}}, c)
 		if err == nil {
-			err = cluster.ApplyOffline(fsm, uint64(i)+1, 1, table.Pack(clock.Stamp{Running: 1_700_000_000_000}, [][]byte{command}))
+			err = cluster.ApplyOffline(fsm, uint64(i)+1, 1, table.EncodeEntry(clock.Stamp{Running: 1_700_000_000_000}, [][]byte{command}))
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -90,7 +90,7 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 	defer cancel()
 	unknown := false
 	for {
-		err := l.append(table.Pack(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
+		err := l.append(table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
 		unknown = unknown || storage.KindOf(err) == storage.KindUnknown
 		select {
 		case r := <-pending.Done():
@@ -151,7 +151,7 @@ func (l *Log) Before(f func(entry int) error) {
 func (l *Log) Insert(c meta.Command) error {
 	b, err := meta.Encode(l.Named(meta.Header{}), c)
 	if err == nil {
-		l.apply(table.Pack(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
+		l.apply(table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
 	}
 	return err
 }
@@ -175,7 +175,7 @@ func (l *Log) CommitLost(tb testing.TB) {
 func (l *Log) TurnTo(millis int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.apply(table.Pack(clock.Stamp{Running: millis}, nil))
+	l.apply(table.EncodeEntry(clock.Stamp{Running: millis}, nil))
 }
 
 // Entries returns how many entries were committed.

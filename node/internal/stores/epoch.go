@@ -26,7 +26,7 @@ func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry [
 		return nil, e, err
 	}
 	// Reuse the cluster's last monotonic timestamp for the entry, because only a leader may advance that clock.
-	entry = table.Pack(clock.Stamp{Running: fsm.Times().Running}, commands)
+	entry = table.EncodeEntry(clock.Stamp{Running: fsm.Times().Running}, commands)
 	pending := fsm.Expect(id)
 	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
 		return nil, e, storage.E(op, storage.KindInternal, err)
