@@ -40,7 +40,7 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 		if err != nil {
 			return r, nil, err
 		}
-		with, leave = placed(r, who, own)
+		with, leave = withSlot(r, who, own)
 		return with, leave, nil
 	}
 	addr := web.ClientAddr(r, c.s.Config().TrustedProxies)
@@ -62,16 +62,16 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 			return r, nil, errOverloaded
 		}
 	}
-	with, leave = placed(r, who, own)
+	with, leave = withSlot(r, who, own)
 	return with, leave, nil
 }
 
-// placed returns a copy of r whose context records who sent the request and which concurrency slot
+// withSlot returns a copy of r whose context records who sent the request and which concurrency slot
 // it occupies. The argument `own` releases that slot. customers.Become may later move the request
 // to another slot, so the returned function `leave` releases whichever slot is current.
-func placed(r *http.Request, who fairshare.Customer, own func()) (with *http.Request, leave func()) {
-	at := &place{leave: own}
-	return r.WithContext(context.WithValue(fairshare.WithCustomer(r.Context(), who), placeKey{}, at)), func() { at.leave() }
+func withSlot(r *http.Request, who fairshare.Customer, own func()) (with *http.Request, leave func()) {
+	at := &requestSlot{leave: own}
+	return r.WithContext(context.WithValue(fairshare.WithCustomer(r.Context(), who), slotKey{}, at)), func() { at.leave() }
 }
 
 // knownKey looks for the first known secret in a request's headers. For a key it returns the key's
@@ -88,17 +88,17 @@ func (c *customers) knownKey(r *http.Request) (account string, isOperator bool) 
 	return "", false
 }
 
-// place is the concurrency slot that a request in flight occupies in the limit of its account or
+// requestSlot is the concurrency slot that a request in flight occupies in the limit of its account or
 // client address. Only the request's goroutine uses it.
-type place struct{ leave func() }
+type requestSlot struct{ leave func() }
 
-type placeKey struct{}
+type slotKey struct{}
 
 // Become makes an S3 request in flight count against the concurrency limit of an account instead of that of the
 // client's address. An S3 request starts under its address, because the account is unknown until the signature
 // (of the request or its form) is verified. If the account is at its limit, the error is KindRateLimited.
 func (c *customers) Become(r *http.Request, account string) (*http.Request, error) {
-	at, ok := r.Context().Value(placeKey{}).(*place)
+	at, ok := r.Context().Value(slotKey{}).(*requestSlot)
 	if !ok {
 		return r, storage.E("api.customers", storage.KindInternal, errors.New("the request was not counted"))
 	}

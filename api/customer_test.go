@@ -69,9 +69,9 @@ func (c *customer) get(path, from string, header ...string) response {
 	return request(c.t, http.MethodHead, c.base+path, "", append(header, "X-Forwarded-For", from)...)
 }
 
-// TestStrangersLeavePlaces checks that requests without a known key leave places to
+// TestAnonymousClientsLeaveSlots checks that requests without a known key leave places to
 // customers and to the operator.
-func TestStrangersLeavePlaces(t *testing.T) {
+func TestAnonymousClientsLeaveSlots(t *testing.T) {
 	t.Parallel()
 	own := openCustomer(t)
 	c := newCustomers(own.n.Service())

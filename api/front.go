@@ -35,7 +35,7 @@ type front struct {
 	render  web.ErrorFunc // for requests that fail before any API handles them
 	logger  *slog.Logger
 	numbers *numbers
-	places  chan struct{}
+	slots   chan struct{}
 	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
 	// bypass the semaphore f.places, which limits concurrent requests. If isQuick is nil, no request bypasses it.
 	isQuick func(*http.Request) bool
@@ -48,7 +48,7 @@ type front struct {
 
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
-		next: next, render: render, logger: httpserver.ClientLog(s.Logger()), numbers: newNumbers(s.Metrics()), places: make(chan struct{}, requestsMax),
+		next: next, render: render, logger: httpserver.ClientLog(s.Logger()), numbers: newNumbers(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered,
 	}
 }
@@ -103,11 +103,11 @@ func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err er
 		return r, func() {}, nil
 	}
 	select {
-	case f.places <- struct{}{}:
+	case f.slots <- struct{}{}:
 	default:
 		return r, nil, errOverloaded
 	}
-	free := func() { <-f.places }
+	free := func() { <-f.slots }
 	if f.enter == nil {
 		return r, free, nil
 	}

@@ -51,7 +51,7 @@ func testFront(t *testing.T) (*front, *web.Router, *journal) {
 	rt := web.NewRouter("test", hashbin.WriteError, nil)
 	return &front{
 		next: rt, render: hashbin.WriteError, logger: slog.New(slog.NewJSONHandler(log, nil)),
-		numbers: newNumbers(prometheus.NewRegistry()), places: make(chan struct{}, 1),
+		numbers: newNumbers(prometheus.NewRegistry()), slots: make(chan struct{}, 1),
 		linger: web.NewLinger(t.Context()), onPanic: func(any, []byte) {},
 	}, rt, log
 }
@@ -123,7 +123,7 @@ func TestPanicsAreTrapped(t *testing.T) {
 			do(t, f, path)
 		}()
 	}
-	if n := len(f.places); n != 0 {
+	if n := len(f.slots); n != 0 {
 		t.Errorf("%d places are still taken", n)
 	}
 	if want := []any{"SECRET", "late"}; !slices.Equal(handedOn, want) {

@@ -30,7 +30,7 @@ func TestOutcomeStandsInEveryDialect(t *testing.T) {
 		}), rt.writeError)
 	}
 	full := f.before(http.NotFoundHandler(), rt.writeError)
-	full.places = nil // nobody gets one
+	full.slots = nil // nobody gets one
 	for _, tt := range []struct {
 		name    string
 		handler http.Handler

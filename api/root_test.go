@@ -85,7 +85,7 @@ func TestOverloadedInEachDialect(t *testing.T) {
 	rt := publicRoutes(n.Service())
 	f, _, _ := testFront(t)
 	f.render, f.next, f.isQuick = rt.writeError, rt, isQuick(n.Service())
-	f.places <- struct{}{} // the one place is taken
+	f.slots <- struct{}{} // the one place is taken
 	for path, want := range map[string]string{
 		"/api/balance": `"code":"overloaded"`,
 		"/p/list":      `{"success":false,"error":"The service is temporarily unavailable, please try again later"}`,

@@ -106,7 +106,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 			old++
 		}
 		if old > 0 {
-			err = p.n.state.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[old-1].Place, Lost: true})
+			err = p.n.state.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[old-1].Position, Lost: true})
 		} else {
 			if t.Lost > max(t.Told, d.lost) {
 				p.n.logger.Warn("events were dropped, because too many waited for their target or for too long", "target", t.Name, "events", t.Lost-max(t.Told, d.lost))
@@ -144,7 +144,7 @@ func (p *eventPoster) postAll(ctx context.Context, t meta.Webhook, waiting []met
 	if accepted == 0 {
 		return err
 	}
-	passed := p.n.state.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[accepted-1].Place, Told: told})
+	passed := p.n.state.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[accepted-1].Position, Told: told})
 	if err == nil && passed != nil {
 		err = fmt.Errorf("delivered, but not removed: %w", passed)
 	}

@@ -110,7 +110,7 @@ func TestEventsArrive(t *testing.T) {
 	if err != nil || len(waiting) != 5 {
 		t.Fatalf("%d events wait: %v", len(waiting), err)
 	}
-	if err := r.nodes[0].Propose(t.Context(), meta.PassEvents{Target: "thumbs", Number: target.Number, Through: waiting[0].Place, Lost: true}); err != nil {
+	if err := r.nodes[0].Propose(t.Context(), meta.PassEvents{Target: "thumbs", Number: target.Number, Through: waiting[0].Position, Lost: true}); err != nil {
 		t.Fatal(err)
 	}
 	want = want[1:]

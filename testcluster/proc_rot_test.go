@@ -160,7 +160,7 @@ func flip(t *testing.T, dir string, r rot) (mend func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, n := place(t, b, r)
+	at, n := damageRange(t, b, r)
 	turn := func() {
 		f, err := os.OpenFile(name, os.O_RDWR, 0)
 		if os.IsNotExist(err) {
@@ -184,8 +184,8 @@ func flip(t *testing.T, dir string, r rot) (mend func()) {
 	return turn
 }
 
-// place returns the position and the number of the bytes to damage.
-func place(t *testing.T, b []byte, r rot) (at, n int) {
+// damageRange returns the position and the number of the bytes to damage.
+func damageRange(t *testing.T, b []byte, r rot) (at, n int) {
 	t.Helper()
 	last := func(what string) int {
 		i := strings.LastIndex(string(b), what)

@@ -27,12 +27,12 @@ const (
 // rest of the request, up to a limit, so that closing the connection does not make the client lose the response.
 type Linger struct {
 	closing context.Context // ends when the node closes
-	places  chan struct{}
+	slots   chan struct{}
 }
 
 // NewLinger returns a Linger that stops waiting for clients when the context `closing` is done.
 func NewLinger(closing context.Context) *Linger {
-	return &Linger{closing: closing, places: make(chan struct{}, lingersMax)}
+	return &Linger{closing: closing, slots: make(chan struct{}, lingersMax)}
 }
 
 // After must be called when the handler has returned. If the response began before the client had sent its whole
@@ -48,8 +48,8 @@ func (l *Linger) After(w *Response) {
 		return // the client is gone
 	}
 	select {
-	case l.places <- struct{}{}:
-		defer func() { <-l.places }()
+	case l.slots <- struct{}{}:
+		defer func() { <-l.slots }()
 	default:
 		return
 	}

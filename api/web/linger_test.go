@@ -181,7 +181,7 @@ func TestLingeringStops(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		name    string
-		places  int
+		slots   int
 		header  string
 		then    func(net.Conn) // returns when the connection is closed
 		closes  time.Duration  // when the node closes; 0: it does not
@@ -201,7 +201,7 @@ func TestLingeringStops(t *testing.T) {
 				closing, closeNode := context.WithCancel(t.Context())
 				defer closeNode()
 				l := NewLinger(closing)
-				l.places = make(chan struct{}, tt.places)
+				l.slots = make(chan struct{}, tt.slots)
 				ln := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
 				s := &http.Server{Handler: lingering(l, refuse), ReadHeaderTimeout: time.Second}
 				var wg sync.WaitGroup
@@ -229,7 +229,7 @@ func TestLingeringStops(t *testing.T) {
 					t.Error(err)
 				}
 				wg.Wait()
-				if n := len(l.places); n != 0 {
+				if n := len(l.slots); n != 0 {
 					t.Errorf("%d places are still taken", n)
 				}
 			})

@@ -102,7 +102,7 @@ type outcome[F, R any] struct {
 func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
 	ctx := b.cmd.Context()
 	outcomes := make(chan *outcome[F, R], resultsAhead)
-	places := semaphore.NewWeighted(int64(b.parallel))
+	slots := semaphore.NewWeighted(int64(b.parallel))
 	clients := make(chan *client.Client, b.parallel) // each remembers which node has answered
 	for range b.parallel {
 		clients <- c.Clone()
@@ -116,7 +116,7 @@ func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-cha
 			if f.alone() {
 				weight = int64(b.parallel)
 			}
-			if places.Acquire(ctx, weight) != nil || stop.Load() {
+			if slots.Acquire(ctx, weight) != nil || stop.Load() {
 				return
 			}
 			o := &outcome[F, R]{file: f, ready: make(chan struct{})}
@@ -127,7 +127,7 @@ func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-cha
 					stop.Store(true)
 				}
 				clients <- own
-				places.Release(weight)
+				slots.Release(weight)
 				close(o.ready)
 			})
 		}

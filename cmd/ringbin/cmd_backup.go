@@ -47,8 +47,8 @@ func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	accessFlags(f, &s.Access)
 }
 
-// aboutPlaces is the last paragraph in the help of commands that take a backup location.
-const aboutPlaces = `
+// aboutLocations is the last paragraph in the help of commands that take a backup location.
+const aboutLocations = `
 
 DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.`
 
@@ -158,7 +158,7 @@ func backupCreate() *cobra.Command {
 		Long: `Make a backup of all metadata and all content, or bring the one in DIR up to
 date: only content that is not there yet is fetched. The backup in DIR stays
 what it was until the new one is complete, and a sample of it was read back. A
-run that was interrupted goes on with the content that it lacks.` + aboutPlaces,
+run that was interrupted goes on with the content that it lacks.` + aboutLocations,
 	}
 	o := bindOperator(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token of \"ringbin backup token\", or with the operator's"
@@ -239,7 +239,7 @@ func backupList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list DIR", Short: "List the backups at a target, oldest first", Args: cobra.ExactArgs(1),
 		Long: `List the backups at a target, oldest first. "verify" and "restore" use the one
-that is marked as the default, unless --backup-name or --index selects another.` + aboutPlaces,
+that is marked as the default, unless --backup-name or --index selects another.` + aboutLocations,
 	}
 	var access backup.Access
 	accessFlags(cmd.Flags(), &access)
@@ -270,7 +270,7 @@ that is marked as the default, unless --backup-name or --index selects another.`
 func backupVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1),
-		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutPlaces,
+		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutLocations,
 	}
 	var o backup.VerifyOptions
 	accessFlags(cmd.Flags(), &o.Access)
@@ -310,7 +310,7 @@ func backupRestore() *cobra.Command {
 backup in DIR holds. Start that node as any other, and let others join it: they
 fill up by themselves. The new cluster has an id of its own; keep the old secret
 file for it, if there is one, and clients' keys, balances and content are as
-they were.` + aboutPlaces,
+they were.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
 	accessFlags(cmd.Flags(), &o.Access)

@@ -31,8 +31,8 @@ const (
 
 // Limits of [Key].Buckets, the buckets and prefixes to which an S3 key is restricted.
 const (
-	S3PlacesMax    = 20
-	s3PlacesLength = 4096 // bytes of all together
+	S3BucketScopesMax    = 20
+	s3BucketScopesLength = 4096 // bytes of all together
 )
 
 // CreateS3Key makes a key for the S3 API; applying it returns a [Key].
@@ -72,10 +72,10 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 		invalidIf(ActionsOf(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
 	}
 	length := 0
-	for _, place := range c.Buckets {
-		length += len(place)
+	for _, bucketScope := range c.Buckets {
+		length += len(bucketScope)
 	}
-	invalidIf(len(c.Buckets) > S3PlacesMax || length > s3PlacesLength, "buckets", "at most 20, with 4096 bytes")
+	invalidIf(len(c.Buckets) > S3BucketScopesMax || length > s3BucketScopesLength, "buckets", "at most 20, with 4096 bytes")
 	_, ok := t.account(c.Account)
 	missingIf(!ok)
 	k := Key{

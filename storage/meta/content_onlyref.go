@@ -34,9 +34,9 @@ func (b blobRecord) reference(r table.Reader, id refID) (refRecord, bool) {
 	return table.Get[refRecord](r, id.key())
 }
 
-// placeRef stores a reference to the blob b: inline in b.Only if the blob has no other, and otherwise in tableRefs.
+// putReference stores a reference to the blob b: inline in b.Only if the blob has no other, and otherwise in tableRefs.
 // `old` is the reference's previous value, or nil if it is new.
-func (t *tx) placeRef(b *blobRecord, id refID, r refRecord, old *refRecord) {
+func (t *tx) putReference(b *blobRecord, id refID, r refRecord, old *refRecord) {
 	if old == nil && b.References == 0 || b.Only.is(id) {
 		b.Only = onlyRef{Kind: id.kind, Holder: id.holder, Ref: r}
 		return

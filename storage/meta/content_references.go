@@ -226,7 +226,7 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 // putRef writes a reference with its index rows. old is the reference that it
 // replaces, or nil. The caller writes the blob's record.
 func (t *tx) putRef(b *blobRecord, id refID, r refRecord, old *refRecord) {
-	t.placeRef(b, id, r, old)
+	t.putReference(b, id, r, old)
 	if old != nil {
 		t.dropAll(id.indexes(*old))
 	} else {

@@ -65,7 +65,7 @@ func goldenObjectCommands() []Command {
 		SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("<CORSConfiguration/>")},
 		SetWebhook{Name: "thumbs", URL: "https://thumbs.example.net/hook", Sealed: []byte{1, 2, 3}, Was: []byte{4}},
 		RemoveWebhook{Name: "thumbs"},
-		PassEvents{Target: "thumbs", Number: 300, Through: EventPlace{Index: 70_000, N: 300}, Lost: true, Told: 5},
+		PassEvents{Target: "thumbs", Number: 300, Through: EventPosition{Index: 70_000, N: 300}, Lost: true, Told: 5},
 	}
 }
 

@@ -36,7 +36,7 @@ func parseResult(b []byte) (s storedResult) {
 // storedResult returns the result of a request that was carried out before.
 func (t *tx) storedResult(id RequestID) (storedResult, bool) {
 	if b, ok := table.Value(t, requestKey(id)); ok {
-		if p := table.ParsePlace(b); p.Index == t.index {
+		if p := table.ParseResultPosition(b); p.Index == t.index {
 			return parseResult(t.results[p.N].Data), true
 		}
 		s, ok := storedResultAt(t, id)
@@ -52,7 +52,7 @@ func storedResultAt(r table.Reader, id RequestID) (storedResult, bool) {
 	if !ok {
 		return storedResult{}, false
 	}
-	p := table.ParsePlace(b)
+	p := table.ParseResultPosition(b)
 	row, ok := table.Value(r, resultsKey(p.Index))
 	if !ok { // a concurrent Apply dropped the row between the two reads
 		return storedResult{}, false
@@ -67,7 +67,7 @@ func (t *tx) remember(d decoded, r Result) {
 	s := storeResult(d.spec.typ, r)
 	b, err := table.Marshal(s)
 	table.Ensure(err)
-	t.Set(requestKey(d.header.ID), table.Place{Index: t.index, N: uint32(len(t.results))}.Bytes())
+	t.Set(requestKey(d.header.ID), table.ResultPosition{Index: t.index, N: uint32(len(t.results))}.Bytes())
 	t.results = append(t.results, table.Result{ID: d.header.ID, Data: b})
 	idem := d.header.Idem
 	if idem == nil || r.Err != nil || r.Replayed {
@@ -134,7 +134,7 @@ func (t *tx) forget(n int) {
 		}
 		index := binary.BigEndian.Uint64(k[1:])
 		for i, a := range results {
-			t.Drop(requestKey(a.ID), table.Place{Index: index, N: uint32(i)}.Bytes())
+			t.Drop(requestKey(a.ID), table.ResultPosition{Index: index, N: uint32(i)}.Bytes())
 		}
 		return forget, len(results)
 	})

@@ -27,11 +27,11 @@ type Webhook struct {
 	Sealed []byte `cbor:"3,keyasint,omitempty"` // the encrypted token; empty: none
 	// Number identifies the webhook in the rows of its events. It is never reused, so a new
 	// webhook inherits no events from a removed one of the same name.
-	Number  int64      `cbor:"4,keyasint"`
-	Waiting int64      `cbor:"5,keyasint,omitempty"` // events that it has not accepted yet
-	Passed  EventPlace `cbor:"6,keyasint,omitzero"`  // all events up to here are removed
-	Lost    int64      `cbor:"7,keyasint,omitempty"` // events that were removed before the webhook accepted them, ever
-	Told    int64      `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the webhook
+	Number  int64         `cbor:"4,keyasint"`
+	Waiting int64         `cbor:"5,keyasint,omitempty"` // events that it has not accepted yet
+	Passed  EventPosition `cbor:"6,keyasint,omitzero"`  // all events up to here are removed
+	Lost    int64         `cbor:"7,keyasint,omitempty"` // events that were removed before the webhook accepted them, ever
+	Told    int64         `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the webhook
 	// Paused is set by a restore, until [ResumeEvents]. Events are queued for a paused webhook, but not posted.
 	Paused bool `cbor:"9,keyasint,omitempty"`
 }
@@ -44,11 +44,16 @@ type EventTarget = Webhook
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
 func (Webhook) Plain() {}
 
-// EventPlace is an event's position in the Raft log: the entry's index, and the event's number in that entry, from 0.
-type EventPlace struct {
+// EventPosition is an event's position in the Raft log: the entry's index, and the event's number in that entry, from 0.
+type EventPosition struct {
 	Index uint64 `cbor:"1,keyasint"`
 	N     uint32 `cbor:"2,keyasint,omitempty"`
 }
+
+// EventPlace is the former name of [EventPosition].
+//
+// Deprecated: Use [EventPosition].
+type EventPlace = EventPosition
 
 // EventChange is what has happened to an object.
 type EventChange uint8
@@ -66,24 +71,26 @@ func (c EventChange) removes() bool { return c == EventDelete || c == EventMarke
 
 // Event is a notification about a change to an S3 object, queued for delivery to a webhook ([Webhook]).
 type Event struct {
-	Place       EventPlace  `cbor:"-"` // part of the key of the stored record
-	Change      EventChange `cbor:"1,keyasint"`
-	Bucket      string      `cbor:"2,keyasint"`
-	Account     string      `cbor:"3,keyasint"` // that owns the bucket
-	Key         string      `cbor:"4,keyasint"`
-	Size        int64       `cbor:"5,keyasint,omitempty"`
-	ETag        string      `cbor:"6,keyasint,omitempty"`
-	Version     string      `cbor:"7,keyasint,omitempty"` // its id; empty if the bucket never had versions
-	ContentType string      `cbor:"8,keyasint,omitempty"` // empty if it is longer than eventTypeMax
-	Date        int64       `cbor:"9,keyasint"`
-	Running     int64       `cbor:"10,keyasint"` // the cluster's running time, from which the event's age is measured
+	Position    EventPosition `cbor:"-"` // part of the key of the stored record
+	Change      EventChange   `cbor:"1,keyasint"`
+	Bucket      string        `cbor:"2,keyasint"`
+	Account     string        `cbor:"3,keyasint"` // that owns the bucket
+	Key         string        `cbor:"4,keyasint"`
+	Size        int64         `cbor:"5,keyasint,omitempty"`
+	ETag        string        `cbor:"6,keyasint,omitempty"`
+	Version     string        `cbor:"7,keyasint,omitempty"` // its id; empty if the bucket never had versions
+	ContentType string        `cbor:"8,keyasint,omitempty"` // empty if it is longer than eventTypeMax
+	Date        int64         `cbor:"9,keyasint"`
+	Running     int64         `cbor:"10,keyasint"` // the cluster's running time, from which the event's age is measured
 	// Offset is [Epoch].EventOffset at the time of the change. It is stored so that an event that was queued before a
 	// restore keeps its sequencer, by which the receiver recognizes a duplicate.
 	Offset uint64 `cbor:"11,keyasint,omitempty"`
 }
 
 // Sequencer returns 24 hexadecimal digits that increase with each event, also across restores and recoveries.
-func (e Event) Sequencer() string { return fmt.Sprintf("%016X%08X", e.Offset+e.Place.Index, e.Place.N) }
+func (e Event) Sequencer() string {
+	return fmt.Sprintf("%016X%08X", e.Offset+e.Position.Index, e.Position.N)
+}
 
 // EventRule selects which changes to a bucket's objects are posted to a webhook ([Webhook]).
 type EventRule struct {
@@ -131,11 +138,11 @@ type RemoveWebhook struct {
 // PassEvents removes the oldest events from the delivery queue of a webhook ([Webhook]). It stops after the
 // position Through, or after EventsPassedMax events. Applying it returns nothing.
 type PassEvents struct {
-	Target  string     `cbor:"1,keyasint"`
-	Number  int64      `cbor:"2,keyasint"` // of the webhook; the command has no effect on another one of the same name
-	Through EventPlace `cbor:"3,keyasint"`
-	Lost    bool       `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the webhook never accepted them
-	Told    int64      `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the webhook
+	Target  string        `cbor:"1,keyasint"`
+	Number  int64         `cbor:"2,keyasint"` // of the webhook; the command has no effect on another one of the same name
+	Through EventPosition `cbor:"3,keyasint"`
+	Lost    bool          `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the webhook never accepted them
+	Told    int64         `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the webhook
 }
 
 // ResumeEvents resumes the delivery to all webhooks that a restore has paused. Applying it returns their names.
@@ -157,12 +164,12 @@ var webhooks = declare(records[Webhook]{
 
 func eventsOf(webhook int64) keyBuilder { return key(tableEvents).u64(uint64(webhook)) }
 
-func eventKey(webhook int64, p EventPlace) []byte {
-	return eventsOf(webhook).raw(table.Place(p).Bytes())
+func eventKey(webhook int64, p EventPosition) []byte {
+	return eventsOf(webhook).raw(table.ResultPosition(p).Bytes())
 }
 
-// placeIn extracts an event's position in the Raft log from a key of tableEvents.
-func placeIn(k []byte) EventPlace { return EventPlace(table.ParsePlace(k[1+8:])) }
+// positionIn extracts an event's position in the Raft log from a key of tableEvents.
+func positionIn(k []byte) EventPosition { return EventPosition(table.ParseResultPosition(k[1+8:])) }
 
 func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 	invalidIf(!IsWebhookName(c.Name), "name", "1 to 64 letters, digits, hyphens and underscores")
@@ -221,7 +228,7 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 // dropEvents removes the oldest queued events of the webhook v and returns their number; the caller must store v. It
 // stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the last event
 // removed before, to skip the tombstones that would slow it down until the next compaction.
-func (t *tx) dropEvents(v *Webhook, through EventPlace) int64 {
+func (t *tx) dropEvents(v *Webhook, through EventPosition) int64 {
 	from, to := table.Past(eventKey(v.Number, v.Passed)), table.Past(eventKey(v.Number, through))
 	if bytes.Compare(from, to) >= 0 {
 		return 0
@@ -229,7 +236,7 @@ func (t *tx) dropEvents(v *Webhook, through EventPlace) int64 {
 	keys := table.Keys(t, from, to, EventsPassedMax)
 	for _, k := range keys {
 		t.Del(k)
-		v.Passed = placeIn(k)
+		v.Passed = positionIn(k)
 	}
 	v.Waiting -= int64(len(keys))
 	return int64(len(keys))
@@ -247,7 +254,7 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 			continue
 		}
 		if v.Waiting >= EventsMax {
-			v.Lost += t.dropEvents(&v, EventPlace{Index: t.index})
+			v.Lost += t.dropEvents(&v, EventPosition{Index: t.index})
 		}
 		e := Event{
 			Change: c, Bucket: b.Name, Account: b.Account, Key: o.Key, Version: b.VersionID(o),
@@ -259,7 +266,7 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 				e.ContentType = o.Header.ContentType
 			}
 		}
-		table.Put(t, eventKey(v.Number, EventPlace{Index: t.index, N: t.events}), e)
+		table.Put(t, eventKey(v.Number, EventPosition{Index: t.index, N: t.events}), e)
 		t.events++
 		v.Waiting++
 		webhooks.put(t, v)
@@ -301,7 +308,7 @@ func (f *FSM) Webhook(name string, limit int) (v Webhook, waiting []Event, err e
 		}
 		table.ScanRange(r, table.Past(eventKey(v.Number, v.Passed)), table.Past(eventsOf(v.Number)), func(k, stored []byte) bool {
 			e := table.Decode[Event](k, stored)
-			e.Place = placeIn(k)
+			e.Position = positionIn(k)
 			waiting = append(waiting, e)
 			return len(waiting) < limit
 		})

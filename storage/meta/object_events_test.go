@@ -44,8 +44,8 @@ func (w *world) events(name string) (all []string) {
 	_, waiting := w.webhook(name)
 	for i, e := range waiting {
 		all = append(all, fmt.Sprint(e.Change, " ", e.Key))
-		if p := waiting[max(i-1, 0)].Place; i > 0 && (e.Place.Index < p.Index || e.Place.Index == p.Index && e.Place.N <= p.N) {
-			w.t.Errorf("event %+v follows %+v", e.Place, p)
+		if p := waiting[max(i-1, 0)].Position; i > 0 && (e.Position.Index < p.Index || e.Position.Index == p.Index && e.Position.N <= p.N) {
+			w.t.Errorf("event %+v follows %+v", e.Position, p)
 		}
 	}
 	return all
@@ -115,7 +115,7 @@ func TestWebhooks(t *testing.T) {
 	w.sound(t)
 	w.must(w.object("without a target", 1000))
 	w.must(SetWebhook{Name: "a", URL: "https://example.org"})
-	w.must(PassEvents{Target: "a", Number: first.Number, Through: waiting[1].Place, Lost: true}) // of the old webhook
+	w.must(PassEvents{Target: "a", Number: first.Number, Through: waiting[1].Position, Lost: true}) // of the old webhook
 	w.must(w.object("new", 1000))
 	equal(t, "events of a new target", w.events("a"), []string{"1 new"})
 	w.sweep(2)
@@ -135,14 +135,14 @@ func TestPassEvents(t *testing.T) {
 		w.must(w.object(fmt.Sprint(n), 1000))
 	}
 	v, all := w.webhook("a")
-	for _, through := range []EventPlace{all[1].Place, all[1].Place, all[0].Place} { // a former leader may repeat it
+	for _, through := range []EventPosition{all[1].Position, all[1].Position, all[0].Position} { // a former leader may repeat it
 		w.must(PassEvents{Target: "a", Number: v.Number, Through: through})
 	}
 	equal(t, "after two", w.events("a"), []string{"1 2", "1 3", "1 4", "1 5"})
-	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[2].Place, Lost: true})
+	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[2].Position, Lost: true})
 	v, _ = w.webhook("a")
 	equal(t, "lost, told, waiting", []int64{v.Lost, v.Told, v.Waiting}, []int64{1, 0, 3})
-	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[3].Place, Told: 1})
+	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[3].Position, Told: 1})
 	v, _ = w.webhook("a")
 	equal(t, "lost, told, waiting", []int64{v.Lost, v.Told, v.Waiting}, []int64{1, 1, 2})
 	equal(t, "events of the other", len(w.events("b")), 6)

@@ -127,12 +127,12 @@ func (t *tx) visible(b Bucket, o *Object) *Object {
 
 // oldExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked version does
 // not expire until its lock ends. `locate` returns the place of o, and is called at most once.
-func (b Bucket) oldExpired(o Object, now int64, locate func() versionPlace) bool {
+func (b Bucket) oldExpired(o Object, now int64, locate func() versionPosition) bool {
 	if o.Traits.Lock.keeps(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
 	}
 	over := func(days, since int64) bool { return days > 0 && midnightAfter(since+days*dayMillis) <= now }
-	var place versionPlace
+	var position versionPosition
 	located := false
 	for _, rule := range b.Rules {
 		if rule.Disabled || !strings.HasPrefix(o.Key, rule.Prefix) {
@@ -143,16 +143,16 @@ func (b Bucket) oldExpired(o Object, now int64, locate func() versionPlace) bool
 			continue
 		}
 		if !located {
-			place, located = locate(), true
+			position, located = locate(), true
 		}
 		age, days := o.Modified, rule.OldDays
 		switch {
-		case place.next != nil: // o became an old version when next was written
-			age = place.next.Modified
-			if place.newer < rule.OldKept {
+		case position.next != nil: // o became an old version when next was written
+			age = position.next.Modified
+			if position.newer < rule.OldKept {
 				continue
 			}
-		case !place.alone: // a marker that hides versions
+		case !position.alone: // a marker that hides versions
 			continue
 		case rule.Markers:
 			return true
@@ -166,23 +166,23 @@ func (b Bucket) oldExpired(o Object, now int64, locate func() versionPlace) bool
 	return false
 }
 
-// versionPlace is the position of a row of tableVersions among the versions of its name.
-type versionPlace struct {
+// versionPosition is the position of a row of tableVersions among the versions of its name.
+type versionPosition struct {
 	next  *Object // the next newer version; nil if the row is the newest, which only a marker can be
 	newer int64   // old versions that are newer; counting may stop once it satisfies every rule's OldKept
 	alone bool    // the name has no other version
 }
 
 // behind returns the place of the row that follows o, whose place is p.
-func (p versionPlace) behind(o *Object) versionPlace {
+func (p versionPosition) behind(o *Object) versionPosition {
 	if p.next == nil { // o is the marker that hides the name, and not an old version
-		return versionPlace{next: o}
+		return versionPosition{next: o}
 	}
-	return versionPlace{next: o, newer: p.newer + 1}
+	return versionPosition{next: o, newer: p.newer + 1}
 }
 
-// placeOf locates o among the versions of its name. It reads at most [OldKeptMax] rows.
-func (b Bucket) placeOf(r table.Reader, o Object) (p versionPlace) {
+// positionOf locates o among the versions of its name. It reads at most [OldKeptMax] rows.
+func (b Bucket) positionOf(r table.Reader, o Object) (p versionPosition) {
 	limit := int64(1)
 	for _, rule := range b.Rules {
 		limit = max(limit, rule.OldKept)
@@ -193,7 +193,7 @@ func (b Bucket) placeOf(r table.Reader, o Object) (p versionPlace) {
 	own := versionKey(b.Number, o.Key, o.Sequence)
 	current := currentVersion(r, b, o.Key)
 	if !it.SeekLT(own) {
-		return versionPlace{next: current, alone: current == nil && !it.SeekGE(table.Past(own))}
+		return versionPosition{next: current, alone: current == nil && !it.SeekGE(table.Past(own))}
 	}
 	p.next = oldVersion(it.Key(), it.Value())
 	for ok := true; ok && p.newer < limit; ok = it.Prev() {
@@ -226,7 +226,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	for _, v := range c.Versions {
 		o, ok := table.Get[Object](t, versionKey(b.Number, v.Key, v.Sequence))
 		o.Key = v.Key
-		if ok && b.oldExpired(o, t.now.Settled, func() versionPlace { return b.placeOf(t, o) }) {
+		if ok && b.oldExpired(o, t.now.Settled, func() versionPosition { return b.positionOf(t, o) }) {
 			t.eraseVersion(&b, o)
 		}
 	}

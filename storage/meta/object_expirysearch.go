@@ -154,7 +154,7 @@ func (s *bucketScan) addObjects(p *expiryPage) (more bool) {
 // It looks up the place of at most one row of each name, and derives the places of the following rows from it.
 func (s *bucketScan) addVersions(p *expiryPage) (more bool) {
 	var located *Object // the last row whose place is known
-	var place versionPlace
+	var position versionPosition
 	table.ScanRange(p.r, []byte(s.old+"\x00"), table.Past(oldVersionsOf(p.bucket.Number)), func(k, v []byte) bool {
 		if more = p.full(); more {
 			return false
@@ -163,13 +163,13 @@ func (s *bucketScan) addVersions(p *expiryPage) (more bool) {
 		s.old = string(k)
 		o := oldVersion(k, v)
 		if located != nil && located.Key == o.Key {
-			place, located = place.behind(located), o
+			position, located = position.behind(located), o
 		}
-		locate := func() versionPlace {
+		locate := func() versionPosition {
 			if located != o {
-				place, located = p.bucket.placeOf(p.r, *o), o
+				position, located = p.bucket.positionOf(p.r, *o), o
 			}
-			return place
+			return position
 		}
 		if p.bucket.oldExpired(*o, p.now, locate) {
 			p.Versions = append(p.Versions, OldVersion{Key: o.Key, Sequence: o.Sequence})

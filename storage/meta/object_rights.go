@@ -101,16 +101,16 @@ func (r ObjectRights) Allow(actions Actions) bool { return r.Acts&actions != 0 }
 
 // Reach reports whether the rights cover every object in the bucket whose name begins with prefix.
 func (r ObjectRights) Reach(bucket, prefix string) bool {
-	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(place string) bool {
-		name, within, _ := strings.Cut(place, "/")
+	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(bucketScope string) bool {
+		name, within, _ := strings.Cut(bucketScope, "/")
 		return name == bucket && strings.HasPrefix(prefix, within)
 	})
 }
 
 // Enter reports whether the rights cover the bucket, either as a whole or under some prefix.
 func (r ObjectRights) Enter(bucket string) bool {
-	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(place string) bool {
-		name, _, _ := strings.Cut(place, "/")
+	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(bucketScope string) bool {
+		name, _, _ := strings.Cut(bucketScope, "/")
 		return name == bucket
 	})
 }

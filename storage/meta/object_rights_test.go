@@ -142,6 +142,6 @@ func TestPlacesOfCommands(t *testing.T) {
 		equal(t, name, w.refusal(h, c.command), want)
 	}
 	w.mustAs(h, UpdateBucket{Name: "three", Public: new(true)})
-	w.refused(Header{}, CreateS3Key{ID: "k", Account: "ann", Sealed: []byte{1}, Buckets: make([]string, S3PlacesMax+1)}, storage.KindInvalid, "invalid_parameter")
+	w.refused(Header{}, CreateS3Key{ID: "k", Account: "ann", Sealed: []byte{1}, Buckets: make([]string, S3BucketScopesMax+1)}, storage.KindInvalid, "invalid_parameter")
 	w.sound(t)
 }

@@ -312,7 +312,7 @@ func (c *check) remembered() {
 		}
 		for i, a := range results {
 			requests++
-			at := table.Place{Index: binary.BigEndian.Uint64(k[1:]), N: uint32(i)}
+			at := table.ResultPosition{Index: binary.BigEndian.Uint64(k[1:]), N: uint32(i)}
 			c.must(requestKey(a.ID), at.Bytes(), "request %x, which has an answer", a.ID)
 		}
 		return true

@@ -381,16 +381,16 @@ func (p *put) abort(err error) {
 }
 
 // await waits for the transfers that are still running after the upload has returned. It cancels them after
-// lateTimeout, because a hung node would never finish. It cancels them at once if the semaphore `places` is
+// lateTimeout, because a hung node would never finish. It cancels them at once if the semaphore `slots` is
 // full, which bounds the number of waiting uploads.
-func (p *put) await(ctx context.Context, places chan struct{}, stop context.CancelCauseFunc) {
+func (p *put) await(ctx context.Context, slots chan struct{}, stop context.CancelCauseFunc) {
 	settled := func() bool { return len(p.got)+len(p.failed) == len(p.sends) }
 	if p.collect(); settled() {
 		return
 	}
 	select {
-	case places <- struct{}{}:
-		defer func() { <-places }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	default:
 		stop(errDropped)
 	}

@@ -131,7 +131,7 @@ func (r *Replicator) awaitStart(ctx context.Context) {
 func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
 	r.awaitErasing() // else an erasure based on older metadata could remove a copy that this pass finds
-	pass := &pass{r: r, ctx: ctx, cur: cur, places: make(chan struct{}, pullsMax)}
+	pass := &pass{r: r, ctx: ctx, cur: cur, slots: make(chan struct{}, pullsMax)}
 	finishesRebuild := r.finishesRebuild()
 	r.progress(func(g *Progress) { *g = Progress{} })
 	err := pass.run()
@@ -177,7 +177,7 @@ type pass struct {
 
 	missing atomic.Int64
 	corrupt atomic.Int64
-	places  chan struct{}
+	slots   chan struct{}
 	wg      sync.WaitGroup
 }
 

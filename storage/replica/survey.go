@@ -161,9 +161,9 @@ func (p *pass) restore(end bool) error {
 		case len(l.good) == 0:
 			p.missing.Add(1) // an owner did not reply, or this node's metadata may be old
 		default:
-			p.places <- struct{}{}
+			p.slots <- struct{}{}
 			p.wg.Go(func() {
-				defer func() { <-p.places }()
+				defer func() { <-p.slots }()
 				p.fetch(l)
 			})
 		}

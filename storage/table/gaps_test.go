@@ -61,7 +61,7 @@ func compareMoves(rt *rapid.T, r Reader, model map[string]bool) {
 	at, ok := -1, false
 	for range rapid.IntRange(1, 8).Draw(rt, "moves") {
 		key := smallKey(rt)
-		place, _ := slices.BinarySearch(rows, string(key))
+		position, _ := slices.BinarySearch(rows, string(key))
 		switch move := rapid.IntRange(0, 7).Draw(rt, "move"); {
 		case move >= 6 && ok:
 			at, ok = at+1, it.Next()
@@ -72,9 +72,9 @@ func compareMoves(rt *rapid.T, r Reader, model map[string]bool) {
 		case move%4 == 1:
 			at, ok = len(rows)-1, it.Last()
 		case move%4 == 2:
-			at, ok = place, it.SeekGE(key)
+			at, ok = position, it.SeekGE(key)
 		default:
-			at, ok = place-1, it.SeekLT(key)
+			at, ok = position-1, it.SeekLT(key)
 		}
 		if want := at >= 0 && at < len(rows); ok != want || ok && string(it.Key()) != rows[at] {
 			rt.Fatalf("the iterator is at %q (valid: %t), want row %d of %q", it.Key(), ok, at, rows)

@@ -6,7 +6,7 @@ import (
 )
 
 // A Raft log entry contains several requests, and one database row stores the results to all of them.
-// Other rows refer to a single answer by its [Place].
+// Other rows refer to a single answer by its [ResultPosition].
 
 // Result is the encoded result of one request of a log entry.
 type Result struct {
@@ -14,24 +14,24 @@ type Result struct {
 	Data []byte
 }
 
-// Place locates the stored result of a request. Index is the Raft log entry that contained the request, and
+// ResultPosition locates the stored result of a request. Index is the Raft log entry that contained the request, and
 // N is the result's position among the results for that entry.
-type Place struct {
+type ResultPosition struct {
 	Index uint64
 	N     uint32
 }
 
 // Bytes returns the stored form of a place.
-func (p Place) Bytes() []byte {
+func (p ResultPosition) Bytes() []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(make([]byte, 0, 8+4), p.Index), p.N)
 }
 
-// ParsePlace reads what [Place.Bytes] has returned.
-func ParsePlace(b []byte) Place {
+// ParseResultPosition reads what [ResultPosition.Bytes] has returned.
+func ParseResultPosition(b []byte) ResultPosition {
 	if len(b) != 8+4 {
 		Damaged("place of an answer %x", b)
 	}
-	return Place{Index: binary.BigEndian.Uint64(b), N: binary.BigEndian.Uint32(b[8:])}
+	return ResultPosition{Index: binary.BigEndian.Uint64(b), N: binary.BigEndian.Uint32(b[8:])}
 }
 
 // EncodeResults encodes the results of a log entry as one row. The row begins with `forget`, the time
@@ -67,7 +67,7 @@ func DecodeResults(b []byte) (forget int64, all []Result) {
 }
 
 // ResultAt returns the result of the request `id`. The argument `row` holds all results of the request's log entry.
-func ResultAt(row []byte, p Place, id [16]byte) []byte {
+func ResultAt(row []byte, p ResultPosition, id [16]byte) []byte {
 	_, all := DecodeResults(row)
 	if uint64(p.N) >= uint64(len(all)) || all[p.N].ID != id {
 		Damaged("entry %d has no answer %d to the request that points there", p.Index, p.N)

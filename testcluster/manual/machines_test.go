@@ -45,8 +45,8 @@ var ownMachines = []string{proxyPage, monitoringPage, kubernetesPage}
 // founds reports whether a machine belongs to the cluster from the beginning.
 func founds(m machine) bool { return m.name < "d" }
 
-// place is the comment above the commands for a machine.
-var place = regexp.MustCompile(`^# on (each machine|your computer|[a-z]\.example)\b`)
+// machineComment is the comment above the commands for a machine.
+var machineComment = regexp.MustCompile(`^# on (each machine|your computer|[a-z]\.example)\b`)
 
 // TestThreeMachines runs the lines for several machines, each where the page says. The machines have
 // no network but the one between them.
@@ -65,7 +65,7 @@ func TestThreeMachines(t *testing.T) {
 	on := map[step][]*shell{}
 	for _, page := range machinePages {
 		for _, b := range blocks(t, page) {
-			m := place.FindStringSubmatch(b.text)
+			m := machineComment.FindStringSubmatch(b.text)
 			if m == nil {
 				continue
 			}
@@ -122,7 +122,7 @@ func typePage(t *testing.T, page string, all []machine, filter func(text string)
 	var steps []step
 	on := map[step][]*shell{}
 	for _, b := range blocks(t, page) {
-		m := place.FindStringSubmatch(b.text)
+		m := machineComment.FindStringSubmatch(b.text)
 		if m == nil || !filter(b.text) {
 			continue
 		}

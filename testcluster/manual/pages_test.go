@@ -76,7 +76,7 @@ func left(b block, used map[int]bool) string {
 // onMachines reports whether a test with machines runs a block.
 func onMachines(t *testing.T, b block) bool {
 	t.Helper()
-	found := place.MatchString(b.text)
+	found := machineComment.MatchString(b.text)
 	if found && !slices.Contains(machinePages, b.page) && !slices.Contains(ownMachines, b.page) {
 		t.Errorf("%s has commands for several machines, and is not in machinePages", b.page)
 	}

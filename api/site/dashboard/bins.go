@@ -64,7 +64,7 @@ func (d *Dashboard) createBin(v *forms.Visit) error {
 	record := []byte(v.Field("record"))
 	made, err := d.s.SaveBin(v.R, v.Caller, meta.Bin{Name: v.Field("name"), Private: v.Field("private") != ""}, record)
 	v.Next = "/dashboard/bins/" + made.ID
-	return placed(record, err)
+	return withErrorPosition(record, err)
 }
 
 // binPage is the editor of a bin.
@@ -119,12 +119,12 @@ func (d *Dashboard) saveBin(v *forms.Visit) error {
 	}
 	record := []byte(v.Field("record"))
 	_, err = d.s.SaveBin(v.R, v.Caller, meta.Bin{ID: v.Params.ByName("id"), Revision: uint64(revision)}, record)
-	return placed(record, err)
+	return withErrorPosition(record, err)
 }
 
-// placed improves the error of a failed save. If err is not nil and record is malformed JSON, it
+// withErrorPosition improves the error of a failed save. If err is not nil and record is malformed JSON, it
 // returns an error that gives the line and column of the syntax error. Otherwise it returns err.
-func placed(record []byte, err error) error {
+func withErrorPosition(record []byte, err error) error {
 	fault, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(record, new(json.RawMessage)))
 	if err == nil || !bad {
 		return err

@@ -27,7 +27,7 @@ const previewMax = 64 << 10
 type filePreview struct {
 	objects.Object
 	highlight.Listing
-	place
+	folderView
 
 	Name      string // without its folders
 	Kind      string // text, image, audio, video, pdf or none
@@ -56,7 +56,7 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 	defer func() { _ = content.Close() }() // only read
 	name, own := lastName(o.Key), bucketPath(b.Name)
 	page := filePreview{
-		Object: o, Name: name, place: placeIn(v, own, b.Name, o.Key+"/", nil), Kind: previewOf(o), Signed: signed, Life: life,
+		Object: o, Name: name, folderView: folderViewOf(v, own, b.Name, o.Key+"/", nil), Kind: previewOf(o), Signed: signed, Life: life,
 		Bytes: v.Path(own + "/object?" + url.Values{"key": {o.Key}}.Encode()), Shown: v.Path(own + "/object?" + url.Values{"key": {o.Key}, "show": {"1"}}.Encode()),
 	}
 	if page.Kind == "none" {

@@ -44,9 +44,9 @@ type bucket struct{ meta.Bucket }
 // Keeps reports whether the bucket keeps the old versions of files.
 func (b bucket) Keeps() bool { return b.Versioning == meta.VersionsEnabled }
 
-// place describes the bucket folder that a page shows, with links to its parents and subfolders.
+// folderView describes the bucket folder that a page shows, with links to its parents and subfolders.
 // Folder is the key prefix that the objects in the folder share.
-type place struct {
+type folderView struct {
 	Folder  string
 	Here    string   // the last part of Folder; at the top level, the name of the bucket
 	Above   []folder // breadcrumbs: the bucket, then each parent folder
@@ -60,11 +60,11 @@ func folderPath(page, prefix string) string {
 	return page + "?" + url.Values{"folder": {prefix}}.Encode()
 }
 
-// placeIn describes the bucket folder with the given key prefix, with links to its parents and
+// folderViewOf describes the bucket folder with the given key prefix, with links to its parents and
 // subfolders. All the links have the URL path in the argument `page`, and differ only in their query.
-func placeIn(v *forms.Visit, page, bucket, prefix string, prefixes []string) place {
+func folderViewOf(v *forms.Visit, page, bucket, prefix string, prefixes []string) folderView {
 	at := func(prefix, name string) folder { return folder{name, v.Path(folderPath(page, prefix))} }
-	p := place{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(lastName(prefix), "/"), bucket)}
+	p := folderView{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(lastName(prefix), "/"), bucket)}
 	if prefix != "" {
 		p.Above = []folder{{bucket, v.Path(page)}}
 	}

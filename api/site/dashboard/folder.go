@@ -19,7 +19,7 @@ const filesPerPage = 100
 // folderPage lists the files of a folder.
 type folderPage struct {
 	bucket
-	place
+	folderView
 
 	Rows    []row
 	Columns []column
@@ -116,7 +116,7 @@ func (d *Dashboard) bucket(v *forms.Visit) error {
 	}
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
-		bucket: bucket{b}, place: placeIn(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: columns(v, o), Search: o.Search,
+		bucket: bucket{b}, folderView: folderViewOf(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: columns(v, o), Search: o.Search,
 		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix),
 	}
 	entries, err := d.entries(v, b.Name, prefix, o, &page)

@@ -15,7 +15,7 @@ import (
 // versionsPage lists the versions of the files in a folder, or those of one file.
 type versionsPage struct {
 	bucket
-	place
+	folderView
 
 	File string // the file whose versions are listed; "": all files in the folder
 	Rows []version
@@ -65,7 +65,7 @@ func (d *Dashboard) versions(v *forms.Visit) error {
 		return err
 	}
 	folder := list.Prefix[:strings.LastIndexByte(list.Prefix, '/')+1]
-	page.place = placeIn(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
+	page.folderView = folderViewOf(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
 	for i, o := range found.Versions {
 		if page.File != "" && o.Key != page.File { // another file, whose name only begins with page.File
 			found.More = false

@@ -41,15 +41,15 @@ type Limiter struct {
 	hosts *Hosts
 
 	mu                 sync.Mutex // protects the fields below
-	members, strangers places
+	members, strangers slotPool
 }
 
 // NewLimiter returns a limiter that serves the addresses in hosts first.
 func NewLimiter(hosts *Hosts) *Limiter {
 	return &Limiter{
 		hosts:     hosts,
-		members:   places{max: MembersMax, perOrigin: MembersMax, conns: map[netip.Prefix][]*Conn{}},
-		strangers: places{max: StrangersMax, perOrigin: PerStrangerMax, conns: map[netip.Prefix][]*Conn{}},
+		members:   slotPool{max: MembersMax, perOrigin: MembersMax, conns: map[netip.Prefix][]*Conn{}},
+		strangers: slotPool{max: StrangersMax, perOrigin: PerStrangerMax, conns: map[netip.Prefix][]*Conn{}},
 	}
 }
 
@@ -58,7 +58,7 @@ func NewLimiter(hosts *Hosts) *Limiter {
 type Conn struct {
 	net.Conn
 	limiter *Limiter
-	places  *places
+	slots   *slotPool
 	origin  netip.Prefix
 	since   time.Time
 
@@ -73,10 +73,10 @@ type Conn struct {
 // connection to free one. It never waits.
 func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 	ip := parse(raw.RemoteAddr().String())
-	c := &Conn{Conn: raw, limiter: l, places: &l.strangers, since: time.Now()}
+	c := &Conn{Conn: raw, limiter: l, slots: &l.strangers, since: time.Now()}
 	bits := ip.BitLen()
 	if l.hosts.has(ip) {
-		c.places = &l.members
+		c.slots = &l.members
 	} else if ip.Is6() {
 		bits = 64 // the owner of one address usually has the whole network
 	}
@@ -85,7 +85,7 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 	c.silent = time.AfterFunc(FirstByteTimeout, func() { c.cancel(errSilent) })
 	c.slow = time.AfterFunc(Timeout, func() { c.cancel(errSlow) })
 	l.mu.Lock()
-	displaced := c.places.add(c)
+	displaced := c.slots.add(c)
 	l.mu.Unlock()
 	if displaced != nil {
 		displaced.cancel(errDisplaced)
@@ -131,7 +131,7 @@ func (c *Conn) leave() {
 	c.slow.Stop()
 	c.limiter.mu.Lock()
 	defer c.limiter.mu.Unlock()
-	c.places.remove(c)
+	c.slots.remove(c)
 }
 
 // Close implements net.Conn.
@@ -140,16 +140,16 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// places is a pool of connection slots, with a total limit and a limit per source network. It groups the
+// slotPool is a pool of connection slots, with a total limit and a limit per source network. It groups the
 // connections by source network, oldest first.
-type places struct {
+type slotPool struct {
 	max, perOrigin int
 	taken          int
 	conns          map[netip.Prefix][]*Conn
 }
 
 // add gives c a slot. It returns the connection that was evicted to make room, or nil.
-func (p *places) add(c *Conn) *Conn {
+func (p *slotPool) add(c *Conn) *Conn {
 	var displaced *Conn
 	if own := p.conns[c.origin]; len(own) >= p.perOrigin {
 		displaced = own[0]
@@ -166,7 +166,7 @@ func (p *places) add(c *Conn) *Conn {
 
 // oldestOfBusiest finds the source network with the most connections, and returns its oldest
 // connection. So a flood from a few addresses does not displace connections from others.
-func (p *places) oldestOfBusiest() *Conn {
+func (p *slotPool) oldestOfBusiest() *Conn {
 	var busiest []*Conn
 	for _, conns := range p.conns {
 		if len(conns) > len(busiest) || len(conns) == len(busiest) && conns[0].since.Before(busiest[0].since) {
@@ -177,7 +177,7 @@ func (p *places) oldestOfBusiest() *Conn {
 }
 
 // remove frees c's slot, if c still has one.
-func (p *places) remove(c *Conn) {
+func (p *slotPool) remove(c *Conn) {
 	conns := p.conns[c.origin]
 	at := slices.Index(conns, c)
 	if at < 0 {

@@ -124,7 +124,7 @@ func TestReleasedConnectionStaysOpen(t *testing.T) {
 
 // An address has a limited number of places. Its oldest connection makes way for
 // one more, and those of others stay.
-func TestPlacesOfOneAddress(t *testing.T) {
+func TestSlotsOfOneAddress(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name  string
@@ -184,7 +184,7 @@ func TestStrangersDisplaceEachOther(t *testing.T) {
 		if l.strangers.taken != StrangersMax {
 			t.Errorf("%d strangers have places, want %d", l.strangers.taken, StrangersMax)
 		}
-		if beside := admit(t, l, "2001:db8::2"); beside.places != &l.strangers { // in the network of a member
+		if beside := admit(t, l, "2001:db8::2"); beside.slots != &l.strangers { // in the network of a member
 			t.Error("a stranger takes a member's place")
 		}
 	})

@@ -75,13 +75,13 @@ func (k NewKey) s3Key(op string) error {
 	if k.Secret != "" && (n < s3SecretMin || n > s3SecretMax || strings.ContainsFunc(k.Secret, unprintable)) {
 		return invalid("secret", "8 to 128 printable characters without spaces")
 	}
-	if len(k.Buckets) > meta.S3PlacesMax {
+	if len(k.Buckets) > meta.S3BucketScopesMax {
 		return invalid("buckets", "at most 20")
 	}
-	for _, place := range k.Buckets {
-		bucket, prefix, _ := strings.Cut(place, "/")
+	for _, bucketScope := range k.Buckets {
+		bucket, prefix, _ := strings.Cut(bucketScope, "/")
 		if !meta.IsBucketName(bucket) || !utf8.ValidString(prefix) || strings.Contains(prefix, "\x00") {
-			return invalid("buckets", strconv.Quote(place)+" is no BUCKET or BUCKET/PREFIX")
+			return invalid("buckets", strconv.Quote(bucketScope)+" is no BUCKET or BUCKET/PREFIX")
 		}
 	}
 	return nil

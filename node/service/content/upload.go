@@ -90,11 +90,11 @@ func (in *Incoming) begin(ctx context.Context) error {
 	if err := in.admit(ctx, *in.u.CID, in.u.ContentLength, in.u.Days); err != nil || in.earlier != nil {
 		return err
 	}
-	return in.takePlace(ctx)
+	return in.acquireSlot(ctx)
 }
 
-// takePlace takes one of the node's upload slots until Close.
-func (in *Incoming) takePlace(ctx context.Context) error {
+// acquireSlot takes one of the node's upload slots until Close.
+func (in *Incoming) acquireSlot(ctx context.Context) error {
 	release, err := in.s.AcquireUpload(ctx)
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		if in.earlier != nil {
 			return *in.earlier, true, nil
 		}
-		if err := in.takePlace(ctx); err != nil {
+		if err := in.acquireSlot(ctx); err != nil {
 			return r, false, err
 		}
 		if in.stored, err = s.send(ctx, in.kept); err != nil {

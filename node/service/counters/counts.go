@@ -70,9 +70,9 @@ type sending struct {
 
 // New returns Counts that commit their numbers through s. Call Run to commit them
 // regularly.
-func New(s *state.State, places *Countries, logger *slog.Logger) *Counts {
+func New(s *state.State, geoIP *Countries, logger *slog.Logger) *Counts {
 	c := &Counts{
-		state: s, countries: places, logger: logger, now: newTally(), used: usesToday{last: map[string]int64{}},
+		state: s, countries: geoIP, logger: logger, now: newTally(), used: usesToday{last: map[string]int64{}},
 		wake: make(chan struct{}, 1), full: make(chan struct{}, 1), turn: make(chan struct{}, 1),
 	}
 	c.notes = newNoteViews(c.viewsOf)
