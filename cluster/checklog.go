@@ -44,11 +44,11 @@ func CheckLog(dir string, check func(command []byte) error, problem func(string)
 		c.report("%v", err)
 		return c.sum
 	}
-	look := c.bolt
+	checkStore := c.bolt
 	if kind == LogPebble {
-		look = c.pebble
+		checkStore = c.pebble
 	}
-	if err := look(); err != nil && !errors.Is(err, errTooMany) {
+	if err := checkStore(); err != nil && !errors.Is(err, errTooMany) {
 		c.report("%v", err)
 	}
 	return c.sum
@@ -75,14 +75,14 @@ func (c *logCheck) report(format string, args ...any) {
 	c.problem("raft log: " + fmt.Sprintf(format, args...))
 }
 
-// guarded calls look and turns a panic into an error, because bbolt panics on corrupt pages.
-func (c *logCheck) guarded(look func() error) (err error) {
+// guarded calls check and turns a panic into an error, because bbolt panics on corrupt pages.
+func (c *logCheck) guarded(check func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s: %v", raftFile, p)
 		}
 	}()
-	return look()
+	return check()
 }
 
 // bolt checks a directory with a bbolt log.

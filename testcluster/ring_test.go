@@ -83,10 +83,10 @@ func watchRings(t *testing.T, c *testcluster.Cluster, i int, known func() []stor
 	look()
 	var g sync.WaitGroup
 	g.Go(func() {
-		const lookEvery = time.Millisecond
+		const pollEvery = time.Millisecond
 		for ctx.Err() == nil {
 			look()
-			<-time.After(lookEvery)
+			<-time.After(pollEvery)
 		}
 	})
 	w.stop = func() { cancel(); g.Wait() }

@@ -17,7 +17,7 @@ import (
 
 // Times for waiting until a member has left.
 const (
-	leaveLook    = time.Second      // between two queries
+	leavePoll    = time.Second      // between two queries
 	leaveSilence = 10 * time.Second // longest time without a response from any URL
 )
 
@@ -135,7 +135,7 @@ func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
 		select {
 		case <-cmd.Context().Done():
 			return cmd.Context().Err()
-		case <-time.After(leaveLook):
+		case <-time.After(leavePoll):
 		}
 	}
 }

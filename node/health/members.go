@@ -12,9 +12,9 @@ import (
 
 // Unreachable records which members do not answer this node, and for how long.
 type Unreachable struct {
-	mu     sync.Mutex // protects the fields below
-	looked time.Time  // when the last check ended
-	of     map[storage.NodeID]unreachableMember
+	mu        sync.Mutex // protects the fields below
+	lastCheck time.Time  // when the last check ended
+	of        map[storage.NodeID]unreachableMember
 }
 
 // passedMax is the most that one health check adds to a member's downtime, however long ago the
@@ -38,9 +38,9 @@ type unreachableMember struct {
 func (s *Unreachable) Record(now time.Time, term uint64, members []storage.NodeID, answers, gossips, otherSecret func(storage.NodeID) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	passed := min(now.Sub(s.looked), passedMax)
+	passed := min(now.Sub(s.lastCheck), passedMax)
 	was := s.of
-	s.looked, s.of = now, make(map[storage.NodeID]unreachableMember, len(members))
+	s.lastCheck, s.of = now, make(map[storage.NodeID]unreachableMember, len(members))
 	for _, id := range members {
 		if answers(id) {
 			continue

@@ -15,7 +15,7 @@ func TestUnreachableMembers(t *testing.T) {
 	var s Unreachable
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	gossips, otherSecret := false, false
-	look := func(after time.Duration, term uint64, heard ...storage.NodeID) {
+	check := func(after time.Duration, term uint64, heard ...storage.NodeID) {
 		now = now.Add(after)
 		s.Record(now, term, []storage.NodeID{"a", "b"}, func(id storage.NodeID) bool { return slices.Contains(heard, id) },
 			func(storage.NodeID) bool { return gossips }, func(storage.NodeID) bool { return otherSecret })
@@ -26,40 +26,40 @@ func TestUnreachableMembers(t *testing.T) {
 			t.Errorf("%s: dead for %v, want %v", what, got, d)
 		}
 	}
-	look(0, 1, "b")
+	check(0, 1, "b")
 	first := now
 	want("noticed just now", "a", 1, 0)
-	look(5*time.Second, 1)
+	check(5*time.Second, 1)
 	want("one look later", "a", 1, 5*time.Second)
 	want("the other one, noticed now", "b", 1, 0)
-	look(time.Hour, 1, "b")
+	check(time.Hour, 1, "b")
 	want("after an hour without a look", "a", 1, 5*time.Second+passedMax)
 	want("it was heard", "b", 1, 0)
 	want("asked for another term", "a", 2, 0)
-	look(5*time.Second, 2)
+	check(5*time.Second, 2)
 	want("a new term", "a", 2, 0)
-	look(5*time.Second, 0)
-	look(5*time.Second, 0)
+	check(5*time.Second, 0)
+	check(5*time.Second, 0)
 	want("nobody's leader", "a", 0, 0)
-	look(5*time.Second, 3)
-	look(5*time.Second, 3)
+	check(5*time.Second, 3)
+	check(5*time.Second, 3)
 	want("leader again", "a", 3, 5*time.Second)
 	gossips = true
-	look(5*time.Second, 3)
+	check(5*time.Second, 3)
 	want("it gossips", "a", 3, 0)
 	if since, silent := s.Since("a"); !silent || !since.Equal(first) {
 		t.Errorf("silent since %v, want %v", since, first)
 	}
 	otherSecret = true
-	look(5*time.Second, 3)
+	check(5*time.Second, 3)
 	otherSecret = false
-	look(5*time.Second, 3)
+	check(5*time.Second, 3)
 	if !s.HadOtherSecret("a") {
 		t.Error("a member that had another secret and ended is only down")
 	}
-	look(5*time.Second, 3, "a")
+	check(5*time.Second, 3, "a")
 	want("it came back", "a", 3, 0)
-	look(5*time.Second, 3)
+	check(5*time.Second, 3)
 	if s.HadOtherSecret("a") {
 		t.Error("a member that answered since then still has another secret")
 	}

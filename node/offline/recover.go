@@ -138,7 +138,7 @@ func (r *recovery) run(ctx context.Context) error {
 		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "this node has lost its Raft log or its metadata: it can't be the one that a cluster is rebuilt from"}
 	}
 	r.report.Node, r.report.Cluster = id.Node, id.Cluster
-	if err := r.lookAhead(); err != nil {
+	if err := r.previewLog(); err != nil {
 		return err
 	}
 	r.listOthers()
@@ -169,9 +169,9 @@ func (r *recovery) run(ctx context.Context) error {
 	return err
 }
 
-// lookAhead applies the whole Raft log to a copy of the metadata, which shows the state
+// previewLog applies the whole Raft log to a copy of the metadata, which shows the state
 // after the recovery.
-func (r *recovery) lookAhead() error {
+func (r *recovery) previewLog() error {
 	const op = "node.Recover"
 	if err := os.RemoveAll(r.d.Path(recoverDir)); err != nil {
 		return storage.E(op, storage.KindInternal, err)
@@ -302,11 +302,11 @@ func (r *recovery) countLost(ctx context.Context) error {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	w := bufio.NewWriter(f)
-	err = stores.EachAlive(ctx, r.ahead, func(b meta.Blob) error { return r.look(store, b.CID, w) })
+	err = stores.EachAlive(ctx, r.ahead, func(b meta.Blob) error { return r.checkBlob(store, b.CID, w) })
 	return storage.Wrap(op, storage.KindInternal, errors.Join(err, w.Flush(), f.Sync(), f.Close()))
 }
 
-func (r *recovery) look(store *blob.Store, cid storage.CID, lost io.Writer) error {
+func (r *recovery) checkBlob(store *blob.Store, cid storage.CID, lost io.Writer) error {
 	r.report.Blobs++
 	r.report.BlobBytes += cid.Size()
 	if store != nil {

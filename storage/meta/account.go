@@ -139,9 +139,9 @@ var keys = declare(records[Key]{
 			tableKeyHashes: "key hashes", tableKeysOf: "keys by account", tableKeysCreated: "keys by the key that created them",
 		},
 	},
-	count:   func(c *Counts) *int64 { return &c.Keys },
-	removed: func(t *tx, k Key) { t.removeSessions(k.ID) },
-	looked:  func(c *check, k Key) { c.owner(k.Account, "key "+k.ID) },
+	count:      func(c *Counts) *int64 { return &c.Keys },
+	removed:    func(t *tx, k Key) { t.removeSessions(k.ID) },
+	extraCheck: func(c *check, k Key) { c.owner(k.Account, "key "+k.ID) },
 })
 
 func (t *tx) createKey(h Header, c CreateKey) Key {

@@ -79,7 +79,7 @@ var identities = declare(records[Identity]{
 		},
 		Indexes: map[byte]string{tableIdentitiesOf: "identities by account"},
 	},
-	looked: func(c *check, i Identity) {
+	extraCheck: func(c *check, i Identity) {
 		if k, ok := table.Get[Key](c.r, keyKey(i.Key)); !ok || k.API != APIIdentity || k.Account != i.Account {
 			c.report("identity %q names %s, which is no key for an identity of account %s", i.Subject, i.Key, i.Account)
 		}

@@ -69,7 +69,7 @@ var sessions = declare(records[Session]{
 		Indexes: map[byte]string{tableSessionsOf: "sessions by key"},
 	},
 	removal: dueSession, expiry: func(s Session) int64 { return s.Expires },
-	looked: func(c *check, s Session) {
+	extraCheck: func(c *check, s Session) {
 		k, ok := table.Get[Key](c.r, keyKey(s.Key))
 		if !ok || k.Revoked != 0 || k.Account != s.Account {
 			c.report("a session of key %s is there, and the key does not count", s.Key)

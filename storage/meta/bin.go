@@ -130,8 +130,8 @@ var bins = declare(records[Bin]{
 		},
 		Indexes: map[byte]string{tableBinsOf: "bins by collection"},
 	},
-	count:  func(c *Counts) *int64 { return &c.Bins },
-	looked: (*check).bin,
+	count:      func(c *Counts) *int64 { return &c.Bins },
+	extraCheck: (*check).bin,
 })
 
 // bin returns the bin that a command wants to change. It refuses the command if the

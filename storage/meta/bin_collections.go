@@ -63,7 +63,7 @@ var collections = declare(records[Collection]{
 		Indexes: map[byte]string{tableCollectionsOf: "collections by account"},
 	},
 	count: func(c *Counts) *int64 { return &c.Collections },
-	looked: func(c *check, n Collection) {
+	extraCheck: func(c *check, n Collection) {
 		c.owner(n.Account, "collection "+n.ID)
 		if n.SchemaDoc != "" {
 			c.must(schemaDocKey(n.SchemaDoc), nil, "schema doc %s of collection %s", n.SchemaDoc, n.ID)

@@ -48,7 +48,7 @@ var schemaDocs = declare(records[SchemaDoc]{
 		Rows: func(SchemaDoc) []table.Row { return nil },
 	},
 	count: func(c *Counts) *int64 { return &c.SchemaDocs },
-	looked: func(c *check, d SchemaDoc) {
+	extraCheck: func(c *check, d SchemaDoc) {
 		c.referenceOf(d.content())
 		c.owner(d.Account, "schema doc "+d.ID)
 		c.must(binAccountKey(d.Account), nil, "JSONBin's record of account %s, which has schema doc %s", d.Account, d.ID)

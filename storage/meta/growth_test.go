@@ -339,8 +339,8 @@ func (g *growth) expire() float64 {
 	return cost / float64(swept)
 }
 
-// look reads random content.
-func (g *growth) look(n int, number func() uint64) float64 {
+// readRandom reads random content.
+func (g *growth) readRandom(n int, number func() uint64) float64 {
 	return g.cost(n, func() {
 		for range n {
 			if _, found, err := g.f.Blob(g.cid(number()), g.now); err != nil || !found {
@@ -433,11 +433,11 @@ func (g *growth) measured(n uint64) map[string]float64 {
 			g.cid(lasting(rng, n))
 		}
 	})
-	m["cpu-us/cold"] = g.look(min(growthOthers*growthBatch, int(n/2)), func() uint64 { return lasting(rng, n) }) - making
+	m["cpu-us/cold"] = g.readRandom(min(growthOthers*growthBatch, int(n/2)), func() uint64 { return lasting(rng, n) }) - making
 	var hot uint64
 	again := func() uint64 { hot = (hot + 1) % growthHot; return hot/growthShort*growthShort + 1 }
-	g.look(growthHot, again)
-	m["cpu-us/hot"] = g.look(growthHot, again) - making
+	g.readRandom(growthHot, again)
+	m["cpu-us/hot"] = g.readRandom(growthHot, again) - making
 	g.pages(1)
 	m["cpu-us/page"] = g.pages(min(growthPage, int(n)/growthPage/2))
 	m["cpu-us/again"] = g.repeat(rng)

@@ -132,7 +132,7 @@ var buckets = declare(records[Bucket]{
 		Indexes: map[byte]string{tableBucketsOf: "buckets by account", tableExpirySearch: "buckets by their next search for expired objects"},
 	},
 	count: func(c *Counts) *int64 { return &c.Buckets },
-	looked: func(c *check, b Bucket) {
+	extraCheck: func(c *check, b Bucket) {
 		c.owner(b.Account, "bucket "+b.Name)
 		if len(b.Grants) > 0 {
 			c.must(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextPolicy}.id()), nil, "the policy of bucket %s", b.Name)

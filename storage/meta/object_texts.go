@@ -46,7 +46,7 @@ var bucketTexts = declare(records[BucketText]{
 		Key:  func(id string) []byte { return key(tableBucketTexts).str(id) },
 		Rows: func(BucketText) []table.Row { return nil },
 	},
-	looked: func(c *check, v BucketText) {
+	extraCheck: func(c *check, v BucketText) {
 		b := c.objects.buckets[v.Number]
 		if b == nil {
 			c.report("the configuration %s belongs to bucket number %d, which is not there", v.Kind, v.Number)

@@ -76,7 +76,7 @@ var links = declare(records[Link]{
 			t.scheduleRemoval(t.now.Settled, dueClicks, []byte(l.ID))
 		}
 	},
-	looked: func(c *check, l Link) {
+	extraCheck: func(c *check, l Link) {
 		c.must(key(tableIssued).str(l.ID), nil, "the id of short link %s among those issued", l.ID)
 		c.owner(l.Account, "short link "+l.ID)
 	},

@@ -83,9 +83,9 @@ func (c *check) report(format string, args ...any) {
 	c.problem("metadata: " + fmt.Sprintf(format, args...))
 }
 
-// try calls `look`. If that finds damaged data, try reports the problem and the check continues.
-func (c *check) try(look func()) {
-	if err := table.Try(look); errors.Is(err, table.ErrDamaged) {
+// try calls `visit`. If that finds damaged data, try reports the problem and the check continues.
+func (c *check) try(visit func()) {
+	if err := table.Try(visit); errors.Is(err, table.ErrDamaged) {
 		c.report("%v", err)
 	} else {
 		table.Ensure(err)
@@ -121,17 +121,17 @@ func (c *check) hashes() {
 	}
 }
 
-// scan calls `look` for each row of a table. It reports and skips a damaged row.
-func (c *check) scan(letter byte, look func(k, v []byte)) {
+// scan calls `visit` for each row of a table. It reports and skips a damaged row.
+func (c *check) scan(letter byte, visit func(k, v []byte)) {
 	table.Scan(c.r, []byte{letter}, func(k, v []byte) bool {
-		c.try(func() { look(k, v) })
+		c.try(func() { visit(k, v) })
 		return true
 	})
 }
 
 // each is like check.scan, but decodes each row into a record of type T.
-func each[T any](c *check, letter byte, look func(k []byte, v T)) {
-	c.scan(letter, func(k, v []byte) { look(k, table.Decode[T](k, v)) })
+func each[T any](c *check, letter byte, visit func(k []byte, v T)) {
+	c.scan(letter, func(k, v []byte) { visit(k, table.Decode[T](k, v)) })
 }
 
 func (c *check) declared() {

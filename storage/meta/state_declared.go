@@ -18,8 +18,8 @@ type records[T any] struct {
 	removal byte                 // kind of their removal in tableDue; 0: they do not expire
 	expiry  func(T) int64        // when a record expires; 0: never
 
-	removed func(*tx, T)    // cleans up after a record was removed; may be nil
-	looked  func(*check, T) // runs further checks on a record; may be nil
+	removed    func(*tx, T)    // cleans up after a record was removed; may be nil
+	extraCheck func(*check, T) // runs further checks on a record; may be nil
 }
 
 // declared is the non-generic interface of records[T]. It lets expiry and consistency checks
@@ -96,8 +96,8 @@ func (d *records[T]) check(c *check) {
 			}
 			c.must(row.Key, row.Value, "the row of %s %s in the index of %s", d.Name, printableID(d.ID(v)), d.Indexes[letter])
 		}
-		if d.looked != nil {
-			d.looked(c, v)
+		if d.extraCheck != nil {
+			d.extraCheck(c, v)
 		}
 	})
 	for letter, what := range d.Indexes {

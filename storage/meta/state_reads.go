@@ -12,12 +12,12 @@ import (
 	"ringbin/storage/table"
 )
 
-// view calls `look` to read from the database. It takes no snapshot: log entries can be applied between two reads.
-func (f *FSM) view(op string, look func(r table.Reader)) error { return viewed(op, f.db.View(look)) }
+// view calls `read` to read from the database. It takes no snapshot: log entries can be applied between two reads.
+func (f *FSM) view(op string, read func(r table.Reader)) error { return viewed(op, f.db.View(read)) }
 
 // viewAtOnce is like view, but all reads see the same state.
-func (f *FSM) viewAtOnce(op string, look func(r table.Reader)) error {
-	return viewed(op, f.db.ViewAtOnce(look))
+func (f *FSM) viewAtOnce(op string, read func(r table.Reader)) error {
+	return viewed(op, f.db.ViewAtOnce(read))
 }
 
 func viewed(op string, err error) error {
@@ -34,14 +34,14 @@ func text(r table.Reader, key []byte) (string, bool) {
 }
 
 // readCached returns a record from a cache. If the record is not cached, readCached
-// reads it with look and caches it.
-func readCached[K comparable, V any](f *FSM, op string, kept *table.Recent[K, V], k K, look func(r table.Reader) (V, bool)) (v V, found bool, err error) {
+// reads it with `read` and caches it.
+func readCached[K comparable, V any](f *FSM, op string, kept *table.Recent[K, V], k K, read func(r table.Reader) (V, bool)) (v V, found bool, err error) {
 	v, found, drops := kept.Get(k)
 	if found {
 		return v, true, nil
 	}
 	err = f.view(op, func(r table.Reader) {
-		if v, found = look(r); found {
+		if v, found = read(r); found {
 			kept.Put(k, v, drops)
 		}
 	})

@@ -29,9 +29,9 @@ func (r *Replicator) Committed(cids []storage.CID) {
 	}
 }
 
-// look checks that this node has its copies of a batch of newly committed blobs. It queues the missing ones
+// checkCommitted checks that this node has its copies of a batch of newly committed blobs. It queues the missing ones
 // in r.lacking, to be fetched later.
-func (r *Replicator) look(_ context.Context, batch []queued) {
+func (r *Replicator) checkCommitted(_ context.Context, batch []queued) {
 	var missing []storage.CID
 	for _, c := range batch {
 		if !r.has(c.cid) {

@@ -178,9 +178,9 @@ func TestMovedNeedsGoodCopies(t *testing.T) {
 	})
 }
 
-// TestCollectLooksAgainUnderTheLock: a copy is kept if a new reference, a new
+// TestCollectChecksAgainUnderTheLock: a copy is kept if a new reference, a new
 // ring or a newer mark came between the first check and the lock.
-func TestCollectLooksAgainUnderTheLock(t *testing.T) {
+func TestCollectChecksAgainUnderTheLock(t *testing.T) {
 	t.Parallel()
 	orphan := storage.Standing{Now: testNow, Grace: testGrace, Unclaimed: testUnclaimed, Settled: true, Owners: owners()}
 	moved := orphan

@@ -69,7 +69,7 @@ func (r *Replicator) ScheduleReconcile() { notify(r.kick) }
 func (r *Replicator) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { r.commits.run(ctx, r.look) })
+	wg.Go(func() { r.commits.run(ctx, r.checkCommitted) })
 	wg.Go(func() { r.lacking.run(ctx, r.fetch) })
 	wg.Go(func() { r.runRebalancer(ctx) })
 	wg.Go(func() { r.scrub(ctx) })

@@ -17,7 +17,7 @@ const (
 	scrubSaveEvery    = 30 * time.Second
 	scrubRestMax      = time.Hour // pause when there is nothing to read
 	scrubRetry        = time.Minute
-	scrubLook         = 10 * time.Second
+	scrubPoll         = 10 * time.Second
 	scrubNote         = "scrub"
 	scrubAheadPercent = 90 // a round is planned to take this percentage of ScrubEvery
 )
@@ -151,7 +151,7 @@ func (s *scrubber) page(ctx context.Context) {
 	}
 	for _, info := range infos {
 		for wait := s.due(info.CID); wait > 0 && ctx.Err() == nil; wait = s.due(info.CID) {
-			rest(ctx, min(wait, scrubLook))
+			rest(ctx, min(wait, scrubPoll))
 		}
 		rest(ctx, time.Duration(float64(cost(info.CID))/scrubBytesMax*float64(time.Second)))
 		if ctx.Err() != nil {

@@ -184,19 +184,19 @@ func (d *DB) Hold() (release func()) {
 	return d.life.RUnlock
 }
 
-// View calls the function `look` with the current state. If `look` aborts through [Ensure], View
+// View calls the function `read` with the current state. If `read` aborts through [Ensure], View
 // returns that error. The reads are not isolated: log entries can be applied between two of them.
-func (d *DB) View(look func(Reader)) error {
+func (d *DB) View(read func(Reader)) error {
 	defer d.Hold()()
-	return Try(func() { look(view{Reader: d.db, cache: d.gaps}) })
+	return Try(func() { read(view{Reader: d.db, cache: d.gaps}) })
 }
 
 // ViewAtOnce is like View, but all reads see the same state.
-func (d *DB) ViewAtOnce(look func(Reader)) error {
+func (d *DB) ViewAtOnce(read func(Reader)) error {
 	defer d.Hold()()
 	var snap *pebble.Snapshot
 	known := d.gaps.during(func() { snap = d.db.NewSnapshot() })
-	return errors.Join(Try(func() { look(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
+	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
 }
 
 // Begin starts a batch of changes. The caller must keep the database open with [DB.Hold] until the batch is closed.

@@ -63,8 +63,8 @@ func newWatcher(p *processes.Cluster) *watcher {
 	return &watcher{p: p, counts: map[string]int{}, warnings: map[string]warning{}}
 }
 
-// look reads the new lines of all logs, and the metrics of node 0 if it is up.
-func (w *watcher) look(nodeZeroUp bool) error {
+// poll reads the new lines of all logs, and the metrics of node 0 if it is up.
+func (w *watcher) poll(nodeZeroUp bool) error {
 	for i := range nodes {
 		if err := w.readLog(i); err != nil {
 			return err

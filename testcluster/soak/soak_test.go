@@ -119,7 +119,7 @@ func (s *soak) runYear() {
 	background.Go(func() { s.runCalendar(ctx) })
 	background.Go(func() {
 		repeat(ctx, watchEvery, func() {
-			if err := s.watcher.look(s.Up(0)); err != nil {
+			if err := s.watcher.poll(s.Up(0)); err != nil {
 				s.t.Error(err)
 			}
 		})

@@ -84,9 +84,9 @@ func (a *Auditor) CheckBuckets(how string) {
 	var g errgroup.Group
 	g.SetLimit(checksAtOnce)
 	for _, b := range a.w.Buckets() {
-		looks := []func(*client.Client) error{b.CheckList}
+		checks := []func(*client.Client) error{b.CheckList}
 		for name, o := range b.Objects {
-			looks = append(looks, func(c *client.Client) error { return b.CheckObject(c, name) })
+			checks = append(checks, func(c *client.Client) error { return b.CheckObject(c, name) })
 			if o.ETag != "" {
 				a.Objects++
 			}
@@ -95,9 +95,9 @@ func (a *Auditor) CheckBuckets(how string) {
 			if !a.w.nodes.Up(i) {
 				continue
 			}
-			for _, look := range looks {
+			for _, check := range checks {
 				g.Go(func() error {
-					err := retryUntilResponse(func() error { return look(b.Client(a.w.factory, i)) })
+					err := retryUntilResponse(func() error { return check(b.Client(a.w.factory, i)) })
 					if err != nil {
 						wrong.Add(1)
 						err = fmt.Errorf("node %d%s: %w", i, how, err)

@@ -251,8 +251,8 @@ func (cl *worker) race(b *Bucket, name string) error {
 	return nil
 }
 
-// check runs the function `look` with a client of a random node. If the node does not answer, the check passes.
-func (cl *worker) check(b *Bucket, look func(*client.Client) error) error {
+// check runs the function `check` with a client of a random node. If the node does not answer, the check passes.
+func (cl *worker) check(b *Bucket, check func(*client.Client) error) error {
 	i := cl.r.IntN(cl.w.nodes.Len())
 	if !cl.w.nodes.Up(i) {
 		time.Sleep(time.Millisecond) // a pause between two tries, as in untilFinal
@@ -260,7 +260,7 @@ func (cl *worker) check(b *Bucket, look func(*client.Client) error) error {
 	}
 	c := b.Client(cl.w.factory, i)
 	c.Patience = patience
-	if err := look(c); err != nil && !errors.Is(err, ErrNoResponse) {
+	if err := check(c); err != nil && !errors.Is(err, ErrNoResponse) {
 		return fmt.Errorf("node %d: %w", i, err)
 	}
 	return nil

@@ -43,7 +43,7 @@ func StartSteady(tb testing.TB, nodes Nodes, factory *client.Factory, now func()
 		o.worker = s.startClient(func(*worker) error { return o.turn() })
 		s.owners = append(s.owners, o)
 	}
-	for _, turn := range []func(*worker) error{(*worker).spend, (*worker).register, (*worker).burn, (*worker).useBucket, (*worker).look} {
+	for _, turn := range []func(*worker) error{(*worker).spend, (*worker).register, (*worker).burn, (*worker).useBucket, (*worker).checkRandom} {
 		s.startClient(turn)
 	}
 	return s

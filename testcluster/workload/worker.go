@@ -469,8 +469,8 @@ func (cl *worker) burn() error {
 	return err
 }
 
-// look makes one random read: of a balance, of an account's list of uploads, or of content.
-func (cl *worker) look() error {
+// checkRandom makes one random read: of a balance, of an account's list of uploads, or of content.
+func (cl *worker) checkRandom() error {
 	cl.w.mu.Lock()
 	var who *customer
 	var cid storage.CID

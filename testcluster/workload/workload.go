@@ -178,7 +178,7 @@ func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed
 		w.startClient((*worker).useBucket)
 	}
 	for range 2 {
-		w.startClient((*worker).look)
+		w.startClient((*worker).checkRandom)
 	}
 	return w
 }

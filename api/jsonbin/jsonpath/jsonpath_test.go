@@ -183,13 +183,13 @@ func TestMemoryIsReserved(t *testing.T) {
 	}
 }
 
-// looks is a context that ends when it has been looked at so many times.
-type looks struct {
+// countdownContext is a context that ends when it has been looked at so many times.
+type countdownContext struct {
 	context.Context
 	left int
 }
 
-func (l *looks) Err() error {
+func (l *countdownContext) Err() error {
 	if l.left--; l.left < 0 {
 		return context.DeadlineExceeded
 	}
@@ -218,12 +218,12 @@ func TestEvaluationStops(t *testing.T) {
 		{"$[?(" + strings.Repeat("1+", 100) + "@)]", many, 30 * aPass},
 		{"$[?(/(a?){20}b/.test(@))]", text, 100},
 	} {
-		enough := &looks{t.Context(), 2 * tt.looks}
+		enough := &countdownContext{t.Context(), 2 * tt.looks}
 		_, _ = find(enough, tt.record, tt.path) // it may be refused for its looks
 		if used := 2*tt.looks - enough.left; used < tt.looks {
 			t.Errorf("%.40s looks %d times, not %d", tt.path, used, tt.looks)
 		}
-		short := &looks{t.Context(), tt.looks - 1}
+		short := &countdownContext{t.Context(), tt.looks - 1}
 		if _, err := find(short, tt.record, tt.path); !errors.Is(err, ErrPath) || short.left != -1 {
 			t.Errorf("%.40s without time: %v, %d looks left", tt.path, err, short.left)
 		}
@@ -257,7 +257,7 @@ func FuzzJSONPath(f *testing.F) {
 		if !ok || len(record) > 4096 {
 			return
 		}
-		values, err := find(&looks{t.Context(), 1000}, record, path)
+		values, err := find(&countdownContext{t.Context(), 1000}, record, path)
 		if err != nil {
 			if !errors.Is(err, ErrPath) {
 				t.Fatal(err)

@@ -44,13 +44,13 @@ func TestSizeIsLimited(t *testing.T) {
 	}
 }
 
-// looks is a context that ends when it has been looked at so many times.
-type looks struct {
+// countdownContext is a context that ends when it has been looked at so many times.
+type countdownContext struct {
 	context.Context
 	left int
 }
 
-func (l *looks) Err() error {
+func (l *countdownContext) Err() error {
 	if l.left--; l.left < 0 {
 		return context.DeadlineExceeded
 	}
@@ -82,7 +82,7 @@ func TestMatch(t *testing.T) {
 	}
 	text := strings.Repeat("a", 100_000)
 	for left, want := range map[int]bool{1000: true, 10: false} {
-		ctx := &looks{t.Context(), left}
+		ctx := &countdownContext{t.Context(), left}
 		m := rawjson.NewMeter(ctx)
 		if got := all.Match(text, &m); got != want || want && left-ctx.left < 100 || !want && ctx.left != -1 {
 			t.Errorf("%d looks: %t with %d left", left, got, ctx.left)

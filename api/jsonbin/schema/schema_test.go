@@ -217,13 +217,13 @@ func TestSchemasTaken(t *testing.T) {
 	}
 }
 
-// looks is a context that ends when it has been looked at so many times.
-type looks struct {
+// countdownContext is a context that ends when it has been looked at so many times.
+type countdownContext struct {
 	context.Context
 	left int
 }
 
-func (l *looks) Err() error {
+func (l *countdownContext) Err() error {
 	if l.left--; l.left < 0 {
 		return context.DeadlineExceeded
 	}
@@ -246,7 +246,7 @@ func TestValidationTerminates(t *testing.T) {
 		_, _ = fmt.Fprintf(&b, `,"a%d":{"anyOf":[{"$ref":"#/definitions/a%d"},{"$ref":"#/definitions/a%d"}]}`, i+1, i, i)
 	}
 	b.WriteString("}}")
-	if _, err := compile(t, b.String()).Validate(&looks{t.Context(), 100}, []byte(`[1]`)); !errors.Is(err, ErrTooCostly) {
+	if _, err := compile(t, b.String()).Validate(&countdownContext{t.Context(), 100}, []byte(`[1]`)); !errors.Is(err, ErrTooCostly) {
 		t.Errorf("a schema that doubles: %v", err)
 	}
 }
@@ -273,7 +273,7 @@ func TestKeywordsCountTheirWork(t *testing.T) {
 		"pattern":           {`{"items":{"pattern":"(a?){20}b"}}`, `["` + strings.Repeat("a", 100_000) + `"]`},
 		"format":            {`{"items":{"format":"regex"}}`, `[` + names(200, `"`+strings.Repeat("a", 1000)+`"`) + `]`},
 	} {
-		if _, err := compile(t, tt.schema).Validate(&looks{t.Context(), 100}, []byte(tt.record)); !errors.Is(err, ErrTooCostly) {
+		if _, err := compile(t, tt.schema).Validate(&countdownContext{t.Context(), 100}, []byte(tt.record)); !errors.Is(err, ErrTooCostly) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -332,11 +332,11 @@ func FuzzSchema(f *testing.F) {
 		if !ok || len(record) > 2048 {
 			return
 		}
-		first, err := s.Validate(&looks{t.Context(), 1000}, record)
+		first, err := s.Validate(&countdownContext{t.Context(), 1000}, record)
 		if err != nil {
 			return
 		}
-		second, _ := s.Validate(&looks{t.Context(), 1000}, record)
+		second, _ := s.Validate(&countdownContext{t.Context(), 1000}, record)
 		if (first == nil) != (second == nil) || first != nil && first.String() != second.String() {
 			t.Fatalf("%q with %q: %v, then %v", doc, record, first, second)
 		}

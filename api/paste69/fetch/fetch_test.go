@@ -66,7 +66,7 @@ func TestRefused(t *testing.T) {
 // world is an Internet in which one local server answers for every name and address.
 type world struct {
 	names   map[string][]string // addresses by name; each look-up may be seen
-	looked  []string
+	lookups []string
 	dialed  []string
 	rules   Rules
 	dial    func(ctx context.Context, to netip.AddrPort) (net.Conn, error) // nil: the server
@@ -92,7 +92,7 @@ func newWorld(t *testing.T, handler http.HandlerFunc) (*world, *Fetcher) {
 }
 
 func (w *world) resolve(_ context.Context, host string) ([]netip.Addr, error) {
-	w.looked = append(w.looked, host)
+	w.lookups = append(w.lookups, host)
 	list, known := w.names[strings.ToLower(host)]
 	if !known {
 		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
@@ -242,7 +242,7 @@ func TestFetchRebinding(t *testing.T) {
 	w, f := newWorld(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "public") })
 	answers := []string{"93.184.216.34", "127.0.0.1", "127.0.0.1"}
 	f.o.Resolve = func(_ context.Context, host string) ([]netip.Addr, error) {
-		w.looked = append(w.looked, host)
+		w.lookups = append(w.lookups, host)
 		a := netip.MustParseAddr(answers[0])
 		answers = answers[1:]
 		return []netip.Addr{a}, nil
@@ -250,8 +250,8 @@ func TestFetchRebinding(t *testing.T) {
 	if content, _ := got(t, f, "http://rebind.example/", 100); content != "public" {
 		t.Error(content)
 	}
-	if len(w.looked) != 1 || len(w.dialed) != 1 || w.dialed[0] != "93.184.216.34:80" {
-		t.Errorf("looked up %v, connected to %v", w.looked, w.dialed)
+	if len(w.lookups) != 1 || len(w.dialed) != 1 || w.dialed[0] != "93.184.216.34:80" {
+		t.Errorf("looked up %v, connected to %v", w.lookups, w.dialed)
 	}
 	if content, _ := got(t, f, "http://rebind.example/", 100); content != "failed" || len(w.dialed) != 1 {
 		t.Errorf("%q, connected to %v", content, w.dialed)

@@ -29,12 +29,12 @@ type accountsPage struct {
 
 func (p *Pages) accounts(v *forms.Visit) error {
 	page := accountsPage{Search: strings.ToLower(strings.TrimSpace(v.Field("q"))), Cursor: v.Field("cursor")}
-	for looked := 0; looked < accountsMax; {
+	for scanned := 0; scanned < accountsMax; {
 		found, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, "", state.PageMax, page.Cursor)
 		if err != nil {
 			return err
 		}
-		looked += len(found.Items)
+		scanned += len(found.Items)
 		for _, a := range found.Items {
 			if strings.Contains(strings.ToLower(a.Name+" "+a.Email+" "+a.UnverifiedEmail+" "+a.ID), page.Search) {
 				page.Accounts = append(page.Accounts, a)

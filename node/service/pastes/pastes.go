@@ -156,11 +156,11 @@ func (in *Incoming) Close() {
 // find looks up a paste or short link that has not expired by this node's clock. It returns the
 // record if the callback `allowed` returns nil. If the callback returns not_found, find does the
 // same work as for an unknown id. So the response time does not reveal that the record exists.
-func find[T any](ctx context.Context, s *Service, op, id string, look func(id string, now int64) (T, bool, error), allowed func(T) error) (T, error) {
+func find[T any](ctx context.Context, s *Service, op, id string, lookup func(id string, now int64) (T, bool, error), allowed func(T) error) (T, error) {
 	var none T
 	var refused error
 	v, found, err := state.LookUp(ctx, s.state, func() (T, bool, error) {
-		v, found, err := look(id, s.state.Now())
+		v, found, err := lookup(id, s.state.Now())
 		if found {
 			refused = allowed(v)
 		}

@@ -78,27 +78,27 @@ func (s *State) RunFor(ctx context.Context, a Actor, c meta.Command) error {
 	return err
 }
 
-// LookUp calls the callback `look` to read from this node's metadata. If that finds nothing, LookUp
+// LookUp calls the callback `lookup` to read from this node's metadata. If that finds nothing, LookUp
 // waits until this node has applied all that was committed before the call, and looks again.
-func LookUp[T any](ctx context.Context, s *State, look func() (T, bool, error)) (v T, found bool, err error) {
-	if v, found, err = look(); err != nil || found {
+func LookUp[T any](ctx context.Context, s *State, lookup func() (T, bool, error)) (v T, found bool, err error) {
+	if v, found, err = lookup(); err != nil || found {
 		return v, found, err
 	}
 	if err := s.CatchUp(ctx); err != nil {
 		return v, false, err
 	}
-	return look()
+	return lookup()
 }
 
 // LookUpLatest waits until this node has applied all that was committed before the call. It then
-// returns the result of the callback `look`. If that finds nothing, the error is the argument
+// returns the result of the callback `lookup`. If that finds nothing, the error is the argument
 // `missing`.
-func LookUpLatest[T any](ctx context.Context, s *State, missing error, look func() (T, bool, error)) (T, error) {
+func LookUpLatest[T any](ctx context.Context, s *State, missing error, lookup func() (T, bool, error)) (T, error) {
 	var none T
 	if err := s.CatchUp(ctx); err != nil {
 		return none, err
 	}
-	v, found, err := look()
+	v, found, err := lookup()
 	if err == nil && !found {
 		err = missing
 	}

@@ -31,13 +31,13 @@ const (
 
 // Intervals and timeouts of reading metrics.
 const (
-	scrapeWithin = 30 * time.Second // generous, because the machine is under load
-	metricsMax   = 4 << 20          // largest /metrics response, in bytes
-	watchEvery   = 200 * time.Millisecond
-	idleWatched  = 3 * time.Second
-	settleEvery  = 500 * time.Millisecond
-	settledLooks = 4 // equal samples in a row that count as settled
-	settleWithin = 2 * time.Minute
+	scrapeWithin   = 30 * time.Second // generous, because the machine is under load
+	metricsMax     = 4 << 20          // largest /metrics response, in bytes
+	watchEvery     = 200 * time.Millisecond
+	idleWatched    = 3 * time.Second
+	settleEvery    = 500 * time.Millisecond
+	settledSamples = 4 // equal samples in a row that count as settled
+	settleWithin   = 2 * time.Minute
 )
 
 // nodes identifies the measured nodes by the URLs of their admin ports.
@@ -115,7 +115,7 @@ func (n *nodes) settle(ctx context.Context) (sample, error) {
 		} else {
 			same = 0
 		}
-		if same >= settledLooks || time.Now().After(deadline) {
+		if same >= settledSamples || time.Now().After(deadline) {
 			return now, nil
 		}
 		last = now
