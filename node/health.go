@@ -369,7 +369,7 @@ func (n *Node) compareStates(statuses map[storage.NodeID]peer.Status) {
 // Full returns a message that explains why this node's disk has no room for content, and names
 // the option that sets the limit. It returns "" if there is room.
 func (n *Node) Full() string {
-	if n.store.Room() == nil {
+	if n.store.CheckFreeSpace() == nil {
 		return ""
 	}
 	free, _, err := n.store.FreeBytes()
@@ -378,7 +378,7 @@ func (n *Node) Full() string {
 	}
 	kept, option := n.store.FloorBytes(), "free-floor-bytes"
 	if free >= kept {
-		kept, option = n.ballast.RoomFrom(kept), "ballast-bytes"
+		kept, option = n.ballast.FreeSpaceNeeded(kept), "ballast-bytes"
 	}
 	return fmt.Sprintf("%s free, %s are kept free: takes no content (--%s)", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(kept)), option)
 }

@@ -67,7 +67,7 @@ func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Servi
 	s.Objects = objects.New(st, s.Accounts, s.Content)
 	s.Requests = requestlog.New(requestlog.Options{
 		State: st, Accounts: s.Accounts, Self: n.self, Peers: n.peers, Logger: n.logger,
-		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), Room: n.store.Room, RetireEvery: n.cfg.MaintenanceEvery,
+		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,
 		Log: apilog.Options{Logger: n.logger, OnDiskSlow: n.slow.Add},
 	})
 	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.reporterKey, S3Domain: n.cfg.S3Domain})

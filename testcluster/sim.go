@@ -324,12 +324,12 @@ var (
 	slowOps   = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 )
 
-// roomPaths are the only folders in which a simulated full disk makes writes fail. Other writes
+// fullDiskPaths are the only folders in which a simulated full disk makes writes fail. Other writes
 // still succeed, because Pebble does not survive a full disk. A real node protects Pebble by
 // refusing writes once free space falls below a limit.
 var (
-	roomPaths = []string{"/spool/", "/staging/"}
-	roomOps   = []errorfs.OpKind{errorfs.OpFileWrite, errorfs.OpCreate}
+	fullDiskPaths = []string{"/spool/", "/staging/"}
+	fullDiskOps   = []errorfs.OpKind{errorfs.OpFileWrite, errorfs.OpCreate}
 )
 
 func within(path string, folders []string) bool {
@@ -346,7 +346,7 @@ func (m *machine) disk() vfs.FS {
 				time.Sleep(time.Duration(h.Sum64() % uint64(slow)))
 			}
 		}
-		if m.full.Load() && slices.Contains(roomOps, op.Kind) && within(op.Path, roomPaths) {
+		if m.full.Load() && slices.Contains(fullDiskOps, op.Kind) && within(op.Path, fullDiskPaths) {
 			return syscall.ENOSPC
 		}
 		return nil

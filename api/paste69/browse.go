@@ -86,7 +86,7 @@ func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) erro
 	if p.CID.Size() > pages.DraftMax {
 		return refused
 	}
-	release, err := c.room(p, pages.DraftMax)
+	release, err := c.reserveMemory(p, pages.DraftMax)
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (c *call) cookieKey(p meta.Paste) string {
 func (c *call) viewPaste(p meta.Paste) error {
 	var text []byte
 	if _, media := pages.MediaKind(p.MediaType); !media {
-		release, err := c.room(p, pages.TextMax)
+		release, err := c.reserveMemory(p, pages.TextMax)
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ type Dialect struct {
 	router       *web.Router
 	pages        *pages.Pages
 	fetcher      *fetch.Fetcher
-	renderBudget *highlight.Room
+	renderBudget *highlight.Budget
 	htmlForm     map[string]bool // patterns of routes that answer browsers with pages
 	reserved     map[string]bool // first path segments, which are never used as ids
 }
@@ -43,7 +43,7 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	if err != nil {
 		panic(err) // the templates are in the program
 	}
-	d := &Dialect{s: s, pages: rendered, renderBudget: highlight.NewRoom(), htmlForm: map[string]bool{}}
+	d := &Dialect{s: s, pages: rendered, renderBudget: highlight.NewBudget(), htmlForm: map[string]bool{}}
 	d.fetcher = fetch.New(fetch.Options{Rules: d.fetchRules})
 	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.preflight)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true

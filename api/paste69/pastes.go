@@ -193,7 +193,7 @@ func (c *call) readPaste() error {
 	putPaste(u, p)
 	u.put("views", p.Views)
 	if wanted == formContent {
-		release, err := c.room(p, contentMax)
+		release, err := c.reserveMemory(p, contentMax)
 		if err != nil {
 			return err
 		}

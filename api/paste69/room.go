@@ -2,10 +2,10 @@ package paste69
 
 import "ringbin/storage/meta"
 
-// room reserves memory for at most limit bytes of a paste's text. The caller must call release
+// reserveMemory reserves memory for at most limit bytes of a paste's text. The caller must call release
 // after sending the response. If there is not enough memory, the error is KindUnavailable
 // (overloaded).
-func (c *call) room(p meta.Paste, limit int64) (release func(), err error) {
+func (c *call) reserveMemory(p meta.Paste, limit int64) (release func(), err error) {
 	if !p.UTF8 && !isOldText(p) {
 		return func() {}, nil
 	}

@@ -154,7 +154,7 @@ func (v *visit) setUnlock(hash, unlock string) {
 func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 	ctx := v.r.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
-		release, err := v.d.room.Take(ctx, size)
+		release, err := v.d.renderBudget.Take(ctx, size)
 		if err != nil {
 			return err
 		}

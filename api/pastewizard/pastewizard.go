@@ -21,10 +21,10 @@ var OpenAPI []byte
 
 // Dialect answers PasteWizard's requests on one node.
 type Dialect struct {
-	s          *node.Service
-	pageRouter *web.Router
-	pages      *pages
-	room       *highlight.Room // memory for notes that are being shown
+	s            *node.Service
+	pageRouter   *web.Router
+	pages        *pages
+	renderBudget *highlight.Budget // memory for notes that are being shown
 }
 
 // New returns the handler of PasteWizard's requests on a node. It also sets the function with which
@@ -35,7 +35,7 @@ func New(s *node.Service) *Dialect {
 	if err != nil {
 		panic(err) // the templates are part of the program
 	}
-	d := &Dialect{s: s, pages: pages, room: highlight.NewRoom()}
+	d := &Dialect{s: s, pages: pages, renderBudget: highlight.NewBudget()}
 	d.pageRouter = d.newPageRouter()
 	return d
 }

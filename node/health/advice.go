@@ -21,8 +21,8 @@ type Advice struct {
 	Do      string `json:"do"`
 }
 
-// makeRoom is the advice for all reasons that mean too little disk space.
-const makeRoom = "Free space on the volume, enlarge it, or add nodes. Deleted content keeps its space for deletion_grace_seconds (24 hours by default). " +
+// adviceFreeSpace is the advice for all reasons that mean too little disk space.
+const adviceFreeSpace = "Free space on the volume, enlarge it, or add nodes. Deleted content keeps its space for deletion_grace_seconds (24 hours by default). " +
 	"To get it back sooner, run \"ringbin settings set deletion_grace_seconds=60\", and restore the old value afterwards."
 
 // advice has an entry for every reason; a test checks that.
@@ -74,7 +74,7 @@ var advice = map[string]Advice{
 	},
 	CodeDisk: {
 		"Nodes have less free space than their floor, and take no content.",
-		makeRoom,
+		adviceFreeSpace,
 	},
 	CodeSkew: {
 		"This node's clock is off from the others' by more than two seconds. It does not lead, and gets no requests.",
@@ -98,7 +98,7 @@ var advice = map[string]Advice{
 	},
 	CodeBallast: {
 		"A disk was full. The node refuses content, and takes the space for its metadata from the ballast, a file that reserves space.",
-		"The node recreates the ballast when twice its size is free above the floor. " + makeRoom,
+		"The node recreates the ballast when twice its size is free above the floor. " + adviceFreeSpace,
 	},
 	CodeLogFull: {
 		"This node's disk is full and it has no ballast left for the Raft log, so writes and deletes fail. A single node still serves reads.",
@@ -130,7 +130,7 @@ var advice = map[string]Advice{
 	},
 	CodeNoRoom: {
 		"So many disks are at their floor of free space that no upload finds enough owners with room. Reads go on, on each node that is asked directly.",
-		makeRoom,
+		adviceFreeSpace,
 	},
 	CodeSecretOpen: {
 		"Every user of this node's machine can read a file with one of its secrets. Whoever has the cluster secret controls the cluster.",
@@ -186,7 +186,7 @@ var advice = map[string]Advice{
 	},
 	CodeDiskSoon: {
 		"A disk is nearly full. At its floor of free space, its node takes no content.",
-		makeRoom,
+		adviceFreeSpace,
 	},
 	CodeScrub: {
 		"A node has not read all its copies again in the time that it has for that, so that rot in them may not be known yet.",

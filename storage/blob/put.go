@@ -224,7 +224,7 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Ma
 		return DiskError("storage.Put", err)
 	}
 	for i := range s.lay.chunks(cid.Size()) {
-		if err := s.Room(); err != nil { // other writers have taken the space that Put found free
+		if err := s.CheckFreeSpace(); err != nil { // other writers have taken the space that Put found free
 			return err
 		}
 		value, err := t.value(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))

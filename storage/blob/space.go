@@ -100,9 +100,9 @@ func (s *Store) FreeBytes() (free, total int64, err error) {
 	return free, total, nil
 }
 
-// Room returns KindFull if the free disk space is below FloorBytes, or while SetFull(true) is in effect.
-// Code that writes its own files to the store's volume calls Room first.
-func (s *Store) Room() error { return s.space.admit(0) }
+// CheckFreeSpace returns KindFull if the free disk space is below FloorBytes, or while SetFull(true) is in effect.
+// Code that writes its own files to the store's volume calls CheckFreeSpace first.
+func (s *Store) CheckFreeSpace() error { return s.space.admit(0) }
 
 // SetFull makes the store refuse all writes, until it is called with false. The remaining space is
 // then left to other writers on the volume.

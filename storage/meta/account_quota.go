@@ -218,9 +218,9 @@ func (a Account) forStrangers() Account {
 	return a
 }
 
-// roomForStrangers reports whether an account has room for a bin version that is written without an
+// fitsAnonymousQuota reports whether an account has room for a bin version that is written without an
 // API key. Such versions may use 1/strangersShare of each of the account's quotas.
-func (s Settings) roomForStrangers(a Account, cid storage.CID) bool {
+func (s Settings) fitsAnonymousQuota(a Account, cid storage.CID) bool {
 	for _, q := range s.quotas(a, true) {
 		q.bytes = (q.bytes + strangersShare - 1) / strangersShare
 		q.used = Usage{References: a.Strangers.References, Bytes: a.Strangers.Bytes}

@@ -1,18 +1,23 @@
 package meta
 
-// Room is a quota of an account, and how much of it is used.
-type Room struct {
+// Quota is a quota of an account, and how much of it is used.
+type Quota struct {
 	Setting          string // quota_bytes or free_quota_bytes; "": the account's own quota
 	FreeOnly         bool   // content that is paid for does not count
 	Bytes, UsedBytes int64
 	Items, UsedItems int64
 }
 
+// Room is the former name of [Quota].
+//
+// Deprecated: Use [Quota].
+type Room = Quota
+
 // Rooms returns each quota that limits an account, and how much of it is used.
-func (s Settings) Rooms(a Account) []Room {
-	var all []Room
+func (s Settings) Rooms(a Account) []Quota {
+	var all []Quota
 	for i, q := range s.quotas(a, true) {
-		r := Room{FreeOnly: i > 0, Bytes: q.bytes, UsedBytes: q.used.Bytes, Items: q.references(), UsedItems: q.used.References}
+		r := Quota{FreeOnly: i > 0, Bytes: q.bytes, UsedBytes: q.used.Bytes, Items: q.references(), UsedItems: q.used.References}
 		if a.QuotaBytes == 0 {
 			r.Setting = q.reason + "_bytes"
 		}

@@ -180,7 +180,7 @@ func (t *tx) createBin(h Header, c CreateBin) Bin {
 	}
 	t.validated(c.Collection, c.SchemaDoc, c.SchemaRevision)
 	content, known := t.admitContent(c.CID, c.Receipts)
-	t.roomFor(a, c.CID, nil)
+	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
 	withinCount(has.Bins, binsMax)
 	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
@@ -203,7 +203,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	versioned, class := t.versioned(b, c), classNone
 	if c.Keyless && t.level() >= LevelDates {
 		class = classStrangers
-		if versioned && !t.cache.settings.roomForStrangers(a, c.CID) {
+		if versioned && !t.cache.settings.fitsAnonymousQuota(a, c.CID) {
 			// Versions written without an API key have used up their share of the quota. Overwrite the latest content
 			// instead of adding a version, but only if it was also written without a key.
 			replaces := t.byStrangers(b)
@@ -217,7 +217,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	}
 	old := t.content(b, n, versioned)
 	content, known := t.admitContent(c.CID, c.Receipts)
-	t.roomFor(a, c.CID, old)
+	t.checkContentQuota(a, c.CID, old)
 	b.Revision = successor(t, b.Revision)
 	b.Versions = n
 	t.setContent(&b, n, c.CID, false, class, content, known, old)

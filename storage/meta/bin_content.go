@@ -66,9 +66,9 @@ func (h heldContent) record() refRecord {
 	return refRecord{Expires: never, Account: h.account, Class: h.class}
 }
 
-// roomFor refuses new content that would exceed a quota of the account. The argument `old` is the
+// checkContentQuota refuses new content that would exceed a quota of the account. The argument `old` is the
 // content that it replaces, or nil.
-func (t *tx) roomFor(a Account, cid storage.CID, old *heldContent) {
+func (t *tx) checkContentQuota(a Account, cid storage.CID, old *heldContent) {
 	if old == nil || old.takenDown {
 		t.withinQuota(a, cid, true, nil)
 		return

@@ -68,7 +68,7 @@ func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 	a, ok := t.account(c.Account)
 	missingIf(!ok)
 	content, known := t.admitContent(c.CID, c.Receipts)
-	t.roomFor(a, c.CID, nil)
+	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
 	withinCount(has.SchemaDocs, schemaDocsMax)
 	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
@@ -98,7 +98,7 @@ func (t *tx) replaceSchema(d SchemaDoc, cid storage.CID, receipts []storage.Rece
 	content, known := t.admitContent(cid, receipts)
 	a := t.owner(d.Account)
 	old := d.content()
-	t.roomFor(a, cid, &old)
+	t.checkContentQuota(a, cid, &old)
 	d.CID, d.Taken = cid, false
 	d.Revision++
 	t.putContent(d.content(), content, known, &old)

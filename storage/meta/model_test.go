@@ -480,12 +480,12 @@ func (m *model) usage(account string, class usageClass) (u Usage) {
 
 // full reports whether an account has no room for new content.
 func (m *model) full(account string, cid storage.CID, free bool) bool {
-	return m.lacksRoom(account, stored(cid), 1, free)
+	return m.exceedsQuota(account, stored(cid), 1, free)
 }
 
-// lacksRoom reports whether an account has no room for size bytes with a number of
+// exceedsQuota reports whether an account has no room for size bytes with a number of
 // references.
-func (m *model) lacksRoom(account string, size, more int64, free bool) bool {
+func (m *model) exceedsQuota(account string, size, more int64, free bool) bool {
 	quota, own := m.settings.AnonymousQuotaBytes, true
 	if a := m.accounts[account]; a != nil {
 		quota, own = a.quota, a.quota > 0

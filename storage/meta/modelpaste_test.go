@@ -104,7 +104,7 @@ func (m *model) carryOutPaste(c Command) modelResult {
 		was := l.References
 		l.References = 0 // the link makes room for itself
 		references := int64(len(*c.Target)+len(*c.Title)+1023) / 1024
-		if m.lacksRoom(l.Account, 0, references, true) {
+		if m.exceedsQuota(l.Account, 0, references, true) {
 			l.References = was
 			return modelResult{code: "insufficient_storage"}
 		}
@@ -203,7 +203,7 @@ func (m *model) createLink(c CreateLink) modelResult {
 	references := int64(0)
 	if m.level >= LevelDates {
 		references = int64(len(c.Target)+len(c.Title)+1023) / 1024
-		if m.lacksRoom(c.Account, 0, references, true) {
+		if m.exceedsQuota(c.Account, 0, references, true) {
 			return modelResult{code: "insufficient_storage"}
 		}
 	}

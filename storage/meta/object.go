@@ -296,7 +296,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	}
 	t.lockNew(b, &o)
 	replaced := t.newVersion(b, old, &o)
-	t.roomForObject(b, storedBytes(c.CID), &o, replaced)
+	t.checkObjectQuota(b, storedBytes(c.CID), &o, replaced)
 	t.notify(b, o, EventPut)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
 		t.putContent(b.content(o.Key, o), content, known, was)
@@ -363,12 +363,12 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	replaced := t.newVersion(b, old, &o)
 	t.notify(b, o, EventCopy)
 	if o.Upload != "" {
-		t.roomForObject(b, o.Size, &o, replaced)
+		t.checkObjectQuota(b, o.Size, &o, replaced)
 		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.shareUpload(o.Upload, was) })
 	}
 	content, known := blobIn(t, o.CID)
 	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")
-	t.roomForObject(b, storedBytes(o.CID), &o, replaced)
+	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
 		t.putContent(b.content(o.Key, o), content, known, was)
 	})
@@ -440,9 +440,9 @@ func (t *tx) furtherReferences(o Object) int64 {
 	return referencesFor(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1
 }
 
-// roomForObject refuses an object of `size` stored bytes if it would exceed a quota of the bucket's
+// checkObjectQuota refuses an object of `size` stored bytes if it would exceed a quota of the bucket's
 // account. It also sets o.References. `old` is the object that o replaces, or nil.
-func (t *tx) roomForObject(b Bucket, size int64, o, old *Object) {
+func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
 	a := t.owner(b.Account)
 	o.References = t.furtherReferences(*o)
 	if old != nil {

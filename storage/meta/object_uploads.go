@@ -259,7 +259,7 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 		was = new(u.content(old))
 	}
 	a := t.owner(u.Account)
-	t.roomFor(a, c.CID, was)
+	t.checkContentQuota(a, c.CID, was)
 	p := Part{Number: c.Number, CID: c.CID, ETag: c.ETag, Modified: t.now.Date, Checksum: c.Checksum}
 	u.Revision++
 	written := ObjectWritten{Size: p.CID.Size(), ETag: p.ETag, Modified: p.Modified, Checksum: p.Checksum}

@@ -282,9 +282,9 @@ func (w *world) erased(h Header, id string) *storage.Error {
 	return nil
 }
 
-// TestMarkersTakeRoom checks that a full account can delete what it has, and can't fill the metadata with
+// TestMarkersCountAgainstQuota checks that a full account can delete what it has, and can't fill the metadata with
 // markers of names that it never had.
-func TestMarkersTakeRoom(t *testing.T) {
+func TestMarkersCountAgainstQuota(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.raise(LevelNewest))

@@ -14,15 +14,15 @@ const splitBytes = CommandMax / 2
 func (c AddCounts) Split() []AddCounts {
 	s := &splitter{}
 	for _, v := range c.Views {
-		s.room(splitRow+len(v.ID), len(s.last.Views))
+		s.reserve(splitRow+len(v.ID), len(s.last.Views))
 		s.last.Views = append(s.last.Views, v)
 	}
 	for _, v := range c.Notes {
-		s.room(splitRow+len(v.ID), len(s.last.Notes))
+		s.reserve(splitRow+len(v.ID), len(s.last.Notes))
 		s.last.Notes = append(s.last.Notes, v)
 	}
 	for _, u := range c.Uses {
-		s.room(splitRow+len(u.ID), len(s.last.Uses))
+		s.reserve(splitRow+len(u.ID), len(s.last.Uses))
 		s.last.Uses = append(s.last.Uses, u)
 	}
 	for _, k := range c.Clicks {
@@ -44,9 +44,9 @@ const (
 	splitName = 16 // for each name or visitor in an item
 )
 
-// room reserves `size` bytes for a new element in the command that is being built. `listed` is the length of the list
+// reserve reserves `size` bytes for a new element in the command that is being built. `listed` is the length of the list
 // that the element goes into. If the command or that list is full, room starts a new command and returns true.
-func (s *splitter) room(size, listed int) (fresh bool) {
+func (s *splitter) reserve(size, listed int) (fresh bool) {
 	s.size += size
 	if s.size <= splitBytes && listed < CountsMax {
 		return false
@@ -69,10 +69,10 @@ func (s *splitter) clicks(k ClickCount) {
 		s.last.Clicks = append(s.last.Clicks, ClickCount{ID: k.ID, Day: k.Day, N: n, Last: last})
 		return &s.last.Clicks[len(s.last.Clicks)-1]
 	}
-	s.room(splitRow+len(k.ID), len(s.last.Clicks))
+	s.reserve(splitRow+len(k.ID), len(s.last.Clicks))
 	p := part(k.N, k.Last)
 	for _, v := range k.Visitors {
-		if s.room(splitName, 0) {
+		if s.reserve(splitName, 0) {
 			p = part(0, 0)
 		}
 		p.Visitors = append(p.Visitors, v)
@@ -83,7 +83,7 @@ func (s *splitter) clicks(k ClickCount) {
 			if len(name) > nameMax {
 				continue // too long: Apply would skip it
 			}
-			if s.room(splitName+len(name), 0) {
+			if s.reserve(splitName+len(name), 0) {
 				p = part(0, 0)
 			}
 			to := [len(nameSorts)]*map[string]int64{&p.Referrers, &p.Countries, &p.Browsers}[i]

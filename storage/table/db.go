@@ -204,7 +204,7 @@ func (d *DB) Begin() *Tx {
 	h := d.hashes
 	return &Tx{
 		db: d.db, b: d.db.NewBatch(), hashes: &h, memtables: &d.memtables, derived: d.opts.Derived,
-		gaps: batchGaps{cache: d.gaps, all: d.gaps.load()}, known: map[string]*row{}, room: []former{},
+		gaps: batchGaps{cache: d.gaps, all: d.gaps.load()}, known: map[string]*row{}, undoBuffer: []former{},
 	}
 }
 

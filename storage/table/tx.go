@@ -26,14 +26,14 @@ type Tx struct {
 	derived   *Derived
 	gaps      batchGaps
 
-	known map[string]*row
-	dirty []*row   // changed since the last write
-	undo  []former // undo log of the running command; nil between commands
-	read  int      // number of entries of the undo log that Tx.write has completed
-	slab  []row
-	room  []former        // backing array that the undo log reuses
-	names strings.Builder // shared allocation for the keys of several rows
-	pair  []byte          // buffer for a key, or for a pair to be hashed
+	known      map[string]*row
+	dirty      []*row   // changed since the last write
+	undo       []former // undo log of the running command; nil between commands
+	read       int      // number of entries of the undo log that Tx.write has completed
+	slab       []row
+	undoBuffer []former        // backing array that the undo log reuses
+	names      strings.Builder // shared allocation for the keys of several rows
+	pair       []byte          // buffer for a key, or for a pair to be hashed
 }
 
 // row is the batch's cached state of one database key. The field `now` is the current value. It is
@@ -72,7 +72,7 @@ func (t *Tx) tx() *Tx { return t }
 // Attempt runs one command, the function `do`. If [Ensure] aborts it, Attempt rolls back its writes
 // and returns the error.
 func (t *Tx) Attempt(do func()) error {
-	t.undo, t.read = t.room[:0], 0
+	t.undo, t.read = t.undoBuffer[:0], 0
 	err := Try(do)
 	if err != nil && !storage.BugEnabled(storage.BugChargeFirst) {
 		for _, f := range slices.Backward(t.undo) {
@@ -84,7 +84,7 @@ func (t *Tx) Attempt(do func()) error {
 			f.row.now, f.row.record, f.row.encoded = f.now, f.record, f.encoded
 		}
 	}
-	t.room, t.undo, t.read = t.undo, nil, 0
+	t.undoBuffer, t.undo, t.read = t.undo, nil, 0
 	return err
 }
 
@@ -377,7 +377,7 @@ func (t *Tx) Changed(each func(key []byte)) {
 
 // Scratch returns a Tx over the given in-memory state, for tests that try many states. db must be empty.
 func Scratch(db *pebble.DB, state map[string]string) *Tx {
-	t := &Tx{db: db, b: db.NewIndexedBatch(), hashes: &hashes{}, memtables: &memtableFilter{}, known: map[string]*row{}, room: []former{}}
+	t := &Tx{db: db, b: db.NewIndexedBatch(), hashes: &hashes{}, memtables: &memtableFilter{}, known: map[string]*row{}, undoBuffer: []former{}}
 	for k, v := range state {
 		t.known[k] = &row{key: k, was: []byte(v), now: []byte(v), loaded: true, encoded: true}
 		readable(t.b.Set([]byte(k), []byte(v), nil))

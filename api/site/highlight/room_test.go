@@ -8,13 +8,13 @@ import (
 )
 
 // Large texts are shown while there is room for them, small ones always.
-func TestRoom(t *testing.T) {
+func TestBudget(t *testing.T) {
 	t.Parallel()
-	const large = roomMax / 4
-	room := NewRoom()
+	const large = budgetMax / 4
+	budget := NewBudget()
 	var held []func()
-	for range roomMax / large {
-		release, err := room.Take(t.Context(), large)
+	for range budgetMax / large {
+		release, err := budget.Take(t.Context(), large)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -22,14 +22,14 @@ func TestRoom(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel() // Take does not wait
-	if _, err := room.Take(gone, large); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "overloaded" {
+	if _, err := budget.Take(gone, large); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "overloaded" {
 		t.Errorf("one more large text: %v", err)
 	}
-	if _, err := room.Take(gone, roomFree); err != nil {
+	if _, err := budget.Take(gone, budgetFree); err != nil {
 		t.Errorf("a small text: %v", err)
 	}
 	held[0]()
-	if _, err := room.Take(t.Context(), large); err != nil {
+	if _, err := budget.Take(t.Context(), large); err != nil {
 		t.Errorf("a large text once there is room: %v", err)
 	}
 }

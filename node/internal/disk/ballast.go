@@ -23,11 +23,11 @@ import (
 
 // Parameters of the ballast, a file that reserves disk space for when the disk fills up.
 const (
-	ballastMax      = 1 << 30 // the default size is the lesser of this and 1 % of the volume
-	ballastPercent  = 1
-	ballastEvery    = time.Second
-	ballastPiece    = 1 << 20 // bytes written at a time where space can't be reserved
-	ballastRoomFold = 2       // ballast sizes that must be free above the upload floor to recreate it
+	ballastMax             = 1 << 30 // the default size is the lesser of this and 1 % of the volume
+	ballastPercent         = 1
+	ballastEvery           = time.Second
+	ballastPiece           = 1 << 20 // bytes written at a time where space can't be reserved
+	ballastFreeSpaceFactor = 2       // ballast sizes that must be free above the upload floor to recreate it
 )
 
 // Ballast is a file that only reserves disk space. Uploads are refused when free space falls below
@@ -103,16 +103,16 @@ func (b *Ballast) adjust(free, floor int64) {
 	case b.bytes == 0:
 	case in && free < b.bytes:
 		b.Release()
-	case !in && free >= b.RoomFrom(floor):
+	case !in && free >= b.FreeSpaceNeeded(floor):
 		b.create()
 	case !in:
 		b.report(false)
 	}
 }
 
-// RoomFrom returns how many bytes must be free before the node recreates its ballast file (its reserve of
+// FreeSpaceNeeded returns how many bytes must be free before the node recreates its ballast file (its reserve of
 // disk space) and accepts uploads again. floor is the free space, in bytes, that uploads must always leave.
-func (b *Ballast) RoomFrom(floor int64) int64 { return floor + ballastRoomFold*b.bytes }
+func (b *Ballast) FreeSpaceNeeded(floor int64) int64 { return floor + ballastFreeSpaceFactor*b.bytes }
 
 // Release frees half of the ballast and makes the node refuse content. Further calls have no effect.
 func (b *Ballast) Release() {

@@ -67,13 +67,13 @@ func addrText(a netip.Addr) string {
 // refuses uploads. The remaining space is for metadata, without which the node can't
 // run. Clients must not be able to fill it with log entries.
 type requestLog struct {
-	fs     vfs.FS
-	dir    string
-	opts   apilog.Options
-	logger *slog.Logger
-	ids    *apilog.IDs
-	now    func() int64 // Unix milliseconds
-	room   func() error // returns why the volume has no room for the log now, or nil
+	fs             vfs.FS
+	dir            string
+	opts           apilog.Options
+	logger         *slog.Logger
+	ids            *apilog.IDs
+	now            func() int64 // Unix milliseconds
+	checkFreeSpace func() error // returns why the volume has no room for the log now, or nil
 
 	retireEvery time.Duration // 0: logRetireEvery
 
@@ -91,10 +91,10 @@ type requestLog struct {
 
 // openLog opens this node's log of API requests. If that fails, it still returns a requestLog,
 // whose Run method retries later.
-func openLog(fs vfs.FS, dir string, self storage.NodeID, o apilog.Options, now func() int64, room func() error) *requestLog {
+func openLog(fs vfs.FS, dir string, self storage.NodeID, o apilog.Options, now func() int64, checkFreeSpace func() error) *requestLog {
 	o.FS = fs
 	l := &requestLog{
-		fs: fs, dir: dir, opts: o, logger: o.Logger, ids: apilog.NewIDs(self), now: now, room: room, queue: make(chan apilog.Entry, logQueueMax),
+		fs: fs, dir: dir, opts: o, logger: o.Logger, ids: apilog.NewIDs(self), now: now, checkFreeSpace: checkFreeSpace, queue: make(chan apilog.Entry, logQueueMax),
 	}
 	l.open()
 	return l
@@ -202,7 +202,7 @@ func (l *requestLog) store(entries []apilog.Entry) {
 		l.open()
 		log = l.current()
 	}
-	err := l.room()
+	err := l.checkFreeSpace()
 	if err == nil && log == nil {
 		err = noRequestLog("node.store")
 	}

@@ -101,10 +101,10 @@ func (r *logFixture) has(t *testing.T, from, n int) {
 	}
 }
 
-// TestRequestLogLeavesRoom checks that requests are not logged while the volume's
+// TestRequestLogLeavesFreeSpace checks that requests are not logged while the volume's
 // free space is at its floor, that the health check reports this, and that logging
 // then continues.
-func TestRequestLogLeavesRoom(t *testing.T) {
+func TestRequestLogLeavesFreeSpace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := newLogFixture(t)

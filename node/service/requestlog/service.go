@@ -23,15 +23,15 @@ type Peers interface {
 
 // Options are the dependencies and settings of a Service.
 type Options struct {
-	State    *state.State
-	Accounts *accounts.Service
-	Self     func() storage.NodeID
-	Peers    Peers
-	FS       vfs.FS
-	Dir      string
-	Log      apilog.Options
-	Room     func() error // returns why the volume has no room for the log now, or nil
-	Logger   *slog.Logger
+	State          *state.State
+	Accounts       *accounts.Service
+	Self           func() storage.NodeID
+	Peers          Peers
+	FS             vfs.FS
+	Dir            string
+	Log            apilog.Options
+	CheckFreeSpace func() error // returns why the volume has no room for the log now, or nil
+	Logger         *slog.Logger
 
 	RetireEvery time.Duration // between deletions of old entries; 0: an hour
 }
@@ -50,7 +50,7 @@ type Service struct {
 // New opens this node's log of API requests and returns a Service. If the log can't be
 // opened, the Service tries again later.
 func New(o Options) *Service {
-	log := openLog(o.FS, o.Dir, o.Self(), o.Log, o.State.Now, o.Room)
+	log := openLog(o.FS, o.Dir, o.Self(), o.Log, o.State.Now, o.CheckFreeSpace)
 	log.retireEvery = o.RetireEvery
 	return &Service{
 		state: o.State, accounts: o.Accounts, self: o.Self, peers: o.Peers, logger: o.Logger,

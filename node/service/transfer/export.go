@@ -220,7 +220,7 @@ func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id 
 }
 
 // Rooms returns the quotas of the caller's account.
-func (s *Service) Rooms(ctx context.Context, c accounts.Caller) ([]meta.Room, error) {
+func (s *Service) Rooms(ctx context.Context, c accounts.Caller) ([]meta.Quota, error) {
 	a, err := s.accounts.Account(ctx, c)
 	if err != nil {
 		return nil, err
