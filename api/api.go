@@ -32,7 +32,7 @@ import (
 func New(s *node.Service) node.Handlers {
 	rt := publicRoutes(s)
 	public := newFront(s, guard(s, rt, rt.writeError), rt.writeError)
-	public.isQuick, public.enter = isQuick(s), rt.customers.enter
+	public.isQuick, public.enter = isQuick(s), rt.tenants.enter
 	byAPI := hashbin.NewRouter(s)
 	admin.AddRoutes(byAPI, s)
 	return node.Handlers{Public: public, Admin: adminRoutes(s, public.before(byAPI, hashbin.WriteError))}
@@ -41,9 +41,9 @@ func New(s *node.Service) node.Handlers {
 // root is the router of the public port. It passes each request to one of the HTTP APIs, or to a
 // route of the node itself, such as a health check.
 type root struct {
-	dialects  []dialect                   // the first that accepts a request serves it
-	count     func(r *http.Request) error // counts a request against the rate limit of its client's address
-	customers *customers
+	dialects []dialect                   // the first that accepts a request serves it
+	count    func(r *http.Request) error // counts a request against the rate limit of its client's address
+	tenants  *tenants
 }
 
 // dialect is one HTTP API, or the web pages of an API.
@@ -84,8 +84,8 @@ func publicRoutes(s *node.Service) *root {
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
 	s.Moving.SetReserved(ownPaths(pastes))
-	open := newCustomers(s)
-	buckets := s3.New(s3.Services{Keys: s.Accounts, Objects: s.Objects, Limits: s.Limits, Memory: s.Content, Customers: open, Node: s})
+	open := newTenants(s)
+	buckets := s3.New(s3.Services{Keys: s.Accounts, Objects: s.Objects, Limits: s.Limits, Memory: s.Content, Tenants: open, Node: s})
 	desk := dashboard.New(s, dashboard.APIs{
 		CreatePaste: pastes.CreateFor, Shorten: pastes.ShortenFor, Redirect: pastes.RedirectFor, SaveBin: bins.SaveFor, ShareFolder: buckets.ShareFolder, Upload: buckets.Upload, StoreFile: buckets.StoreFile,
 		SignedURL: buckets.SignedURL,
@@ -93,7 +93,7 @@ func publicRoutes(s *node.Service) *root {
 	operators, domain := operator.New(s), s.Config().S3Domain
 	provider := logins.New(s, pastewizard.AfterLogin, operator.AfterLogin)
 	count := func(r *http.Request) error { return web.CountStranger(r, s.Limits, s.Config().TrustedProxies) }
-	return &root{count: count, customers: open, dialects: []dialect{
+	return &root{count: count, tenants: open, dialects: []dialect{
 		{has: func(r *http.Request) bool { return s3.Has(r, domain) }, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // first, because buckets may have any name
 		{has: byPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, strangers: "operator"},

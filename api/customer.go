@@ -15,22 +15,22 @@ import (
 	"ringbin/storage"
 )
 
-// customers limits how many requests each customer may have open on this node. A customer is an
+// tenants limits how many requests each tenant may have open on this node. A tenant is an
 // account or, for requests without a known key, a client's address.
-type customers struct {
+type tenants struct {
 	s         *node.Service
 	open      fairshare.Counter
 	strangers chan struct{} // open requests without a known key
 }
 
-func newCustomers(s *node.Service) *customers {
-	return &customers{s: s, strangers: make(chan struct{}, strangersMax)}
+func newTenants(s *node.Service) *tenants {
+	return &tenants{s: s, strangers: make(chan struct{}, strangersMax)}
 }
 
-// enter counts a request as open for its customer (an account or a client's address) until leave is called. It
-// returns the request with this customer in its context. If the customer has too many open requests, the error
+// enter counts a request as open for its tenant (an account or a client's address) until leave is called. It
+// returns the request with this tenant in its context. If the tenant has too many open requests, the error
 // is KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
-func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), err error) {
+func (c *tenants) enter(r *http.Request) (with *http.Request, leave func(), err error) {
 	settings, rec := c.s.Settings(), web.RecordOf(r)
 	account, isOperator := c.knownKey(r)
 	rec.Known = account != "" || isOperator
@@ -67,16 +67,16 @@ func (c *customers) enter(r *http.Request) (with *http.Request, leave func(), er
 }
 
 // withSlot returns a copy of r whose context records who sent the request and which concurrency slot
-// it occupies. The argument `own` releases that slot. customers.Become may later move the request
+// it occupies. The argument `own` releases that slot. tenants.Become may later move the request
 // to another slot, so the returned function `leave` releases whichever slot is current.
-func withSlot(r *http.Request, who fairshare.Customer, own func()) (with *http.Request, leave func()) {
+func withSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Request, leave func()) {
 	at := &requestSlot{leave: own}
-	return r.WithContext(context.WithValue(fairshare.WithCustomer(r.Context(), who), slotKey{}, at)), func() { at.leave() }
+	return r.WithContext(context.WithValue(fairshare.WithTenant(r.Context(), who), slotKey{}, at)), func() { at.leave() }
 }
 
 // knownKey looks for the first known secret in a request's headers. For a key it returns the key's
 // account. For the operator's token or the backup token it sets isOperator.
-func (c *customers) knownKey(r *http.Request) (account string, isOperator bool) {
+func (c *tenants) knownKey(r *http.Request) (account string, isOperator bool) {
 	for _, secret := range secretsOf(r.Header) {
 		if account := c.s.Accounts.AccountOf(secret); account != "" {
 			return account, false
@@ -97,7 +97,7 @@ type slotKey struct{}
 // Become makes an S3 request in flight count against the concurrency limit of an account instead of that of the
 // client's address. An S3 request starts under its address, because the account is unknown until the signature
 // (of the request or its form) is verified. If the account is at its limit, the error is KindRateLimited.
-func (c *customers) Become(r *http.Request, account string) (*http.Request, error) {
+func (c *tenants) Become(r *http.Request, account string) (*http.Request, error) {
 	at, ok := r.Context().Value(slotKey{}).(*requestSlot)
 	if !ok {
 		return r, storage.E("api.customers", storage.KindInternal, errors.New("the request was not counted"))
@@ -110,10 +110,10 @@ func (c *customers) Become(r *http.Request, account string) (*http.Request, erro
 	at.leave()
 	at.leave = leave
 	web.RecordOf(r).Known = true
-	return r.WithContext(fairshare.WithCustomer(r.Context(), who)), nil
+	return r.WithContext(fairshare.WithTenant(r.Context(), who)), nil
 }
 
-func (c *customers) count(who fairshare.Customer, limit int64, scope string) (leave func(), err error) {
+func (c *tenants) count(who fairshare.Tenant, limit int64, scope string) (leave func(), err error) {
 	leave, ok := c.open.Enter(who, limit, networkMax)
 	if !ok {
 		return nil, &storage.Error{

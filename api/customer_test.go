@@ -13,7 +13,7 @@ import (
 	"ringbin/storage"
 )
 
-// customer is a node behind a proxy, with an account on it.
+// tenant is a node behind a proxy, with an account on it.
 type customer struct {
 	t       *testing.T
 	n       *node.Node
@@ -70,11 +70,11 @@ func (c *customer) get(path, from string, header ...string) response {
 }
 
 // TestAnonymousClientsLeaveSlots checks that requests without a known key leave places to
-// customers and to the operator.
+// tenants and to the operator.
 func TestAnonymousClientsLeaveSlots(t *testing.T) {
 	t.Parallel()
 	own := openCustomer(t)
-	c := newCustomers(own.n.Service())
+	c := newTenants(own.n.Service())
 	c.strangers = make(chan struct{}, 1)
 	enter := func(from string, header ...string) (leave func(), err error) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)

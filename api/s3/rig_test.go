@@ -43,7 +43,7 @@ const TestDomain = "s3.test"
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{memory: newMemory(), domain: TestDomain}
-	d := New(Services{Keys: r, Objects: r.memory, Limits: r, Memory: r, Customers: r, Node: r})
+	d := New(Services{Keys: r, Objects: r.memory, Limits: r, Memory: r, Tenants: r, Node: r})
 	r.handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		ctx, rec := web.WithRecord(q.Context())
 		w.Header().Set("X-Request-Id", rand.Text())

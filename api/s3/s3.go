@@ -27,11 +27,11 @@ const Region = "ringbin"
 
 // Services are the parts of a node that the S3 API uses.
 type Services struct {
-	Keys      Keys
-	Objects   Objects
-	Limits    Limits
-	Memory    Memory
-	Customers Customers
+	Keys    Keys
+	Objects Objects
+	Limits  Limits
+	Memory  Memory
+	Tenants Tenants
 	Node
 }
 
@@ -105,8 +105,8 @@ type Memory interface {
 	ReserveMemory(ctx context.Context, op string, size, sizeMax int64) (release func(), err error)
 }
 
-// Customers limits the number of concurrent requests per account.
-type Customers interface {
+// Tenants limits the number of concurrent requests per account.
+type Tenants interface {
 	// Become counts a request against the concurrency limit of `account`, instead of the limit of its client's
 	// IP address. It returns the request with the account in its context.
 	Become(r *http.Request, account string) (*http.Request, error)
@@ -240,7 +240,7 @@ func (c *call) admit() error {
 	if err != nil {
 		return err
 	}
-	c.r, err = c.s.Customers.Become(c.r, c.caller.Account)
+	c.r, err = c.s.Tenants.Become(c.r, c.caller.Account)
 	return err
 }
 

@@ -5,9 +5,9 @@ import (
 	"net/netip"
 )
 
-// Customer is a consumer of a node's shared resources: an account, or a client without a known key.
+// Tenant is a consumer of a node's shared resources: an account, or a client without a known key.
 // The zero value stands for the node's own work.
-type Customer struct {
+type Tenant struct {
 	// ID names the account, the client's IPv4 address, or the /64 network of its IPv6 address. All
 	// addresses in a /64 usually belong to one subscriber.
 	ID string
@@ -15,29 +15,34 @@ type Customer struct {
 	around [len(networks)]string // the /56 and /48 networks that contain an IPv6 address; otherwise ""
 }
 
-// networks lists the larger IPv6 networks whose usage is limited, too. Some ISPs give one customer
-// a whole /56 (homes) or /48 (companies and rented machines). Others put many customers into such a
-// network. So each network gets a multiple of one customer's limit.
+// Customer is the former name of [Tenant].
+//
+// Deprecated: Use [Tenant].
+type Customer = Tenant
+
+// networks lists the larger IPv6 networks whose usage is limited, too. Some ISPs give one tenant
+// a whole /56 (homes) or /48 (companies and rented machines). Others put many tenants into such a
+// network. So each network gets a multiple of one tenant's limit.
 var networks = [...]struct {
 	bits  int
 	times int64
 }{{56, 4}, {48, 16}}
 
-// customerBits is the prefix length of the smallest IPv6 network that an ISP assigns. The
+// tenantBits is the prefix length of the smallest IPv6 network that an ISP assigns. The
 // subscriber chooses the remaining bits of an address.
-const customerBits = 64
+const tenantBits = 64
 
-// Account returns a Customer that is identified by an account id, an API key id, or any
+// Account returns a Tenant that is identified by an account id, an API key id, or any
 // other id that is not an IP address.
-func Account(id string) Customer { return Customer{ID: id} }
+func Account(id string) Tenant { return Tenant{ID: id} }
 
-// Client returns a Customer that is identified by its IP address. All IPv6 addresses in a /64 are one Customer.
-func Client(a netip.Addr) Customer {
+// Client returns a Tenant that is identified by its IP address. All IPv6 addresses in a /64 are one Tenant.
+func Client(a netip.Addr) Tenant {
 	a = a.Unmap().WithZone("")
 	if !a.Is6() {
-		return Customer{ID: a.String()}
+		return Tenant{ID: a.String()}
 	}
-	c := Customer{ID: network(a, customerBits)}
+	c := Tenant{ID: network(a, tenantBits)}
 	for i, n := range networks {
 		c.around[i] = network(a, n.bits)
 	}
@@ -46,9 +51,9 @@ func Client(a netip.Addr) Customer {
 
 func network(a netip.Addr, bits int) string { return netip.PrefixFrom(a, bits).Masked().String() }
 
-// Counted yields the names that a customer's usage is charged to: first its ID, then its enclosing IPv6 networks from
-// smallest to largest. The limit for each name is the per-customer limit multiplied by `times`.
-func (c Customer) Counted(yield func(name string, times int64) bool) {
+// Counted yields the names that a tenant's usage is charged to: first its ID, then its enclosing IPv6 networks from
+// smallest to largest. The limit for each name is the per-tenant limit multiplied by `times`.
+func (c Tenant) Counted(yield func(name string, times int64) bool) {
 	if !yield(c.ID, 1) {
 		return
 	}
@@ -59,16 +64,16 @@ func (c Customer) Counted(yield func(name string, times int64) bool) {
 	}
 }
 
-type customerKey struct{}
+type tenantKey struct{}
 
-// WithCustomer returns a context for work on behalf of a customer.
-func WithCustomer(ctx context.Context, c Customer) context.Context {
-	return context.WithValue(ctx, customerKey{}, c)
+// WithTenant returns a context for work on behalf of a tenant.
+func WithTenant(ctx context.Context, c Tenant) context.Context {
+	return context.WithValue(ctx, tenantKey{}, c)
 }
 
-// CustomerOf returns the customer on whose behalf work is done. It returns the zero
+// TenantOf returns the tenant on whose behalf work is done. It returns the zero
 // Customer for the node's own work.
-func CustomerOf(ctx context.Context) Customer {
-	c, _ := ctx.Value(customerKey{}).(Customer)
+func TenantOf(ctx context.Context) Tenant {
+	c, _ := ctx.Value(tenantKey{}).(Tenant)
 	return c
 }

@@ -1,9 +1,9 @@
-// Package fairshare divides scarce resources of a node among its customers: memory, upload
-// slots, requests. So one customer who sends slowly can't block other customers.
+// Package fairshare divides scarce resources of a node among its tenants: memory, upload
+// slots, requests. So one tenant who sends slowly can't block other tenants.
 //
-// A customer is the account of a key, or else the address of a client. One client can have many
+// A tenant is the account of a key, or else the address of a client. One client can have many
 // IPv6 addresses, so usage is also counted for the /56 and /48 networks that contain the address.
-// The HTTP server determines the customer of each request and puts it into the request's context.
+// The HTTP server determines the tenant of each request and puts it into the request's context.
 package fairshare
 
 import (
@@ -16,14 +16,14 @@ import (
 	"ringbin/storage"
 )
 
-// Pool shares a limited resource, for example memory, among customers. Each customer may use at most a fixed part of
+// Pool shares a limited resource, for example memory, among tenants. Each tenant may use at most a fixed part of
 // it. Clients in the same IPv6 network also have a common limit.
 type Pool struct {
 	all         *semaphore.Weighted
 	total, each int64
 
 	mu    sync.Mutex       // protects parts
-	parts map[string]*part // of customers and networks that hold something or wait for it
+	parts map[string]*part // of tenants and networks that hold something or wait for it
 }
 
 type part struct {
@@ -31,14 +31,14 @@ type part struct {
 	users int // callers of Take that hold units or wait for them
 }
 
-// New returns a Pool whose size in units is `total`. The argument `each` is the limit for one customer.
+// New returns a Pool whose size in units is `total`. The argument `each` is the limit for one tenant.
 func New(total, each int64) *Pool {
 	return &Pool{all: semaphore.NewWeighted(total), total: total, each: min(each, total), parts: map[string]*part{}}
 }
 
-// Take reserves n units of the pool for the customer in ctx. If they do not become free within the duration `wait`, it
-// returns KindUnavailable (overloaded). If n exceeds the per-customer limit, Take does not fail, but uses up that whole
-// limit. Without a customer in ctx, only the pool's total size applies.
+// Take reserves n units of the pool for the tenant in ctx. If they do not become free within the duration `wait`, it
+// returns KindUnavailable (overloaded). If n exceeds the per-tenant limit, Take does not fail, but uses up that whole
+// limit. Without a tenant in ctx, only the pool's total size applies.
 func (p *Pool) Take(ctx context.Context, op string, n int64, wait time.Duration) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -73,12 +73,12 @@ func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
 	return s.Acquire(ctx, n)
 }
 
-// takePart counts n units against the customer's own limit, and against the limits of the IPv6
+// takePart counts n units against the tenant's own limit, and against the limits of the IPv6
 // networks that contain its address.
 func (p *Pool) takePart(ctx context.Context, n int64) (leave func(), err error) {
 	n = min(n, p.each)
-	customer := CustomerOf(ctx)
-	if customer == (Customer{}) {
+	tenant := TenantOf(ctx)
+	if tenant == (Tenant{}) {
 		return func() {}, nil
 	}
 	var taken []func()
@@ -87,7 +87,7 @@ func (p *Pool) takePart(ctx context.Context, n int64) (leave func(), err error) 
 			give()
 		}
 	}
-	for name := range customer.Counted {
+	for name := range tenant.Counted {
 		give, err := p.takeFrom(ctx, name, n)
 		if err != nil {
 			leave()
@@ -124,22 +124,22 @@ func (p *Pool) takeFrom(ctx context.Context, name string, n int64) (give func(),
 	}, nil
 }
 
-// Counter counts how many things, for example connections, each customer has open.
+// Counter counts how many things, for example connections, each tenant has open.
 type Counter struct {
 	mu   sync.Mutex // protects open
 	open map[string]int64
 }
 
-// Enter counts one more open resource, such as a connection, for a customer. It returns false if a limit is reached.
-// `each` is the limit per customer; 0 means no limit. The customer's IPv6 networks are limited to a multiple of `each`,
+// Enter counts one more open resource, such as a connection, for a tenant. It returns false if a limit is reached.
+// `each` is the limit per tenant; 0 means no limit. The tenant's IPv6 networks are limited to a multiple of `each`,
 // capped by `maximum`. The caller must call leave when it closes the resource.
-func (c *Counter) Enter(customer Customer, each, maximum int64) (leave func(), ok bool) {
+func (c *Counter) Enter(tenant Tenant, each, maximum int64) (leave func(), ok bool) {
 	if each == 0 {
 		return func() {}, true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for name, times := range customer.Counted {
+	for name, times := range tenant.Counted {
 		if c.open[name] >= limitOf(times, each, maximum) {
 			return nil, false
 		}
@@ -147,13 +147,13 @@ func (c *Counter) Enter(customer Customer, each, maximum int64) (leave func(), o
 	if c.open == nil {
 		c.open = map[string]int64{}
 	}
-	for name := range customer.Counted {
+	for name := range tenant.Counted {
 		c.open[name]++
 	}
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for name := range customer.Counted {
+		for name := range tenant.Counted {
 			if c.open[name]--; c.open[name] == 0 {
 				delete(c.open, name)
 			}
@@ -161,12 +161,12 @@ func (c *Counter) Enter(customer Customer, each, maximum int64) (leave func(), o
 	}, true
 }
 
-// HalfFull reports whether a customer has more than half as many resources open as Enter allows with the same
-// arguments. Like Enter, it also checks the customer's IPv6 networks.
-func (c *Counter) HalfFull(customer Customer, each, maximum int64) bool {
+// HalfFull reports whether a tenant has more than half as many resources open as Enter allows with the same
+// arguments. Like Enter, it also checks the tenant's IPv6 networks.
+func (c *Counter) HalfFull(tenant Tenant, each, maximum int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for name, times := range customer.Counted {
+	for name, times := range tenant.Counted {
 		if 2*c.open[name] > limitOf(times, each, maximum) {
 			return true
 		}
@@ -174,6 +174,6 @@ func (c *Counter) HalfFull(customer Customer, each, maximum int64) bool {
 	return false
 }
 
-// limitOf returns the limit of a customer or network: times*each, capped by `maximum`. The result is
-// never below `each`, the limit of one customer.
+// limitOf returns the limit of a tenant or network: times*each, capped by `maximum`. The result is
+// never below `each`, the limit of one tenant.
 func limitOf(times, each, maximum int64) int64 { return min(times*each, max(each, maximum)) }

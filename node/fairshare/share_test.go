@@ -10,12 +10,12 @@ import (
 	"ringbin/storage"
 )
 
-// TestOneCustomerLeavesRoom: a customer who holds all that it can get leaves the rest
+// TestOneTenantLeavesRoom: a tenant who holds all that it can get leaves the rest
 // to others.
-func TestOneCustomerLeavesRoom(t *testing.T) {
+func TestOneTenantLeavesRoom(t *testing.T) {
 	t.Parallel()
 	p := New(4, 3)
-	greedy, other := WithCustomer(t.Context(), Account("greedy")), WithCustomer(t.Context(), Account("other"))
+	greedy, other := WithTenant(t.Context(), Account("greedy")), WithTenant(t.Context(), Account("other"))
 	var held []func()
 	for range 3 {
 		release, err := p.Take(greedy, "test", 1, 0)
@@ -58,7 +58,7 @@ func TestTakeWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, 1)
-		ctx := WithCustomer(t.Context(), Account("a"))
+		ctx := WithTenant(t.Context(), Account("a"))
 		first, err := p.Take(ctx, "test", 1, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -76,10 +76,10 @@ func TestTakeWaits(t *testing.T) {
 	})
 }
 
-// client returns the customer at an address.
-func client(addr string) Customer { return Client(netip.MustParseAddr(addr)) }
+// client returns the tenant at an address.
+func client(addr string) Tenant { return Client(netip.MustParseAddr(addr)) }
 
-// TestClientAt checks which addresses belong to one customer, and which networks are
+// TestClientAt checks which addresses belong to one tenant, and which networks are
 // counted with it.
 func TestClientAt(t *testing.T) {
 	t.Parallel()
@@ -100,7 +100,7 @@ func TestClientAt(t *testing.T) {
 }
 
 // TestNetworksAreCounted checks that all addresses of a home line or a company get only
-// several times as much as one customer, however many networks they use.
+// several times as much as one tenant, however many networks they use.
 func TestNetworksAreCounted(t *testing.T) {
 	t.Parallel()
 	var c Counter
@@ -142,7 +142,7 @@ func TestNetworkLeavesRoom(t *testing.T) {
 	t.Parallel()
 	p := New(4, 2)
 	take := func(from string) error {
-		_, err := p.Take(WithCustomer(t.Context(), client(from)), "test", 1, 0)
+		_, err := p.Take(WithTenant(t.Context(), client(from)), "test", 1, 0)
 		return err
 	}
 	for _, from := range []string{"2001:db8:0:1::1", "2001:db8:0:f00::1"} {

@@ -76,7 +76,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 		}
 		client := l.clientAt(conn.RemoteAddr())
 		leave, ok := func() {}, true
-		if client != (fairshare.Customer{}) {
+		if client != (fairshare.Tenant{}) {
 			leave, ok = l.open.Enter(client, l.each, l.maximum)
 		}
 		if !ok {
@@ -89,14 +89,14 @@ func (l *limitListener) Accept() (net.Conn, error) {
 
 // clientAt returns the client whose connection limit applies to a remote address. It returns the zero Customer for
 // proxies and for programs on this machine, which have no limit.
-func (l *limitListener) clientAt(from net.Addr) fairshare.Customer {
+func (l *limitListener) clientAt(from net.Addr) fairshare.Tenant {
 	tcp, isTCP := from.(*net.TCPAddr)
 	if !isTCP {
-		return fairshare.Customer{}
+		return fairshare.Tenant{}
 	}
 	addr := tcp.AddrPort().Addr().Unmap()
 	if addr.IsLoopback() || slices.ContainsFunc(l.proxies, func(p netip.Prefix) bool { return p.Contains(addr) }) {
-		return fairshare.Customer{}
+		return fairshare.Tenant{}
 	}
 	return fairshare.Client(addr)
 }
@@ -110,7 +110,7 @@ func (l *limitListener) Close() error {
 type limitedConn struct {
 	net.Conn
 	from   *limitListener
-	client fairshare.Customer
+	client fairshare.Tenant
 	leave  func()
 }
 
@@ -129,7 +129,7 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 // few connections left. The caller then closes the connection, unless the client has a known key. ctx is the request's.
 func Crowded(ctx context.Context) bool {
 	c, ok := ctx.Value(connKey{}).(*limitedConn)
-	if !ok || c.client == (fairshare.Customer{}) {
+	if !ok || c.client == (fairshare.Tenant{}) {
 		return false
 	}
 	l := c.from

@@ -208,14 +208,14 @@ func clean(op, field, text string, minimum, maximum int) (string, error) {
 	return text, nil
 }
 
-// customerBits is the prefix length of an IPv6 network that a single person can easily obtain.
-const customerBits = 48
+// subscriberBits is the prefix length of an IPv6 network that a single person can easily obtain.
+const subscriberBits = 48
 
 // networkOf maps an IPv6 address to its /48 prefix, so that one person's addresses count as one
 // reporter. An IPv4 address stays the same.
 func networkOf(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
-	if p, err := a.Prefix(customerBits); err == nil && a.Is6() {
+	if p, err := a.Prefix(subscriberBits); err == nil && a.Is6() {
 		return p.Addr()
 	}
 	return a

@@ -16,7 +16,7 @@ import (
 // These limits bound the memory that all such requests use together.
 const (
 	recordBytesMax  = 512 << 20       // bytes of records in the memory of one node
-	recordBytesEach = 256 << 20       // bytes for one customer: an account or a client address
+	recordBytesEach = 256 << 20       // bytes for one tenant: an account or a client address
 	recordsWait     = 5 * time.Second // longest wait for a reservation in the budget
 	confirmTimeout  = 2 * time.Second // timeout for owners to confirm that they already have a record
 )

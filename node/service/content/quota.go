@@ -22,13 +22,13 @@ type Claim struct {
 	Anonymous bool
 }
 
-// customer returns the client whose daily upload limit the content counts against. Only anonymous
+// tenant returns the client whose daily upload limit the content counts against. Only anonymous
 // uploads have such a limit; for others it returns the zero Customer.
-func (c Claim) customer(ctx context.Context) fairshare.Customer {
+func (c Claim) tenant(ctx context.Context) fairshare.Tenant {
 	if !c.Anonymous {
-		return fairshare.Customer{}
+		return fairshare.Tenant{}
 	}
-	return fairshare.CustomerOf(ctx)
+	return fairshare.TenantOf(ctx)
 }
 
 // of converts c into the metadata's form of a quota check, for new content of `size` bytes. `pending` is the
@@ -46,7 +46,7 @@ func (c Claim) of(size, pending int64) meta.Claim {
 // the client's address is used up.
 func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
 	size = max(size, 0)
-	if err := s.limits.CheckBytes(c.customer(ctx), size); err != nil {
+	if err := s.limits.CheckBytes(c.tenant(ctx), size); err != nil {
 		return err
 	}
 	return s.checkQuota(ctx, c.of(size, s.pending.of(c.Account)))
@@ -56,13 +56,13 @@ func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
 // errors of CheckRoom. Until release is called, other uploads of the account through this node
 // count the content as stored. So simultaneous uploads can't exceed a quota together.
 func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(), err error) {
-	if err := s.limits.TakeBytes(c.customer(ctx), size); err != nil {
+	if err := s.limits.TakeBytes(c.tenant(ctx), size); err != nil {
 		return nil, err
 	}
 	before, release := s.pending.add(c.Account, size)
 	if err := s.checkQuota(ctx, c.of(size, before)); err != nil {
 		release()
-		s.limits.GiveBackBytes(c.customer(ctx), size)
+		s.limits.GiveBackBytes(c.tenant(ctx), size)
 		return nil, err
 	}
 	return release, nil
@@ -72,7 +72,7 @@ func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(
 // client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after all.
 func (s *Service) notSent(ctx context.Context, c Claim, size int64) {
 	if ctx.Err() == nil {
-		s.limits.GiveBackBytes(c.customer(ctx), size)
+		s.limits.GiveBackBytes(c.tenant(ctx), size)
 	}
 }
 

@@ -38,7 +38,7 @@ type Service struct {
 // upload takes its slot only after its body has been read. So slow clients do not block slots.
 const (
 	uploadsMax  = 256
-	uploadsEach = 128             // slots of one customer: an account or a client address
+	uploadsEach = 128             // slots of one tenant: an account or a client address
 	uploadsWait = 5 * time.Second // longest wait for a slot
 )
 
@@ -49,4 +49,3 @@ func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *repl
 		uploads: fairshare.New(uploadsMax, uploadsEach), pending: pendingBytes{bytes: map[string]int64{}}, records: fairshare.New(recordBytesMax, recordBytesEach),
 	}
 }
-

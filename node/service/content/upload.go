@@ -286,7 +286,7 @@ func (s *Service) CheckLeader() error {
 	return nil
 }
 
-// AcquireUpload takes one of this node's 256 upload slots. One customer, an account or a
+// AcquireUpload takes one of this node's 256 upload slots. One tenant, an account or a
 // client address, gets at most 128. AcquireUpload returns KindUnavailable if no slot
 // became free within 5 s (overloaded), or there is no leader (no_leader).
 func (s *Service) AcquireUpload(ctx context.Context) (release func(), err error) {

@@ -15,22 +15,22 @@ const contentBytesMin = 1 << 10
 // TakeBytes charges `size` bytes to the daily upload allowance of an anonymous client on this node. If the allowance is
 // used up, it returns KindRateLimited with RetryAfter and the details "limit" and "scope". The zero Customer has no
 // limit. A client that has used none of its allowance may make one upload of any size.
-func (s *Service) TakeBytes(customer fairshare.Customer, size int64) error {
+func (s *Service) TakeBytes(tenant fairshare.Tenant, size int64) error {
 	size = max(size, contentBytesMin)
-	return s.countBytes(customer, size, size)
+	return s.countBytes(tenant, size, size)
 }
 
 // CheckBytes returns the error that TakeBytes would return, without charging the client's upload allowance.
-func (s *Service) CheckBytes(customer fairshare.Customer, size int64) error {
-	return s.countBytes(customer, max(size, contentBytesMin), 0)
+func (s *Service) CheckBytes(tenant fairshare.Tenant, size int64) error {
+	return s.countBytes(tenant, max(size, contentBytesMin), 0)
 }
 
-func (s *Service) countBytes(customer fairshare.Customer, need, take int64) error {
+func (s *Service) countBytes(tenant fairshare.Tenant, need, take int64) error {
 	daily := s.state.Settings().AnonymousDailyBytes
-	if customer == (fairshare.Customer{}) {
+	if tenant == (fairshare.Tenant{}) {
 		return nil
 	}
-	_, err := count(s.rates.stored, customer, perSpan(24*time.Hour, daily), "ip", need, take)
+	_, err := count(s.rates.stored, tenant, perSpan(24*time.Hour, daily), "ip", need, take)
 	if e, ok := errors.AsType[*storage.Error](err); ok {
 		e.Op, e.Text, e.Details["limit"] = "node.TakeBytes", "Your address has stored as much as it may in a day without an API key", daily
 	}
@@ -38,8 +38,8 @@ func (s *Service) countBytes(customer fairshare.Customer, need, take int64) erro
 }
 
 // GiveBackBytes undoes a TakeBytes for content that was not stored.
-func (s *Service) GiveBackBytes(customer fairshare.Customer, size int64) {
-	for name := range customer.Counted {
+func (s *Service) GiveBackBytes(tenant fairshare.Tenant, size int64) {
+	for name := range tenant.Counted {
 		if b, found := s.rates.stored.Known(name); found {
 			b.mu.Lock()
 			b.used = max(0, b.used-float64(max(size, contentBytesMin)))

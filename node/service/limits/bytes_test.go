@@ -54,13 +54,13 @@ func TestDailyBytes(t *testing.T) {
 	})
 }
 
-// TestTakeBytes checks that each customer has an allowance of its own, and that small
+// TestTakeBytes checks that each tenant has an allowance of its own, and that small
 // content counts as one KiB.
 func TestTakeBytes(t *testing.T) {
 	t.Parallel()
 	st, _ := statetest.New(t)
 	s := New(st, nil, nil)
-	client := func(addr string) fairshare.Customer { return fairshare.Client(netip.MustParseAddr(addr)) }
+	client := func(addr string) fairshare.Tenant { return fairshare.Client(netip.MustParseAddr(addr)) }
 	a := client("2001:db8:0:1::1")
 	if err := s.TakeBytes(a, 1<<40); err != nil {
 		t.Errorf("without a limit: %v", err)
@@ -73,9 +73,9 @@ func TestTakeBytes(t *testing.T) {
 		}
 	}
 	b := client("2001:db8:0:2::1")
-	for customer, full := range map[fairshare.Customer]bool{a: true, b: false, {}: false} {
-		if err := s.CheckBytes(customer, 1); (storage.KindOf(err) == storage.KindRateLimited) != full {
-			t.Errorf("customer %v: %v", customer, err)
+	for tenant, full := range map[fairshare.Tenant]bool{a: true, b: false, {}: false} {
+		if err := s.CheckBytes(tenant, 1); (storage.KindOf(err) == storage.KindRateLimited) != full {
+			t.Errorf("customer %v: %v", tenant, err)
 		}
 	}
 	s.GiveBackBytes(a, 1)

@@ -155,21 +155,21 @@ func (s *Service) AdmitEmail(email string) error {
 	return err
 }
 
-func admit(cache *buckets, who fairshare.Customer, a allowance, scope string) (Rate, error) {
+func admit(cache *buckets, who fairshare.Tenant, a allowance, scope string) (Rate, error) {
 	return count(cache, who, a, scope, 1, 1)
 }
 
-// count applies a rate limit to a customer, who may have several token buckets. If every bucket is full or has at least
+// count applies a rate limit to a tenant, who may have several token buckets. If every bucket is full or has at least
 // `need` tokens, count removes `take` tokens from each. Otherwise it removes none and returns KindRateLimited. The
 // returned Rate describes the bucket with the fewest tokens left.
-func count(cache *buckets, who fairshare.Customer, a allowance, scope string, need, take int64) (Rate, error) {
+func count(cache *buckets, who fairshare.Tenant, a allowance, scope string, need, take int64) (Rate, error) {
 	if a.perSecond <= 0 || a.burst <= 0 {
 		return Rate{}, nil
 	}
 	now := time.Now()
 	all := make([]*bucket, 0, 1)
 	wait := time.Duration(0)
-	// All requests lock the bucket of the customer first, then those of the enclosing networks,
+	// All requests lock the bucket of the tenant first, then those of the enclosing networks,
 	// the smallest first. This order prevents deadlocks.
 	for name, times := range who.Counted {
 		b := cache.Of(name, func() *bucket { return &bucket{} })
@@ -205,7 +205,7 @@ func (b *bucket) drain(now time.Time, a allowance) {
 	b.at = now
 }
 
-// waitFor returns how long a customer has to wait until the bucket has n tokens, or is full.
+// waitFor returns how long a tenant has to wait until the bucket has n tokens, or is full.
 func (b *bucket) waitFor(n int64) time.Duration {
 	over := min(b.used, b.used+float64(n-b.a.burst))
 	return max(0, time.Duration(math.Ceil(over/b.a.perSecond*float64(time.Second))))

@@ -84,7 +84,7 @@ func (p *passwords) hash(ctx context.Context, password string) (string, error) {
 // check returns KindForbidden (password_invalid) if the password is wrong,
 // KindRateLimited (password_attempts) if too many were wrong before, and KindUnavailable
 // (overloaded) if the node computes too many other hashes.
-func (p *passwords) check(ctx context.Context, note string, reader fairshare.Customer, password, hash string) error {
+func (p *passwords) check(ctx context.Context, note string, reader fairshare.Tenant, password, hash string) error {
 	const op = "node.passwords"
 	right := true // only a password that was checked counts as wrong
 	for name, times := range reader.Counted {

@@ -41,7 +41,7 @@ type Spool struct {
 	memory *semaphore.Weighted // bytes of memory for the pieces of all Files
 
 	mu   sync.Mutex       // protects held
-	held map[string]int64 // bytes on disk, by customer and by the IPv6 networks that contain its address
+	held map[string]int64 // bytes on disk, by tenant and by the IPv6 networks that contain its address
 }
 
 // Open returns a Spool that uses dir. It creates the directory, and removes any files that a crash left in it.
@@ -76,14 +76,14 @@ func (s *Spool) checkSpace(size int64) error {
 	return nil
 }
 
-// customerPart limits the disk space that one customer (an account or a client address) can fill with request
-// bodies. The limit is 1/customerPart of the free space above Volume.FloorBytes. It also applies to each IPv6
+// tenantPart limits the disk space that one tenant (an account or a client address) can fill with request
+// bodies. The limit is 1/tenantPart of the free space above Volume.FloorBytes. It also applies to each IPv6
 // network that contains a client's address.
-const customerPart = 2
+const tenantPart = 2
 
-// grow adds n bytes to the spool space that a customer (an account or a client address) uses. It
-// returns KindFull (insufficient_storage) if the volume, or the customer's part of it, has no room.
-func (s *Spool) grow(customer fairshare.Customer, n int64) error {
+// grow adds n bytes to the spool space that a tenant (an account or a client address) uses. It
+// returns KindFull (insufficient_storage) if the volume, or the tenant's part of it, has no room.
+func (s *Spool) grow(tenant fairshare.Tenant, n int64) error {
 	if err := s.checkSpace(0); err != nil {
 		return err
 	}
@@ -93,22 +93,22 @@ func (s *Spool) grow(customer fairshare.Customer, n int64) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name := range customer.Counted {
+	for name := range tenant.Counted {
 		held := s.held[name] + n
-		if name != "" && held > (free+held-s.volume.FloorBytes())/customerPart { // retry after other uploads
+		if name != "" && held > (free+held-s.volume.FloorBytes())/tenantPart { // retry after other uploads
 			return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", RetryAfter: time.Second}
 		}
 	}
-	for name := range customer.Counted {
+	for name := range tenant.Counted {
 		s.held[name] += n
 	}
 	return nil
 }
 
-func (s *Spool) shrink(customer fairshare.Customer, n int64) {
+func (s *Spool) shrink(tenant fairshare.Tenant, n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name := range customer.Counted {
+	for name := range tenant.Counted {
 		if s.held[name] -= n; s.held[name] <= 0 {
 			delete(s.held, name)
 		}
@@ -124,7 +124,7 @@ func (s *Spool) create(ctx context.Context) (*diskWriter, error) {
 	if err != nil {
 		return nil, blob.DiskError(op, err)
 	}
-	return &diskWriter{spool: s, path: path, file: f, customer: fairshare.CustomerOf(ctx)}, nil
+	return &diskWriter{spool: s, path: path, file: f, tenant: fairshare.TenantOf(ctx)}, nil
 }
 
 // spaceCheckBytes is the number of bytes after which a spooled body checks the free
@@ -136,19 +136,19 @@ const spaceCheckBytes = 1 << 20
 // Volume.FloorBytes. It records disk errors, so that callers can tell them from errors in reading
 // the body.
 type diskWriter struct {
-	spool    *Spool
-	path     string
-	file     vfs.File
-	customer fairshare.Customer
-	since    int64 // bytes written since the last check of free space
-	counted  int64 // bytes counted for the customer
-	err      error
+	spool   *Spool
+	path    string
+	file    vfs.File
+	tenant  fairshare.Tenant
+	since   int64 // bytes written since the last check of free space
+	counted int64 // bytes counted for the tenant
+	err     error
 }
 
 // Write implements io.Writer.
 func (d *diskWriter) Write(p []byte) (int, error) {
 	if d.since += int64(len(p)); d.since >= spaceCheckBytes {
-		if d.err = d.spool.grow(d.customer, d.since); d.err != nil {
+		if d.err = d.spool.grow(d.tenant, d.since); d.err != nil {
 			return 0, d.err
 		}
 		d.counted, d.since = d.counted+d.since, 0
@@ -185,6 +185,6 @@ func (d *diskWriter) remove() {
 	if err := d.spool.fs.Remove(d.path); err != nil {
 		d.spool.logger.Warn("spool file not removed", "err", err)
 	}
-	d.spool.shrink(d.customer, d.counted)
+	d.spool.shrink(d.tenant, d.counted)
 	d.counted = 0
 }

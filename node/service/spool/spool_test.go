@@ -112,13 +112,13 @@ func TestStopsBeforeTheDiskIsFull(t *testing.T) {
 	}
 }
 
-// TestOneCustomerLeavesSpace: the bodies of one customer take half of the free space,
-// and another customer still gets some.
-func TestOneCustomerLeavesSpace(t *testing.T) {
+// TestOneTenantLeavesSpace: the bodies of one tenant take half of the free space,
+// and another tenant still gets some.
+func TestOneTenantLeavesSpace(t *testing.T) {
 	t.Parallel()
 	s := open(t, t.TempDir(), volume{})
 	s.volume, s.memory = smallVolume{}, semaphore.NewWeighted(0)
-	greedy, other := fairshare.WithCustomer(t.Context(), fairshare.Account("greedy")), fairshare.WithCustomer(t.Context(), fairshare.Account("other"))
+	greedy, other := fairshare.WithTenant(t.Context(), fairshare.Account("greedy")), fairshare.WithTenant(t.Context(), fairshare.Account("other"))
 	body := func() io.Reader { return strings.NewReader(strings.Repeat("x", 4*spaceCheckBytes)) }
 	first, err := s.Write(greedy, body(), 1<<30, -1)
 	if err != nil {
