@@ -364,7 +364,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	t.notify(b, o, EventCopy)
 	if o.Upload != "" {
 		t.checkObjectQuota(b, o.Size, &o, replaced)
-		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.shareUpload(o.Upload, was) })
+		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.retainUpload(o.Upload, was) })
 	}
 	content, known := blobIn(t, o.CID)
 	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")

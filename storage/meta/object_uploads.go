@@ -367,9 +367,9 @@ func (t *tx) copied(u Upload, n int64) {
 	t.putUpload(u)
 }
 
-// shareUpload increments the number of objects that use the parts of an upload. If `was` is not nil, it is the content
-// that the new object overwrites, and shareUpload removes the reference to it.
-func (t *tx) shareUpload(id string, was *heldContent) {
+// retainUpload increments the number of objects that use the parts of an upload. If `was` is not nil, it is the content
+// that the new object overwrites, and retainUpload removes the reference to it.
+func (t *tx) retainUpload(id string, was *heldContent) {
 	u := t.completed(id)
 	t.copied(u, 1)
 	if was == nil {

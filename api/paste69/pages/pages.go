@@ -261,7 +261,7 @@ func New(code *highlight.Highlighter) (*Pages, error) {
 		"languages": func() []language { return languages },
 		"len64":     func(b []byte) int64 { return int64(len(b)) },
 		"day":       chart.DayText,
-		"share":     share,
+		"share":     barPercent,
 		"lifetimes": chart.Lifetimes,
 		"clicks":    chart.Clicks,
 		"uploader":  shareXUploader,
@@ -274,8 +274,8 @@ func New(code *highlight.Highlighter) (*Pages, error) {
 	return &Pages{frame: frame, code: code, prose: markdown.New(code)}, nil
 }
 
-// share returns n as a percentage of the largest count in rows. It sets the length of a bar in a bar chart.
-func share(rows []Tally, n int64) int64 {
+// barPercent returns n as a percentage of the largest count in rows. It sets the length of a bar in a bar chart.
+func barPercent(rows []Tally, n int64) int64 {
 	maximum := int64(1)
 	for _, row := range rows {
 		maximum = max(maximum, row.Count)
