@@ -54,7 +54,7 @@ func (b bucketDesk) fill(want int, path string, fields ...string) response {
 	return a
 }
 
-func (b bucketDesk) put(key, text string, access ...meta.ObjectTraits) {
+func (b bucketDesk) put(key, text string, access ...meta.ObjectProperties) {
 	b.t.Helper()
 	w := objects.Write{Bucket: "photos", Key: key}
 	for _, a := range access {
@@ -201,7 +201,7 @@ func TestSharedFolderOnPages(t *testing.T) {
 
 	b.fill(http.StatusSeeOther, b.page, "do", "open")
 	b.fill(http.StatusSeeOther, b.page, "do", "keep")
-	private := meta.ObjectTraits{Access: meta.AccessPrivate}
+	private := meta.ObjectProperties{Access: meta.AccessPrivate}
 	b.put("secret", "one", private)
 	b.put("secret", "two", private)
 	b.fill(http.StatusSeeOther, b.page+"/versions", "do", "restore", "key", "secret", "version", b.ids("secret")[1])

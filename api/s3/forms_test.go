@@ -159,7 +159,7 @@ func TestFormRedirects(t *testing.T) {
 		t.Errorf("%+v", response)
 	}
 	o := r.buckets["photos"].objects["up/a"]
-	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.traits.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
+	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.properties.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
 		t.Errorf("stored %+v", o)
 	}
 }

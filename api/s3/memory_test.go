@@ -24,11 +24,11 @@ import (
 // memory keeps buckets in memory. Its rules are those of package objects. It keeps no versions, locks or
 // tags: dialogues about them run only with nodes.
 type memory struct {
-	Traits  // nil
-	mu      sync.Mutex
-	clock   int64 // milliseconds; each write takes one
-	buckets map[string]*memoryBucket
-	uploads map[string]*memoryUpload
+	PropertyService // nil
+	mu              sync.Mutex
+	clock           int64 // milliseconds; each write takes one
+	buckets         map[string]*memoryBucket
+	uploads         map[string]*memoryUpload
 }
 
 type memoryBucket struct {
@@ -49,10 +49,10 @@ func (b *memoryBucket) record(name string) meta.Bucket {
 
 type memoryObject struct {
 	objects.Object
-	bytes  []byte
-	sizes  []int64 // of its parts; nil: it was not uploaded in parts
-	traits meta.ObjectTraits
-	parts  []objects.Part
+	bytes      []byte
+	sizes      []int64 // of its parts; nil: it was not uploaded in parts
+	properties meta.ObjectProperties
+	parts      []objects.Part
 }
 
 type memoryUpload struct {
@@ -301,7 +301,7 @@ func (m *memory) object(c accounts.Caller, bucket, key string) (memoryObject, er
 		return memoryObject{}, err
 	}
 	o, ok := b.objects[key]
-	wanted, record := meta.Object{Key: key, Traits: o.traits}, b.record(bucket)
+	wanted, record := meta.Object{Key: key, Traits: o.properties}, b.record(bucket)
 	switch {
 	case !record.Shows(c.Account, wanted, ""):
 		return memoryObject{}, memoryError(storage.KindForbidden, "access_denied")
@@ -413,7 +413,7 @@ func (m *memory) set(c accounts.Caller, w objects.Write, o memoryObject) (object
 	if err := b.check(w.Key, w.Condition); err != nil {
 		return objects.Object{}, err
 	}
-	o.Bucket, o.Key, o.Header, o.Modified, o.Size, o.traits = w.Bucket, w.Key, w.Header, m.tick(), int64(len(o.bytes)), w.Traits
+	o.Bucket, o.Key, o.Header, o.Modified, o.Size, o.properties = w.Bucket, w.Key, w.Header, m.tick(), int64(len(o.bytes)), w.Traits
 	b.objects[w.Key] = o
 	return b.withExpiry(o).Object, nil
 }

@@ -71,7 +71,7 @@ type Objects interface {
 	Delete(ctx context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error)
 	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]objects.Deleted, error)
 	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
-	Traits
+	PropertyService
 
 	Begin(ctx context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error)
 	Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error)
@@ -83,8 +83,8 @@ type Objects interface {
 	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error
 }
 
-// Traits changes the locks, tags and ACLs of objects, and the versioning and lock settings of buckets.
-type Traits interface {
+// PropertyService changes the locks, tags and ACLs of objects, and the versioning and lock settings of buckets.
+type PropertyService interface {
 	SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error
 	SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error
 	Update(ctx context.Context, c accounts.Caller, n objects.Name, change objects.Change) (version string, err error)

@@ -19,8 +19,8 @@ func goldenRules() []ExpiryRule {
 	return []ExpiryRule{{ID: "old photos", Prefix: "2026/", Disabled: true, Days: 30, UploadDays: 300, Filter: true}, {ID: "all", Days: 3650}}
 }
 
-func goldenTraits() ObjectTraits {
-	return ObjectTraits{
+func goldenProperties() ObjectProperties {
+	return ObjectProperties{
 		Lock: ObjectLock{Mode: LockCompliance, Until: testStart + dayMillis, Hold: true}, Tags: []Tag{{Key: "team", Value: "a"}}, Access: AccessPublic,
 	}
 }
@@ -84,7 +84,7 @@ func TestGoldenVersions(t *testing.T) {
 		},
 		"ObjectWritten":  ObjectWritten{ETag: "e", Version: "8c000000000000a"},
 		"ObjectsDeleted": ObjectsDeleted{Versions: map[int64]DeletedVersion{0: {ID: "8c000000000000a", Marker: true}}},
-		"Upload":         Upload{ID: "upload1", Traits: goldenTraits(), LockedUntil: testStart, Holds: 2},
+		"Upload":         Upload{ID: "upload1", Traits: goldenProperties(), LockedUntil: testStart, Holds: 2},
 	} {
 		stored, err := table.Marshal(v)
 		if err != nil {

@@ -99,15 +99,15 @@ type storedOp string
 
 // Names of the checks that several commands share. Any other refusal has the name of its command.
 const (
-	opAdmit         storedOp = "admit"
-	opCarryOut      storedOp = "carryOut"
-	opCheckReceipts storedOp = "checkReceipts"
-	opCheckTraits   storedOp = "CheckTraits"
-	opEmailTaken    storedOp = "emailTaken"
-	opPost          storedOp = "post"
-	opReplay        storedOp = "replay"
-	opResultQuota   storedOp = "roomForAnswer"
-	opWithinQuota   storedOp = "withinQuota"
+	opAdmit           storedOp = "admit"
+	opCarryOut        storedOp = "carryOut"
+	opCheckReceipts   storedOp = "checkReceipts"
+	opCheckProperties storedOp = "CheckTraits"
+	opEmailTaken      storedOp = "emailTaken"
+	opPost            storedOp = "post"
+	opReplay          storedOp = "replay"
+	opResultQuota     storedOp = "roomForAnswer"
+	opWithinQuota     storedOp = "withinQuota"
 )
 
 // as sets the Op of a refusal to "meta."+op, unless Op is already set.

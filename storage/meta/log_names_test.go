@@ -62,7 +62,7 @@ func TestRefusalStoresDeclaredName(t *testing.T) {
 func TestStoredCheckNames(t *testing.T) {
 	t.Parallel()
 	equal(t, "names",
-		[]storedOp{opAdmit, opCarryOut, opCheckReceipts, opCheckTraits, opEmailTaken, opPost, opReplay, opResultQuota, opWithinQuota},
+		[]storedOp{opAdmit, opCarryOut, opCheckReceipts, opCheckProperties, opEmailTaken, opPost, opReplay, opResultQuota, opWithinQuota},
 		[]storedOp{"admit", "carryOut", "checkReceipts", "CheckTraits", "emailTaken", "post", "replay", "roomForAnswer", "withinQuota"})
 }
 

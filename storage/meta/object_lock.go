@@ -138,7 +138,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 		o.Traits.checkTags()
 	}
 	if c.Access != nil {
-		table.Ensure(b.CheckTraits(h.Actor, ObjectTraits{Access: *c.Access}))
+		table.Ensure(b.CheckTraits(h.Actor, ObjectProperties{Access: *c.Access}))
 		o.Traits.Access = *c.Access
 	}
 	t.lockParts(o.Upload, was, o.Traits.Lock)

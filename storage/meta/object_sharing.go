@@ -99,13 +99,13 @@ func (b Bucket) refusesPublic(everybody bool) bool { return everybody && b.Block
 // CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
 // may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
 // block is on (public_blocked).
-func (b Bucket) CheckTraits(a Actor, s ObjectTraits) error {
+func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
 	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
-		return as(opCheckTraits, refusal(storage.KindForbidden, codeDenied, nil))
+		return as(opCheckProperties, refusal(storage.KindForbidden, codeDenied, nil))
 	case b.refusesPublic(s.Access == AccessPublic):
-		return as(opCheckTraits, refusal(storage.KindForbidden, codePublicBlocked, nil))
+		return as(opCheckProperties, refusal(storage.KindForbidden, codePublicBlocked, nil))
 	}
 	return nil
 }

@@ -77,9 +77,9 @@ func TestSharedBucket(t *testing.T) {
 		}
 	}
 	refused("eve", commands[0])
-	for _, traits := range []ObjectTraits{{Access: AccessPublic}, {Lock: ObjectLock{Hold: true}}} { // those are up to the owner
+	for _, properties := range []ObjectProperties{{Access: AccessPublic}, {Lock: ObjectLock{Hold: true}}} { // those are up to the owner
 		c := w.object("in/b", 1000)
-		c.Traits = traits
+		c.Properties = properties
 		refused("bob", c)
 	}
 	for _, c := range []Command{
@@ -134,7 +134,7 @@ func TestRightsToRead(t *testing.T) {
 		"the block was switched off":       {bucket: Bucket{Public: true, Block: BlockNothing}, want: [3]bool{true, true, true}},
 	} {
 		tt.bucket.Account = "ann"
-		o := Object{Key: "in/a", Traits: ObjectTraits{Access: tt.access}}
+		o := Object{Key: "in/a", Traits: ObjectProperties{Access: tt.access}}
 		equal(t, name, [3]bool{tt.bucket.Shows("", o, ""), tt.bucket.Shows("bob", o, ""), tt.bucket.Shows("eve", o, "")}, tt.want)
 		equal(t, name+", for its owner", tt.bucket.Shows("ann", o, ""), true)
 	}
@@ -161,9 +161,9 @@ func TestGrantsAreBounded(t *testing.T) {
 	refused(codePublicBlocked, storage.KindForbidden, Grant{Acts: ActionGet})
 	w.refused(Header{}, UpdateBucket{Name: "one", Public: new(true)}, storage.KindForbidden, codePublicBlocked)
 	public := w.object("in/b", 1000)
-	public.Traits.Access = AccessPublic
+	public.Properties.Access = AccessPublic
 	w.refused(Header{}, public, storage.KindForbidden, codePublicBlocked)
-	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Traits: public.Traits}, storage.KindForbidden, codePublicBlocked)
+	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Properties: public.Properties}, storage.KindForbidden, codePublicBlocked)
 
 	b, _, err := w.f.Bucket("one")
 	if err != nil {

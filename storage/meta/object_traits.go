@@ -1,20 +1,25 @@
 package meta
 
-// ObjectTraits holds an object's lock, tags and ACL. A client can change them without uploading the object again.
-type ObjectTraits struct {
+// ObjectProperties holds an object's lock, tags and ACL. A client can change them without uploading the object again.
+type ObjectProperties struct {
 	Lock ObjectLock `cbor:"1,keyasint,omitzero"`
 	Tags []Tag      `cbor:"2,keyasint,omitempty"`
 	// Access is the ACL of the object.
 	Access ObjectAccess `cbor:"3,keyasint,omitempty"`
 }
 
+// ObjectTraits is the former name of [ObjectProperties].
+//
+// Deprecated: Use [ObjectProperties].
+type ObjectTraits = ObjectProperties
+
 // IsZero reports whether nothing is set, for the CBOR option omitzero.
-func (s ObjectTraits) IsZero() bool {
+func (s ObjectProperties) IsZero() bool {
 	return s.Lock == (ObjectLock{}) && len(s.Tags) == 0 && s.Access == AccessAsBucket
 }
 
 // tagBytes returns the length of all tags.
-func (s ObjectTraits) tagBytes() (n int) {
+func (s ObjectProperties) tagBytes() (n int) {
 	for _, t := range s.Tags {
 		n += len(t.Key) + len(t.Value)
 	}
@@ -24,25 +29,25 @@ func (s ObjectTraits) tagBytes() (n int) {
 // objectTagsMax limits the total length of an object's tags, in bytes. Ten tags of the maximum length fit.
 const objectTagsMax = 16 << 10
 
-func (s ObjectTraits) checkTags() {
+func (s ObjectProperties) checkTags() {
 	invalidIf(s.tagBytes() > objectTagsMax, "tags", "at most 16384 bytes")
 }
 
 // needs returns the lowest feature level of the cluster at which a command may set this lock, these tags and this ACL.
-func (s ObjectTraits) needs() Level {
+func (s ObjectProperties) needs() Level {
 	if s.IsZero() {
 		return LevelReleased
 	}
 	return LevelDates
 }
 
-func (c PutObject) needs() Level { return c.Traits.needs() }
+func (c PutObject) needs() Level { return c.Properties.needs() }
 
 func (c CopyObject) needs() Level {
-	return max(c.Traits.needs(), levelIf(c.FromVersion != "" || c.Checksum != nil))
+	return max(c.Properties.needs(), levelIf(c.FromVersion != "" || c.Checksum != nil))
 }
 
-func (c BeginUpload) needs() Level { return max(c.Traits.needs(), levelIf(c.Sums != UploadSums{})) }
+func (c BeginUpload) needs() Level { return max(c.Properties.needs(), levelIf(c.Sums != UploadSums{})) }
 
 // ObjectLock is an S3 object lock, which protects an object version from deletion. The zero value is no lock.
 type ObjectLock struct {

@@ -36,7 +36,7 @@ type Upload struct {
 	// limit. It is 0 if the upload began before the cluster reached the feature level LevelDates.
 	References int64 `cbor:"13,keyasint,omitempty"`
 
-	Traits ObjectTraits `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
+	Traits ObjectProperties `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
 
 	// LockedUntil is the latest retention date that any object using these parts has had. Holds is how
 	// many of those objects have a legal hold.
@@ -75,12 +75,12 @@ const (
 
 // BeginUpload begins an upload in parts; applying it returns an [Upload].
 type BeginUpload struct {
-	ID     string       `cbor:"1,keyasint"` // random; refused with id_taken if there is such an upload
-	Bucket string       `cbor:"2,keyasint"`
-	Key    string       `cbor:"3,keyasint"`
-	Header ObjectHeader `cbor:"4,keyasint,omitzero"`
-	Traits ObjectTraits `cbor:"5,keyasint,omitzero"`
-	Sums   UploadSums   `cbor:"30,keyasint,omitzero"`
+	ID         string           `cbor:"1,keyasint"` // random; refused with id_taken if there is such an upload
+	Bucket     string           `cbor:"2,keyasint"`
+	Key        string           `cbor:"3,keyasint"`
+	Header     ObjectHeader     `cbor:"4,keyasint,omitzero"`
+	Properties ObjectProperties `cbor:"5,keyasint,omitzero"`
+	Sums       UploadSums       `cbor:"30,keyasint,omitzero"`
 }
 
 // PutPart adds a part to an upload, or replaces the part with its number. Applying it
@@ -197,16 +197,16 @@ func (t *tx) completed(id string) Upload {
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	checkKey(c.Key)
-	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	table.Ensure(b.CheckTraits(h.Actor, c.Properties))
 	invalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	invalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
-	c.Traits.checkTags()
-	t.checkLock(b, c.Traits.Lock)
+	c.Properties.checkTags()
+	t.checkLock(b, c.Properties.Lock)
 	invalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
 	withinCount(b.Uploads, uploadsMax)
 	t.idUnused(uploadKey(c.ID))
 	u := Upload{
-		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
+		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Properties, Sums: c.Sums,
 		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis,
 	}
 	if t.level() >= LevelDates {
@@ -315,7 +315,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
 	t.unlist(&u)
 	b.Uploads--
-	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectTraits{}, c.Size, 1, ""
+	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size, 1, ""
 	t.putUpload(u)
 	t.lockByDefault(b, &o)
 	t.notify(b, o, EventComplete)

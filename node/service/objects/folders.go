@@ -137,7 +137,7 @@ func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key str
 	if key == o.Key {
 		return nil
 	}
-	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: meta.ObjectTraits{Access: o.Traits.Access}, Condition: Condition{Absent: true}}
+	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: meta.ObjectProperties{Access: o.Traits.Access}, Condition: Condition{Absent: true}}
 	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: o.ETag}, to, false)
 	if storage.KindOf(err) == storage.KindPrecondition {
 		err = s.checkMoved(o, key)

@@ -189,7 +189,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 }
 
 // localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
-// only from LevelDates on: below it, [Service.traits] needs the bucket's current settings.
+// only from LevelDates on: below it, [Service.propertiesFor] needs the bucket's current settings.
 const localCheckMax = 1 << 20
 
 // checkLocally checks a write against this node's metadata, which may be outdated.
@@ -263,7 +263,7 @@ func (s *Service) replace(ctx context.Context, c accounts.Caller, w Write, old m
 	written, err := commit(ctx, s, c, claimOf(c, old), in, func(r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.match(), Call: w.call(), Receipts: r, Traits: s.traits(w, old.Bucket),
+			Match: w.Condition.match(), Call: w.call(), Receipts: r, Properties: s.propertiesFor(w, old.Bucket),
 		}
 	})
 	if err != nil {
@@ -349,11 +349,11 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		}
 		cmd := meta.CopyObject{
 			FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified,
-			Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Traits: s.traits(to, b),
+			Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Properties: s.propertiesFor(to, b),
 			FromVersion: s.versionIn(found.Bucket, from.Version),
 		}
 		if to.KeepTags {
-			cmd.Traits.Tags = source.Traits.Tags
+			cmd.Properties.Tags = source.Traits.Tags
 		}
 		if cmd.Checksum, err = s.copiedChecksum(ctx, found, to.Sums.Algorithm); err != nil {
 			return Object{}, err

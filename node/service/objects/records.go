@@ -23,7 +23,7 @@ type Object struct {
 	Public bool
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
-	Traits  meta.ObjectTraits
+	Traits  meta.ObjectProperties
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
@@ -45,7 +45,7 @@ type Write struct {
 	Bucket, Key string
 	Header      meta.ObjectHeader
 	Condition   Condition
-	Traits      meta.ObjectTraits
+	Traits      meta.ObjectProperties
 	// KeepTags gives a copy the tags of its source, and not those in Traits.
 	KeepTags bool
 	// Renew allows copying an object onto itself, with unchanged content and header.
