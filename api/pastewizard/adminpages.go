@@ -27,7 +27,7 @@ func (v *visit) showTokens() error {
 		return err
 	}
 	page.User, page.New = user, scopeBoxes{adminScopes, userScopes}
-	page.Fresh = site.TakeSecret(v.w, v.r)
+	page.NewSecret = site.TakeSecret(v.w, v.r)
 	return v.renderTokens("tokens", "All tokens", page)
 }
 

@@ -84,13 +84,13 @@ func (v *visit) showKeys() error {
 		return err
 	}
 	page.New = scopeBoxes{userScopes, userScopes}
-	page.Fresh = site.TakeSecret(v.w, v.r)
+	page.NewSecret = site.TakeSecret(v.w, v.r)
 	return v.renderTokens("keys", "My API Keys", page)
 }
 
 func (v *visit) renderTokens(name, title string, page tokensPage) error {
 	f := v.frame(name, title, page)
-	f.Secret = page.Fresh != ""
+	f.Secret = page.NewSecret != ""
 	return v.d.pages.show(v.w, v.r, f)
 }
 

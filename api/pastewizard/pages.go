@@ -106,7 +106,7 @@ var (
 // tokensPage lists the user's own tokens or, for administrators, those of any
 // account.
 type tokensPage struct {
-	Fresh        string // a token that was just created; no other page ever shows it
+	NewSecret    string // a token that was just created; no other page ever shows it
 	Tokens       []tokenRow
 	Revoked      bool   // the list includes revoked tokens
 	Next         string // route of the next page; "" on the last one

@@ -79,7 +79,7 @@ func samplePages(tb testing.TB) []samplePage {
 		plain("report", "report", http.StatusOK, newReportPage(abuse.NewReport{Link: evil, Reason: evil, Contact: evil})),
 		plain("report-wrong", "report", http.StatusNotFound, reportPage{Wrong: nothingThere, Link: "https://paste.example/u/abc123", ReasonMax: 9}),
 		plain("report-sent", "report", http.StatusOK, reportPage{Sent: true}),
-		plain("keys", "keys", http.StatusOK, tokensPage{Fresh: "pw_" + strings.Repeat("aZ0", 14) + "x", Tokens: sampleTokens(), Next: keysPath + "?cursor=9", Other: keysPath, Revoked: true, New: scopeBoxes{userScopes, userScopes}}),
+		plain("keys", "keys", http.StatusOK, tokensPage{NewSecret: "pw_" + strings.Repeat("aZ0", 14) + "x", Tokens: sampleTokens(), Next: keysPath + "?cursor=9", Other: keysPath, Revoked: true, New: scopeBoxes{userScopes, userScopes}}),
 		plain("keys-none", "keys", http.StatusOK, tokensPage{Other: keysPath + "?revoked=1", New: scopeBoxes{userScopes, userScopes}}),
 		plain("revoked", "revoked", http.StatusOK, revokedPage{Number: 6, Left: sampleTokens(), Back: tokensPath + "?user_id=123"}),
 		plain("tokens", "tokens", http.StatusOK, tokensPage{

@@ -43,7 +43,7 @@ func (s *Store) putAll(ctx context.Context, blobs []bundledBlob, m Mark) []PutRe
 		r := &b.results[i]
 		switch {
 		case p.cid.Inline():
-			r.Info = b.fresh(p.cid)
+			r.Info = b.newInfo(p.cid)
 		case s.lay.class(p.cid.Size()) == classSmall:
 			b.order = append(b.order, i)
 		default:
@@ -75,7 +75,7 @@ type bundleWrite struct {
 	held    bool // the store has a copy already, which the new one replaces
 }
 
-func (b *bundle) fresh(cid storage.CID) storage.BlobInfo {
+func (b *bundle) newInfo(cid storage.CID) storage.BlobInfo {
 	return storage.BlobInfo{CID: cid, Generation: b.m.Generation, Time: b.m.Time}
 }
 
@@ -124,7 +124,7 @@ func (b *bundle) decide(i int) {
 		if r.Err = b.s.space.admit(cid.Size()); r.Err != nil {
 			return
 		}
-		r.Info = b.fresh(cid)
+		r.Info = b.newInfo(cid)
 		b.writes = append(b.writes, bundleWrite{i: i, whole: true, newMark: ok || held.marked, held: ok})
 	}
 }

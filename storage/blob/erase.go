@@ -41,7 +41,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	if small {
 		err = s.eraseSmall(cid)
 	} else {
-		s.fresh.drop(cid)
+		s.uploadCache.drop(cid)
 		s.files.drop(cid) // readers now go through Pebble, and find no blob
 		err = s.eraseLarge(ctx, cid)
 	}

@@ -8,42 +8,42 @@ import (
 	"ringbin/storage"
 )
 
-// freshFor is how long an uploaded blob stays in memory at most.
-const freshFor = 30 * time.Second
+// uploadCacheTTL is how long an uploaded blob stays in memory at most.
+const uploadCacheTTL = 30 * time.Second
 
-// freshBlobs caches large blobs in memory for a short time after their upload, because people often read what
+// uploadCache caches large blobs in memory for a short time after their upload, because people often read what
 // they have just uploaded. Large blobs bypass the page cache when written, so such a read would hit the disk.
 //
 // A blob that nobody has read yet is never evicted for a new one. So a bulk upload fills the cache once, and
-// its further blobs are not cached until entries expire after freshFor.
-type freshBlobs struct {
+// its further blobs are not cached until entries expire after uploadCacheTTL.
+type uploadCache struct {
 	chunk    int64
 	bytesMax int64
 
-	mu    sync.Mutex // protects the fields below, and those marked in freshBlob
+	mu    sync.Mutex // protects the fields below, and those marked in cachedUpload
 	bytes int64      // memory of all blobs, including those that are still being written
-	blobs map[storage.CID]*freshBlob
+	blobs map[storage.CID]*cachedUpload
 }
 
-// freshBlob is the content of one blob in memory.
-type freshBlob struct {
+// cachedUpload is the content of one blob in memory.
+type cachedUpload struct {
 	cid     storage.CID
 	content []byte
 	sums    []uint32 // the CRC of each chunk
 	expiry  *time.Timer
 
-	// freshBlobs.mu protects these fields.
+	// uploadCache.mu protects these fields.
 	users int  // the writer, the map of blobs, and each Reader count as one
 	read  bool // a Reader has opened it
 }
 
 // begin returns empty memory for a blob, or nil if there is no room. The caller must release it.
-func (f *freshBlobs) begin(cid storage.CID) *freshBlob {
+func (f *uploadCache) begin(cid storage.CID) *cachedUpload {
 	size := cid.Size()
 	if size > f.bytesMax {
 		return nil
 	}
-	b := &freshBlob{cid: cid, users: 1}
+	b := &cachedUpload{cid: cid, users: 1}
 	f.mu.Lock()
 	for _, old := range f.blobs {
 		if f.bytes+size > f.bytesMax && old.read && old.users == 1 {
@@ -64,7 +64,7 @@ func (f *freshBlobs) begin(cid storage.CID) *freshBlob {
 }
 
 // add appends a chunk with its CRC. It does nothing if b is nil.
-func (b *freshBlob) add(chunk []byte, sum uint32) {
+func (b *cachedUpload) add(chunk []byte, sum uint32) {
 	if b == nil {
 		return
 	}
@@ -75,7 +75,7 @@ func (b *freshBlob) add(chunk []byte, sum uint32) {
 }
 
 // publish offers a blob to readers once it is verified and stored. It does nothing if b is nil.
-func (f *freshBlobs) publish(b *freshBlob) {
+func (f *uploadCache) publish(b *cachedUpload) {
 	if b == nil {
 		return
 	}
@@ -86,7 +86,7 @@ func (f *freshBlobs) publish(b *freshBlob) {
 	}
 	b.users++
 	f.blobs[b.cid] = b
-	b.expiry = time.AfterFunc(freshFor, func() {
+	b.expiry = time.AfterFunc(uploadCacheTTL, func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.evict(b)
@@ -94,7 +94,7 @@ func (f *freshBlobs) publish(b *freshBlob) {
 }
 
 // open returns the blob if it is in memory, or else nil. The caller must release it.
-func (f *freshBlobs) open(cid storage.CID) *freshBlob {
+func (f *uploadCache) open(cid storage.CID) *cachedUpload {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	b := f.blobs[cid]
@@ -105,7 +105,7 @@ func (f *freshBlobs) open(cid storage.CID) *freshBlob {
 }
 
 // release ends one use of b, which may be nil.
-func (f *freshBlobs) release(b *freshBlob) {
+func (f *uploadCache) release(b *cachedUpload) {
 	if b == nil {
 		return
 	}
@@ -116,14 +116,14 @@ func (f *freshBlobs) release(b *freshBlob) {
 
 // leave ends one use of b. The memory counts against the limit until the last use ends, so slow
 // readers can't pin more than the limit. The caller holds f.mu.
-func (f *freshBlobs) leave(b *freshBlob) {
+func (f *uploadCache) leave(b *cachedUpload) {
 	if b.users--; b.users == 0 {
 		f.bytes -= b.cid.Size()
 	}
 }
 
 // evict hides b from new readers. The caller holds f.mu.
-func (f *freshBlobs) evict(b *freshBlob) {
+func (f *uploadCache) evict(b *cachedUpload) {
 	if f.blobs[b.cid] == b {
 		b.expiry.Stop()
 		delete(f.blobs, b.cid)
@@ -132,7 +132,7 @@ func (f *freshBlobs) evict(b *freshBlob) {
 }
 
 // drop evicts a blob whose copy on disk is erased or corrupt.
-func (f *freshBlobs) drop(cid storage.CID) {
+func (f *uploadCache) drop(cid storage.CID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if b := f.blobs[cid]; b != nil {
@@ -141,7 +141,7 @@ func (f *freshBlobs) drop(cid storage.CID) {
 }
 
 // clear evicts all blobs, and stops their timers.
-func (f *freshBlobs) clear() {
+func (f *uploadCache) clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, b := range f.blobs {
@@ -151,7 +151,7 @@ func (f *freshBlobs) clear() {
 
 // piece returns the cached bytes of b in the range [offset, end), but at most readChunks chunks of them. It
 // returns nil if b is nil or the first chunk fails its CRC. The caller then reads from the disk.
-func (f *freshBlobs) piece(b *freshBlob, offset, end int64) []byte {
+func (f *uploadCache) piece(b *cachedUpload, offset, end int64) []byte {
 	if b == nil {
 		return nil
 	}

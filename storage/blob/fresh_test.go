@@ -13,59 +13,59 @@ import (
 	"ringbin/storage"
 )
 
-// freshSize is the size of a large blob, of which two fit into the memory of a store from openFresh.
-const freshSize = 1001
+// cachedUploadSize is the size of a large blob, of which two fit into the memory of a store from openWithUploadCache.
+const cachedUploadSize = 1001
 
-func openFresh(t *testing.T) *Store {
+func openWithUploadCache(t *testing.T) *Store {
 	t.Helper()
 	s := openTest(t, testOptions(vfs.NewMem()))
-	s.fresh.bytesMax = 2 * freshSize
+	s.uploadCache.bytesMax = 2 * cachedUploadSize
 	return s
 }
 
 func upload(t *testing.T, s *Store, seed uint64) []byte {
 	t.Helper()
-	b := content(seed, freshSize)
+	b := content(seed, cachedUploadSize)
 	if _, err := s.PutVerified(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{}); err != nil {
 		t.Fatal(err)
 	}
 	return b
 }
 
-func wantFresh(t *testing.T, s *Store, when string, size int64, blobs ...[]byte) {
+func wantCached(t *testing.T, s *Store, when string, size int64, blobs ...[]byte) {
 	t.Helper()
-	s.fresh.mu.Lock()
-	defer s.fresh.mu.Unlock()
+	s.uploadCache.mu.Lock()
+	defer s.uploadCache.mu.Unlock()
 	for i, b := range blobs {
-		if s.fresh.blobs[storage.SumCID(b)] == nil {
+		if s.uploadCache.blobs[storage.SumCID(b)] == nil {
 			t.Errorf("%s: blob %d is not in memory", when, i)
 		}
 	}
-	if len(s.fresh.blobs) != len(blobs) || s.fresh.bytes != size {
-		t.Errorf("%s: %d blobs and %d bytes, want %d and %d", when, len(s.fresh.blobs), s.fresh.bytes, len(blobs), size)
+	if len(s.uploadCache.blobs) != len(blobs) || s.uploadCache.bytes != size {
+		t.Errorf("%s: %d blobs and %d bytes, want %d and %d", when, len(s.uploadCache.blobs), s.uploadCache.bytes, len(blobs), size)
 	}
 }
 
 func TestWhatStaysInMemory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := openFresh(t)
-		repaired := content(9, freshSize)
+		s := openWithUploadCache(t)
+		repaired := content(9, cachedUploadSize)
 		if _, err := s.Put(t.Context(), storage.SumCID(repaired), bytes.NewReader(repaired), Mark{}); err != nil {
 			t.Fatal(err)
 		}
-		cut := content(8, freshSize)
+		cut := content(8, cachedUploadSize)
 		if _, err := s.PutVerified(t.Context(), storage.SumCID(cut), io.MultiReader(bytes.NewReader(cut), iotest.ErrReader(io.ErrUnexpectedEOF)), Mark{}); err == nil {
 			t.Fatal("an upload without its end was stored")
 		}
-		wantFresh(t, s, "after a repair and a failed upload", 0)
+		wantCached(t, s, "after a repair and a failed upload", 0)
 
 		a, b := upload(t, s, 1), upload(t, s, 2)
 		upload(t, s, 3)
-		wantFresh(t, s, "unread blobs stay", 2*freshSize, a, b)
+		wantCached(t, s, "unread blobs stay", 2*cachedUploadSize, a, b)
 		mustHold(t, s, a)
 		c := upload(t, s, 4)
-		wantFresh(t, s, "a blob that was read makes room", 2*freshSize, b, c)
+		wantCached(t, s, "a blob that was read makes room", 2*cachedUploadSize, b, c)
 		mustHold(t, s, a)
 		mustHold(t, s, c)
 
@@ -73,9 +73,9 @@ func TestWhatStaysInMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(freshFor)
+		time.Sleep(uploadCacheTTL)
 		synctest.Wait()
-		wantFresh(t, s, "a reader keeps its blob's memory", freshSize)
+		wantCached(t, s, "a reader keeps its blob's memory", cachedUploadSize)
 		last := upload(t, s, 5)
 		if got, err := io.ReadAll(slow); err != nil || !bytes.Equal(got, b) {
 			t.Errorf("the slow reader got other bytes: %v", err)
@@ -84,26 +84,26 @@ func TestWhatStaysInMemory(t *testing.T) {
 		if _, err := s.EraseIf(t.Context(), storage.SumCID(last), func(storage.BlobInfo) (bool, error) { return true, nil }); err != nil {
 			t.Fatal(err)
 		}
-		wantFresh(t, s, "after an erasure", 0)
+		wantCached(t, s, "after an erasure", 0)
 	})
 }
 
-// TestFreshRanges reads ranges from memory, also after a bit has flipped there (invariant I2).
-func TestFreshRanges(t *testing.T) {
+// TestUploadCacheRanges reads ranges from memory, also after a bit has flipped there (invariant I2).
+func TestUploadCacheRanges(t *testing.T) {
 	t.Parallel()
-	s := openFresh(t)
+	s := openWithUploadCache(t)
 	b := upload(t, s, 1)
 	cid := storage.SumCID(b)
-	kept := s.fresh.open(cid)
-	defer s.fresh.release(kept)
+	kept := s.uploadCache.open(cid)
+	defer s.uploadCache.release(kept)
 	for _, flip := range []byte{0, 1} {
 		kept.content[250] ^= flip
-		for _, at := range [][2]int64{{0, freshSize}, {1, 99}, {99, 2}, {250, 1}, {150, 851}, {1000, 1}} {
+		for _, at := range [][2]int64{{0, cachedUploadSize}, {1, 99}, {99, 2}, {250, 1}, {150, 851}, {1000, 1}} {
 			r, err := s.Open(t.Context(), cid, at[0], at[1])
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := io.ReadAll(r); err != nil || r.fresh != kept || !bytes.Equal(got, b[at[0]:at[0]+at[1]]) {
+			if got, err := io.ReadAll(r); err != nil || r.cached != kept || !bytes.Equal(got, b[at[0]:at[0]+at[1]]) {
 				t.Errorf("range %v with flip %d: %d bytes, %v", at, flip, len(got), err)
 			}
 			_ = r.Close()

@@ -145,12 +145,12 @@ func (s *Store) header(cid storage.CID, m Mark) (key, value []byte) {
 // database. Pebble ingests the file only if the hash matches.
 func (s *Store) putLarge(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
 	path := s.fs.PathJoin(s.staging, fmt.Sprintf("%d.sst", s.staged.Add(1)))
-	var fresh *freshBlob
+	var cached *cachedUpload
 	if _, upload := body.(verifiedBody); upload { // nobody waits to read the copies that repair makes
-		fresh = s.fresh.begin(cid)
-		defer s.fresh.release(fresh)
+		cached = s.uploadCache.begin(cid)
+		defer s.uploadCache.release(cached)
 	}
-	if err := s.writeTable(ctx, path, newVerifier(cid, body), m, fresh); err != nil {
+	if err := s.writeTable(ctx, path, newVerifier(cid, body), m, cached); err != nil {
 		return storage.BlobInfo{}, errors.Join(err, s.unstage(path))
 	}
 	unlock := s.locks.lock(cid)
@@ -164,7 +164,7 @@ func (s *Store) putLarge(ctx context.Context, cid storage.CID, body io.Reader, m
 	default:
 		if err = s.ingest(ctx, path, info, ok || held.marked); err == nil && !ok {
 			s.counts.add(cid, 1)
-			s.fresh.publish(fresh)
+			s.uploadCache.publish(cached)
 		}
 	}
 	return info, errors.Join(err, s.unstage(path))
@@ -201,13 +201,13 @@ func (s *Store) unstage(path string) error {
 	return nil
 }
 
-func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark, fresh *freshBlob) error {
+func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark, cached *cachedUpload) error {
 	f, err := directfile.Create(s.fs, path, valueOverhead+int(s.lay.chunk))
 	if err != nil {
 		return DiskError("storage.Put", err)
 	}
 	t := blobTable{out: f}
-	if err := s.writeChunks(ctx, &t, v, m, fresh); err != nil {
+	if err := s.writeChunks(ctx, &t, v, m, cached); err != nil {
 		_ = f.Close() // the file is discarded
 		return err
 	}
@@ -217,8 +217,8 @@ func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark
 	return nil
 }
 
-// writeChunks reads the body directly into the table's write buffer. It also copies the body to `fresh`, unless that is nil.
-func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Mark, fresh *freshBlob) error {
+// writeChunks reads the body directly into the table's write buffer. It also copies the body to `cached`, unless that is nil.
+func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Mark, cached *cachedUpload) error {
 	cid := v.cid
 	if err := t.set(s.lay.leadKey(cid), nil); err != nil {
 		return DiskError("storage.Put", err)
@@ -239,7 +239,7 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Ma
 			return v.verdict() // the body ended early
 		}
 		sum := v.sum(value.bytes)
-		fresh.add(value.bytes, sum)
+		cached.add(value.bytes, sum)
 		value.finish(sum)
 	}
 	if _, err := v.fill(ctx, nil); err != nil {

@@ -115,7 +115,7 @@ func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length in
 		return nil, err
 	}
 	if s.lay.class(cid.Size()) == classLarge {
-		r.fresh = s.fresh.open(cid)
+		r.cached = s.uploadCache.open(cid)
 	}
 	direct := r.offset < r.end && (s.lay.chunks(cid.Size()) == 1 || s.files.has(cid))
 	if direct {
@@ -215,9 +215,9 @@ type Reader struct {
 	end    int64
 	buf    []byte // memory for chunks; nil for inline and tiny blobs
 	pool   *bufferPool
-	fresh  *freshBlob // the content, if it is still in memory from its upload; otherwise nil
-	scrub  bool       // read through Pebble, which also checks the blocks around the chunks
-	done   func()     // called by Close; may be nil
+	cached *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
+	scrub  bool          // read through Pebble, which also checks the blocks around the chunks
+	done   func()        // called by Close; may be nil
 }
 
 // Close releases the reader's memory.
@@ -226,8 +226,8 @@ func (r *Reader) Close() error {
 		r.pool.put(r.buf)
 		r.dropBuffer()
 	}
-	r.s.fresh.release(r.fresh)
-	r.fresh = nil
+	r.s.uploadCache.release(r.cached)
+	r.cached = nil
 	if r.done != nil {
 		r.done()
 		r.done = nil
@@ -255,7 +255,7 @@ func (r *Reader) piece() ([]byte, error) {
 	if err := r.ctx.Err(); err != nil {
 		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
 	}
-	if piece := r.s.fresh.piece(r.fresh, r.offset, r.end); piece != nil {
+	if piece := r.s.uploadCache.piece(r.cached, r.offset, r.end); piece != nil {
 		r.offset += int64(len(piece))
 		return piece, nil
 	}
@@ -323,7 +323,7 @@ func (r *Reader) lost(err error) error {
 // closed.
 func (s *Store) corrupt(cid storage.CID, err error) error {
 	unlock := s.locks.lock(cid)
-	s.fresh.drop(cid)
+	s.uploadCache.drop(cid)
 	info, ok, statErr := s.Stat(cid)
 	switch {
 	case statErr != nil || !ok:

@@ -16,7 +16,7 @@ import (
 const (
 	floorPercent  = 5
 	floorBytesMin = 2 << 30
-	spaceFresh    = time.Second
+	spaceCacheTTL = time.Second
 )
 
 // spaceWatch measures the free space of the volume. It refuses writes that would take the free
@@ -37,7 +37,7 @@ type spaceWatch struct {
 func (w *spaceWatch) usage() (free, total int64, known bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := time.Now(); w.at.IsZero() || now.Sub(w.at) > spaceFresh {
+	if now := time.Now(); w.at.IsZero() || now.Sub(w.at) > spaceCacheTTL {
 		w.at = now
 		w.use, w.err = w.fs.GetDiskUsage(w.dir)
 		if errors.Is(w.err, vfs.ErrUnsupported) {

@@ -29,7 +29,7 @@ const (
 	defaultCacheBytes = 64 << 20
 	memTableBytesMin  = 4 << 20
 	memTableBytesMax  = 16 << 20
-	freshShare        = 2  // large blobs that were just uploaded take up to half of the cache size, in addition to the cache
+	uploadCacheShare  = 2  // large blobs that were just uploaded take up to half of the cache size, in addition to the cache
 	rowFilterShare    = 32 // the row filter takes 1/32 of the cache size, in addition to the cache
 )
 
@@ -75,15 +75,15 @@ type Mark struct {
 // fsynced (invariant I3), and returns only bytes that passed their checks (invariant I2). Content
 // of up to InlineMax bytes is part of its CID and is never stored.
 type Store struct {
-	opts   Options
-	fs     vfs.FS
-	dir    string
-	logger *slog.Logger
-	lay    layout
-	cache  *pebble.Cache
-	files  *blobFiles
-	fresh  *freshBlobs
-	sync   *pebble.WriteOptions
+	opts        Options
+	fs          vfs.FS
+	dir         string
+	logger      *slog.Logger
+	lay         layout
+	cache       *pebble.Cache
+	files       *blobFiles
+	uploadCache *uploadCache
+	sync        *pebble.WriteOptions
 
 	path   string // of the database
 	number int    // of the database; see dbName
@@ -136,11 +136,11 @@ func Open(dir string, o Options) (*Store, error) {
 func newStore(dir string, o Options) *Store {
 	s := &Store{
 		opts: o, fs: o.FS, dir: dir, logger: o.Logger, lay: o.layout, sync: pebble.Sync,
-		damage:  damage{full: make(chan struct{}, 1), tables: map[string]bool{}, rows: map[storage.CID]map[string]error{}},
-		files:   &blobFiles{lay: o.layout, open: map[storage.CID]*blobFile{}},
-		fresh:   &freshBlobs{chunk: o.layout.chunk, bytesMax: o.CacheBytes / freshShare, blobs: map[storage.CID]*freshBlob{}},
-		rows:    rowfilter.New(o.CacheBytes / rowFilterShare),
-		staging: o.FS.PathJoin(dir, storeStagingDir), cancel: func() {},
+		damage:      damage{full: make(chan struct{}, 1), tables: map[string]bool{}, rows: map[storage.CID]map[string]error{}},
+		files:       &blobFiles{lay: o.layout, open: map[storage.CID]*blobFile{}},
+		uploadCache: &uploadCache{chunk: o.layout.chunk, bytesMax: o.CacheBytes / uploadCacheShare, blobs: map[storage.CID]*cachedUpload{}},
+		rows:        rowfilter.New(o.CacheBytes / rowFilterShare),
+		staging:     o.FS.PathJoin(dir, storeStagingDir), cancel: func() {},
 	}
 	if o.noSync || storage.BugEnabled(storage.BugReceiptUnsynced) {
 		s.sync = pebble.NoSync
@@ -219,7 +219,7 @@ func (s *Store) prepare() ([]int, error) {
 func (s *Store) Close() error {
 	s.cancel()
 	s.wg.Wait()
-	s.fresh.clear()
+	s.uploadCache.clear()
 	err := s.db.Close()
 	if s.old != nil {
 		err = errors.Join(err, s.old.Close())

@@ -490,7 +490,7 @@ func TestFullVolumeStillServes(t *testing.T) {
 			free uint64
 			wait time.Duration
 			full bool
-		}{{5000, 0, false}, {10, spaceFresh / 2, false}, {10, spaceFresh, true}, {5000, spaceFresh / 2, true}, {5000, spaceFresh, false}} {
+		}{{5000, 0, false}, {10, spaceCacheTTL / 2, false}, {10, spaceCacheTTL, true}, {5000, spaceCacheTTL / 2, true}, {5000, spaceCacheTTL, false}} {
 			fs.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: step.free, TotalBytes: 1 << 40})
 			time.Sleep(step.wait)
 			if err := w.admit(100); (err != nil) != step.full {

@@ -32,7 +32,7 @@ type Steady struct {
 func StartSteady(tb testing.TB, nodes Nodes, factory *client.Factory, now func() time.Time, seed uint64) *Steady {
 	tb.Helper()
 	s := &Steady{Clients: newClients(tb, nodes, factory, profile{
-		seed: seed, now: now, turnPause: steadyPause, skipsDown: true, opsPerAccount: math.MaxInt, freshBytesMax: math.MaxInt64,
+		seed: seed, now: now, turnPause: steadyPause, skipsDown: true, opsPerAccount: math.MaxInt, uploadedBytesMax: math.MaxInt64,
 		burnExpiry: "1w",                                // if the response to its creation is lost, no client burns a paste
 		price:      func(int64, int) int64 { return 1 }, // the minimum charge, because the uploads are small
 		applied:    func(int) uint64 { return 0 },

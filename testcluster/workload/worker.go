@@ -196,10 +196,10 @@ func (cl *worker) spend() error {
 	switch n := cl.r.IntN(10); {
 	case n < 7:
 		size := 65 + cl.r.IntN(2000)
-		if cl.r.IntN(largeEvery) == 0 && cl.w.fresh.Load() < cl.w.freshBytesMax {
+		if cl.r.IntN(largeEvery) == 0 && cl.w.uploadedBytes.Load() < cl.w.uploadedBytesMax {
 			size = largeBytes + cl.r.IntN(1000)
 		}
-		cl.w.fresh.Add(int64(size))
+		cl.w.uploadedBytes.Add(int64(size))
 		return cl.upload(cl.bytes(size), retentionDays)
 	case n < 9:
 		return cl.extend()

@@ -35,7 +35,7 @@ const (
 	registersPerAccount = 4                     // contents that a client uploads and deletes
 	largeEvery          = 40                    // one upload in so many is large
 	largeBytes          = 300 << 10             // enough for several chunks and a file of its own
-	freshBytesMax       = 128 << 20             // total uploaded bytes after which all uploads are small
+	uploadedBytesMax    = 128 << 20             // total uploaded bytes after which all uploads are small
 	openingCents        = 100_000
 	retentionDays       = 30
 	longDays            = 1800 // lifetime of keys and content that must not expire in a test
@@ -62,13 +62,13 @@ type Clients struct {
 	group    errgroup.Group
 	gate     sync.RWMutex // each operation holds it for reading, Pause for writing
 
-	started  atomic.Int64 // number of clients
-	fresh    atomic.Int64 // bytes uploaded
-	Unknown  atomic.Int64 // tries whose outcome the client does not know
-	Retried  atomic.Int64 // operations whose outcome was unknown until another node answered
-	Burned   atomic.Int64 // burn-after-read pastes that several readers requested at once
-	Unread   atomic.Int64 // burned pastes whose text no reader got
-	ReadMore atomic.Int64 // burned pastes whose text several readers got
+	started       atomic.Int64 // number of clients
+	uploadedBytes atomic.Int64 // bytes uploaded
+	Unknown       atomic.Int64 // tries whose outcome the client does not know
+	Retried       atomic.Int64 // operations whose outcome was unknown until another node answered
+	Burned        atomic.Int64 // burn-after-read pastes that several readers requested at once
+	Unread        atomic.Int64 // burned pastes whose text no reader got
+	ReadMore      atomic.Int64 // burned pastes whose text several readers got
 
 	mu       sync.Mutex      // protects the fields below
 	acks     []time.Duration // times of acknowledged writes, since start
@@ -85,13 +85,13 @@ type Clients struct {
 
 // profile has what differs between a load under faults ([Start]) and a steady load ([StartSteady]).
 type profile struct {
-	seed          uint64
-	now           func() time.Time // the cluster's date
-	price         func(size int64, days int) int64
-	applied       func(node int) uint64 // a node's applied log index; 0: not known
-	turnPause     time.Duration         // between two operations of a client
-	opsPerAccount int                   // after so many operations a client opens a new account
-	freshBytesMax int64                 // total uploaded bytes after which all uploads are small
+	seed             uint64
+	now              func() time.Time // the cluster's date
+	price            func(size int64, days int) int64
+	applied          func(node int) uint64 // a node's applied log index; 0: not known
+	turnPause        time.Duration         // between two operations of a client
+	opsPerAccount    int                   // after so many operations a client opens a new account
+	uploadedBytesMax int64                 // total uploaded bytes after which all uploads are small
 	// skipsDown keeps clients from ever trying a node that is down. A frozen process would carry out
 	// their requests when it resumes, possibly after the Idempotency-Key has expired.
 	skipsDown  bool
@@ -153,7 +153,7 @@ type Cluster interface {
 // the clients' random choices. All clients share one address, so the caller must turn off the rate limits.
 func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed uint64) *Clients {
 	tb.Helper()
-	p := profile{seed: seed, now: time.Now, opsPerAccount: opsPerAccount, freshBytesMax: freshBytesMax, burnExpiry: "never"}
+	p := profile{seed: seed, now: time.Now, opsPerAccount: opsPerAccount, uploadedBytesMax: uploadedBytesMax, burnExpiry: "never"}
 	for i := range c.Len() {
 		if n := c.Running(i); n != nil {
 			p.price = n.Service().Content.Quote

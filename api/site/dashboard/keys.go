@@ -64,11 +64,11 @@ var keyChoices = []keyChoice{
 }
 
 type keysPage struct {
-	Fresh   string // a key that was just created; no other page ever shows it
-	Keys    []keyRow
-	Manages bool // the visitor may manage the account's keys
-	Choices []keyChoice
-	API     string // the API of the key in Fresh, and the choice that is preselected
+	NewSecret string // a key that was just created; no other page ever shows it
+	Keys      []keyRow
+	Manages   bool // the visitor may manage the account's keys
+	Choices   []keyChoice
+	API       string // the API of the key in NewSecret, and the choice that is preselected
 }
 
 // Chosen returns the kind of key that is preselected in the form for new keys.
@@ -81,7 +81,7 @@ func (p keysPage) Chosen() string {
 
 // S3Key splits the S3 key that was just created into its access key id and its secret.
 func (p keysPage) S3Key() []string {
-	id, secret, _ := strings.Cut(p.Fresh, " ")
+	id, secret, _ := strings.Cut(p.NewSecret, " ")
 	return []string{id, secret}
 }
 
@@ -119,7 +119,7 @@ func (d *Dashboard) keys(v *forms.Visit) error {
 			page.Choices = slices.DeleteFunc(slices.Clone(keyChoices), func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
 		}
 	}
-	if page.Fresh = site.TakeSecret(v.W, v.R); page.Fresh != "" {
+	if page.NewSecret = site.TakeSecret(v.W, v.R); page.NewSecret != "" {
 		return v.ShowSecret("keys", "Keys", page)
 	}
 	return v.Show("keys", "Keys", page)

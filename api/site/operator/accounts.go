@@ -57,9 +57,9 @@ func (p *Pages) createAccount(v *forms.Visit) error {
 type accountPage struct {
 	meta.Account
 
-	Fresh string // a key that was just created; no other page ever shows it
-	Keys  []accounts.Credential
-	More  bool // the account has further keys
+	NewSecret string // a key that was just created; no other page ever shows it
+	Keys      []accounts.Credential
+	More      bool // the account has further keys
 }
 
 // QuotaText returns the account's own quota in MiB.
@@ -75,9 +75,9 @@ func (p *Pages) account(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := accountPage{Account: a, More: found.Next != "", Fresh: site.TakeSecret(v.W, v.R)}
+	page := accountPage{Account: a, More: found.Next != "", NewSecret: site.TakeSecret(v.W, v.R)}
 	page.Keys = slices.DeleteFunc(found.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin })
-	if page.Fresh != "" {
+	if page.NewSecret != "" {
 		return v.ShowSecret("account", a.Name, page)
 	}
 	return v.Show("account", a.Name, page)

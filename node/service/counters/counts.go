@@ -37,10 +37,10 @@ type Counts struct {
 	logger    *slog.Logger
 	countries *Countries
 
-	mu    sync.Mutex // protects the fields below
-	now   *tally
-	fresh int64 // views and clicks since the last flush began
-	used  usesToday
+	mu        sync.Mutex // protects the fields below
+	now       *tally
+	unflushed int64 // views and clicks since the last flush began
+	used      usesToday
 
 	notes    *noteViews  // views of notes
 	notesDue atomic.Bool // the next flush writes the views of notes, too
@@ -112,8 +112,8 @@ func (c *Counts) count(add func(t *tally) bool) {
 	c.gathered.Add(1)
 	c.mu.Lock()
 	kept := add(c.now)
-	c.fresh++
-	full := c.fresh >= c.state.Applied.Settings().Paste69.FlushCount
+	c.unflushed++
+	full := c.unflushed >= c.state.Applied.Settings().Paste69.FlushCount
 	c.mu.Unlock()
 	if !kept {
 		c.dropped.Add(1)
@@ -266,7 +266,7 @@ func (c *Counts) take() *tally {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.now
-	c.now, c.fresh = newTally(), 0
+	c.now, c.unflushed = newTally(), 0
 	select {
 	case <-c.full:
 	default:

@@ -53,8 +53,8 @@ type noteViews struct {
 
 // viewed holds this node's view counters for one note.
 type viewed struct {
-	fresh, pending int64 // views not written yet (P), and views in writes that are in flight (F)
-	shown          int64 // the highest count shown to a reader (S)
+	unflushed, pending int64 // views not written yet (P), and views in writes that are in flight (F)
+	shown              int64 // the highest count shown to a reader (S)
 }
 
 func newNoteViews(applied func(hash string) (views int64, open bool, err error)) *noteViews {
@@ -79,8 +79,8 @@ func (v *noteViews) view(hash string) (views int64, kept bool, err error) {
 		e = &viewed{}
 		v.all[hash] = e
 	}
-	e.fresh++
-	e.shown = max(e.shown+1, written+e.fresh)
+	e.unflushed++
+	e.shown = max(e.shown+1, written+e.unflushed)
 	return e.shown, true, nil
 }
 
@@ -91,12 +91,12 @@ func (v *noteViews) take() []meta.ViewCount {
 	defer v.mu.Unlock()
 	var taken []meta.ViewCount
 	for hash, e := range v.all {
-		if e.fresh == 0 {
+		if e.unflushed == 0 {
 			v.forget(hash, e)
 			continue
 		}
-		taken = append(taken, meta.ViewCount{ID: hash, N: e.fresh})
-		e.pending, e.fresh = e.pending+e.fresh, 0
+		taken = append(taken, meta.ViewCount{ID: hash, N: e.unflushed})
+		e.pending, e.unflushed = e.pending+e.unflushed, 0
 	}
 	return taken
 }
@@ -117,7 +117,7 @@ func (v *noteViews) settle(done []meta.ViewCount) {
 // may be waiting to be written. Also, the note must be gone, or its committed count must have reached the
 // highest count shown. If the note's metadata can't be read, the counters stay.
 func (v *noteViews) forget(hash string, e *viewed) {
-	if e.fresh+e.pending > 0 {
+	if e.unflushed+e.pending > 0 {
 		return
 	}
 	if written, open, err := v.applied(hash); err == nil && (!open || e.shown <= written) {
