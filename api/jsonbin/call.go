@@ -81,13 +81,13 @@ func isBlankName(name string) bool { return strings.TrimSpace(name) == "" }
 func isLonger(name string, limit int64) bool { return int64(utf8.RuneCountInString(name)) > limit }
 
 // checkName returns an error if a name is blank or too long. The argument `blank` is the error message for a
-// blank name. The argument `thing` is the noun, such as "Schema Doc", in the error message for a long name.
-func (c *call) checkName(name, blank, thing string) error {
+// blank name. The argument `subject` is the noun, such as "Schema Doc", in the error message for a long name.
+func (c *call) checkName(name, blank, subject string) error {
 	switch {
 	case isBlankName(name):
 		return invalid(blank)
 	case isLonger(name, c.settings.NameMax):
-		return tooLong(thing, c.settings.NameMax)
+		return tooLong(subject, c.settings.NameMax)
 	}
 	return nil
 }

@@ -113,10 +113,10 @@ func invalid(text string) error {
 	return &storage.Error{Op: "jsonbin", Kind: storage.KindInvalid, Text: text}
 }
 
-// tooLong returns the error for a name of more than limit characters. The argument `thing` is the
+// tooLong returns the error for a name of more than limit characters. The argument `subject` is the
 // kind of object that has the name.
-func tooLong(thing string, limit int64) error {
-	return invalid(fmt.Sprintf("Name of the %s cannot be above %d characters", thing, limit))
+func tooLong(subject string, limit int64) error {
+	return invalid(fmt.Sprintf("Name of the %s cannot be above %d characters", subject, limit))
 }
 
 // messageOf returns the message for an error that has a code but no text. It returns "" if there

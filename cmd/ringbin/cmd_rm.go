@@ -80,14 +80,14 @@ or the link that deletes it.`,
 // removals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes
 // nothing, so a mistyped argument is found before anything is removed.
 func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJob, err error) {
-	type thing struct {
+	type removable struct {
 		removal
 
 		host string // a paste that was moved has the same id on two hosts
 	}
-	seen := map[thing]bool{}
+	seen := map[removable]bool{}
 	add := func(j removalJob) {
-		it := thing{removal: j.removal}
+		it := removable{removal: j.removal}
 		if j.host != nil {
 			it.host = j.host.URL()
 		}

@@ -21,7 +21,7 @@ const collectionsMax = 50
 
 type shelf struct {
 	Name string // name of the collection; "": the bins that are in no collection
-	Bins []thing
+	Bins []item
 }
 
 // shelves returns the caller's newest bins, by collection.
@@ -38,13 +38,13 @@ func (d *Dashboard) shelves(v *forms.Visit) ([]shelf, error) {
 			return nil, err
 		}
 		if len(found) > 0 {
-			all = append(all, shelf{c.Name, things(v, found, ofBin)})
+			all = append(all, shelf{c.Name, toItems(v, found, ofBin)})
 		}
 	}
 	return all, nil
 }
 
-func (d *Dashboard) allBins(v *forms.Visit) (all []thing, err error) {
+func (d *Dashboard) allBins(v *forms.Visit) (all []item, err error) {
 	shelves, err := d.shelves(v)
 	for _, s := range shelves {
 		all = append(all, s.Bins...)
@@ -69,7 +69,7 @@ func (d *Dashboard) createBin(v *forms.Visit) error {
 
 // binPage is the editor of a bin.
 type binPage struct {
-	thing
+	item
 
 	ID, Label string // Label is the bin's name, or "" if it has none
 	Revision  uint64
@@ -105,7 +105,7 @@ func (d *Dashboard) bin(v *forms.Visit) error {
 	if json.Indent(&shown, record, "", "  ") != nil {
 		shown.Write(record) // not reached: records are JSON
 	}
-	page := binPage{thing: ofBin(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: shown.String()}
+	page := binPage{item: ofBin(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: shown.String()}
 	page.Size = version.Size()
 	page.Typed = v.Or("save", "record", page.Stored)
 	page.Lost = v.Wrong != "" && v.Field("do") == "save" && v.Field("revision") != "" && v.Field("revision") != strconv.FormatUint(page.Revision, 10)

@@ -70,7 +70,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		"clicks": chart.Clicks, "spark": chart.Spark, "short": withoutScheme,
 		"quoted": func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }, // for a shell
 		"month":  func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
-		"rows":   func(v *forms.Visit, all []thing) rows { return rows{v, all} },
+		"rows":   func(v *forms.Visit, all []item) rows { return rows{v, all} },
 	})
 	if err != nil {
 		panic(err) // the templates are part of the program

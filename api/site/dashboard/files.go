@@ -14,7 +14,7 @@ import (
 )
 
 type filePage struct {
-	thing
+	item
 
 	Extensions []extension // options, with prices, for keeping an upload longer
 	Ready      site.Ready  // the card with the link to share; only for uploads
@@ -41,14 +41,14 @@ func (d *Dashboard) file(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		return v.Show("file", p.Filename, filePage{thing: ofPaste(v, p)})
+		return v.Show("file", p.Filename, filePage{item: ofPaste(v, p)})
 	case kindNote:
 		n, err := d.ownNote(v, id)
 		if err != nil {
 			return err
 		}
 		shown := ofNote(v, n)
-		return v.Show("file", shown.Name, filePage{thing: shown})
+		return v.Show("file", shown.Name, filePage{item: shown})
 	case kindUpload:
 		cid, err := storage.ParseCID(id)
 		if err != nil {
@@ -58,7 +58,7 @@ func (d *Dashboard) file(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		page := filePage{thing: ofUpload(v, r)}
+		page := filePage{item: ofUpload(v, r)}
 		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Everybody with the link can read it"}, Expires: r.Expires}
 		for _, days := range extensionDays {
 			page.Extensions = append(page.Extensions, extension{days, d.s.Content.Quote(cid.Size(), days)})

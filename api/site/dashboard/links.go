@@ -75,7 +75,7 @@ func (d *Dashboard) shorten(v *forms.Visit) error {
 }
 
 type linkPage struct {
-	thing
+	item
 
 	Target, Title, ID string
 	Ready             site.Ready

@@ -22,7 +22,7 @@ const mixedPagesMax = 40
 type filesPage struct {
 	Kind       string // "": all kinds
 	Sort       string
-	Things     []thing
+	Items      []item
 	Total      int
 	Page       int
 	Next, Last int    // numbers of the next and the previous page; 0: there is none
@@ -64,21 +64,21 @@ func (d *Dashboard) files(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		page.Things = things(v, found, ofPaste)
+		page.Items = toItems(v, found, ofPaste)
 		page.paged(o, total)
 	case page.Kind == kindNote:
 		found, total, err := d.s.Notes.List(ctx, v.Caller, o)
 		if err != nil {
 			return err
 		}
-		page.Things = things(v, found, ofNote)
+		page.Items = toItems(v, found, ofNote)
 		page.paged(o, total)
 	case page.Kind == kindUpload && o.Sort == "" && o.Search == "":
 		found, err := d.s.Content.References(ctx, v.Caller, perPage, v.Field("cursor"))
 		if err != nil {
 			return err
 		}
-		page.Things, page.Cursor = things(v, found.Items, ofUpload), found.Next
+		page.Items, page.Cursor = toItems(v, found.Items, ofUpload), found.Next
 	default:
 		if err := d.mixed(v, o, &page); err != nil {
 			return err
@@ -99,9 +99,9 @@ func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error 
 		page.UploadsCut = int64(len(uploads))
 	}
 	search := strings.ToLower(o.Search)
-	uploads = slices.DeleteFunc(uploads, func(t thing) bool { return !strings.Contains(strings.ToLower(t.Name), search) })
+	uploads = slices.DeleteFunc(uploads, func(t item) bool { return !strings.Contains(strings.ToLower(t.Name), search) })
 	slices.SortStableFunc(uploads, before(o.Sort))
-	kinds, total := [][]thing{uploads}, len(uploads)
+	kinds, total := [][]item{uploads}, len(uploads)
 	if page.Kind == kindUpload {
 		err = accounts.Require("dashboard.mixed", v.Caller, accounts.Spend)
 	} else {
@@ -112,7 +112,7 @@ func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error 
 		return err
 	}
 	all := merge(kinds, before(o.Sort), o.Page*o.Limit)
-	page.Things = all[min(len(all), (o.Page-1)*o.Limit):]
+	page.Items = all[min(len(all), (o.Page-1)*o.Limit):]
 	if page.paged(o, total); page.Next > mixedPagesMax {
 		page.Next, page.Deeper = 0, true
 	}
@@ -121,7 +121,7 @@ func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error 
 
 // withPastes returns three lists for the caller to merge: the user's pastes, the user's notes, and the given uploads.
 // It reads pastes and notes from the first page through the requested one. total is the full count of all three.
-func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []thing) (kinds [][]thing, total int, err error) {
+func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []item) (kinds [][]item, total int, err error) {
 	o.Page, o.Limit = 1, o.Page*o.Limit
 	p, pasteCount, err := d.s.Pastes.List(v.R.Context(), v.Caller, o)
 	if err != nil {
@@ -131,12 +131,12 @@ func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []thing) (
 	if err != nil {
 		return nil, 0, err
 	}
-	return [][]thing{things(v, p, ofPaste), things(v, n, ofNote), uploads}, pasteCount + noteCount + len(uploads), nil
+	return [][]item{toItems(v, p, ofPaste), toItems(v, n, ofNote), uploads}, pasteCount + noteCount + len(uploads), nil
 }
 
 // before returns the comparison function for a sort key (see [lists.Order.Sort]). In a tie the newest item is first.
-func before(sort string) func(a, b thing) int {
-	return func(a, b thing) int {
+func before(sort string) func(a, b item) int {
+	return func(a, b item) int {
 		by := 0
 		switch sort {
 		case "expires_at":
@@ -154,7 +154,7 @@ func before(sort string) func(a, b thing) int {
 
 // merge merges sorted lists and returns the first n items. It never reorders a list, so the result for a
 // smaller n is a prefix of the result for a larger n. Paging therefore neither repeats nor skips an item.
-func merge(sorted [][]thing, compare func(a, b thing) int, n int) (all []thing) {
+func merge(sorted [][]item, compare func(a, b item) int, n int) (all []item) {
 	for len(all) < n {
 		first := -1
 		for i, list := range sorted {

@@ -36,8 +36,8 @@ type overviewPage struct {
 	Count         int64
 	CountMore     bool   // Count is too low, because not all uploads were read
 	Kept          string // the number of items of each kind, such as "3 pastes, 1 link"
-	Latest        []thing
-	Expiring      []thing
+	Latest        []item
+	Expiring      []item
 	ExpiringTotal int
 	ExpiringMore  bool // ExpiringTotal may be too low: more items may expire soon
 	Clicks        chart.Range
@@ -70,17 +70,17 @@ func (d *Dashboard) overview(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	fresh.things, fresh.totals[kindUpload] = append(fresh.things, uploads...), len(uploads)
-	soon.things = append(soon.things, uploads...)
+	fresh.items, fresh.totals[kindUpload] = append(fresh.items, uploads...), len(uploads)
+	soon.items = append(soon.items, uploads...)
 	if v.Caller.May(accounts.UseBins) {
 		found, err := d.allBins(v)
 		if err != nil {
 			return err
 		}
-		fresh.things, fresh.totals[kindBin] = append(fresh.things, found...), len(found)
+		fresh.items, fresh.totals[kindBin] = append(fresh.items, found...), len(found)
 	}
-	page.Latest = newest(fresh.things, latestMax)
-	page.Expiring = expiring(soon.things, v.Now+weekMillis)
+	page.Latest = newest(fresh.items, latestMax)
+	page.Expiring = expiring(soon.items, v.Now+weekMillis)
 	page.ExpiringTotal, page.CountMore, page.ExpiringMore = len(page.Expiring), more, more
 	byKind := map[string]int{}
 	for _, t := range page.Expiring {

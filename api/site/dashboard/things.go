@@ -14,8 +14,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// thing is an item of a user (paste, note, upload, short link or bin), in the common form that lists show.
-type thing struct {
+// item is an item of a user (paste, note, upload, short link or bin), in the common form that lists show.
+type item struct {
 	Kind    string // such as kindPaste; also used in the URL path of its page
 	What    string // the kind as a label for users, such as "short link"
 	Name    string
@@ -30,7 +30,7 @@ type thing struct {
 }
 
 // Badge returns the short label, such as "LINK" or "PDF", that shows the item's type in a list.
-func (t thing) Badge() string {
+func (t item) Badge() string {
 	switch t.Kind {
 	case kindLink:
 		return "LINK"
@@ -64,18 +64,18 @@ const (
 	kindBin    = "bin"
 )
 
-func ofPaste(v *forms.Visit, p meta.Paste) thing {
+func ofPaste(v *forms.Visit, p meta.Paste) item {
 	tail := p.ID
 	if p.Extension != "" {
 		tail += "." + p.Extension
 	}
-	return thing{
+	return item{
 		Kind: kindPaste, What: "paste", Name: p.Filename, Link: v.URL("/" + tail), More: "/dashboard/files/paste/" + p.ID, Size: p.CID.Size(),
 		Views: p.Views, Uses: site.Plural(p.Views, "view", "views"), Private: p.Private, Created: p.Created, Expires: p.Expires,
 	}
 }
 
-func ofNote(v *forms.Visit, n meta.Note) thing {
+func ofNote(v *forms.Visit, n meta.Note) item {
 	what, uses := "paste", site.Plural(n.Views, "view", "views")
 	if n.Password != "" {
 		what = "secret with a password"
@@ -83,42 +83,42 @@ func ofNote(v *forms.Visit, n meta.Note) thing {
 	if n.Burn {
 		what, uses = "secret", "burns when read"
 	}
-	return thing{
+	return item{
 		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),
 		Views: n.Views, Uses: uses, Private: n.Privacy == meta.PrivacyPrivate, Created: n.Created, Expires: n.Expires,
 	}
 }
 
-func ofUpload(v *forms.Visit, r meta.Reference) thing {
+func ofUpload(v *forms.Visit, r meta.Reference) item {
 	cid := r.CID.String()
 	unnamed := cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…"
-	return thing{
+	return item{
 		Kind: kindUpload, What: "upload", Name: cmp.Or(r.Filename, unnamed), Link: v.URL("/" + cid),
 		More: "/dashboard/files/upload/" + cid, Size: r.CID.Size(), Created: r.Uploaded, Expires: r.Expires,
 	}
 }
 
-func ofLink(v *forms.Visit, l meta.Link) thing {
-	return thing{
+func ofLink(v *forms.Visit, l meta.Link) item {
+	return item{
 		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, withoutScheme(l.Target)), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
 		Uses: site.Plural(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
 	}
 }
 
-func ofBin(v *forms.Visit, b meta.Bin) thing {
+func ofBin(v *forms.Visit, b meta.Bin) item {
 	uses := "no versions"
 	if b.Versions > 0 {
 		uses = site.Plural(b.Versions, "version", "versions")
 	}
-	return thing{
+	return item{
 		Kind: kindBin, What: "JSON bin", Name: cmp.Or(b.Name, "Bin "+b.ID), Link: v.URL("/v3/b/" + b.ID), More: "/dashboard/bins/" + b.ID,
 		Uses: uses, Private: b.Private, Created: b.Created,
 	}
 }
 
-// things converts items to the dashboard's common list entry type, thing, by calling the function `of` on each.
-func things[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) thing) []thing {
-	all := make([]thing, len(items))
+// toItems converts items to the dashboard's common list entry type, item, by calling the function `of` on each.
+func toItems[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) item) []item {
+	all := make([]item, len(items))
 	for i, item := range items {
 		all[i] = of(v, item)
 	}
@@ -127,7 +127,7 @@ func things[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) thing) []
 
 // kept holds the first page of each of an account's lists (pastes, notes and so on), and each list's total length.
 type kept struct {
-	things []thing
+	items  []item
 	totals map[string]int
 }
 
@@ -135,25 +135,25 @@ type kept struct {
 func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error) {
 	ctx, c := v.R.Context(), v.Caller
 	k.totals = map[string]int{}
-	add := func(kind string, all []thing, total int) {
-		k.things, k.totals[kind] = append(k.things, all...), total
+	add := func(kind string, all []item, total int) {
+		k.items, k.totals[kind] = append(k.items, all...), total
 	}
 	if c.May(accounts.See) {
 		p, n, err := d.s.Pastes.List(ctx, c, order)
 		if err != nil {
 			return k, err
 		}
-		add(kindPaste, things(v, p, ofPaste), n)
+		add(kindPaste, toItems(v, p, ofPaste), n)
 		l, n, err := d.s.Pastes.Links(ctx, c, order)
 		if err != nil {
 			return k, err
 		}
-		add(kindLink, things(v, l, ofLink), n)
+		add(kindLink, toItems(v, l, ofLink), n)
 		o, n, err := d.s.Notes.List(ctx, c, order)
 		if err != nil {
 			return k, err
 		}
-		add(kindNote, things(v, o, ofNote), n)
+		add(kindNote, toItems(v, o, ofNote), n)
 	}
 	return k, nil
 }
@@ -164,7 +164,7 @@ const uploadsMax = 1000
 
 // uploads returns the caller's uploads, the newest first. The result `more` is true if the list was
 // cut off at uploadsMax.
-func (d *Dashboard) uploads(v *forms.Visit) (all []thing, more bool, err error) {
+func (d *Dashboard) uploads(v *forms.Visit) (all []item, more bool, err error) {
 	if !v.Caller.May(accounts.Spend) {
 		return nil, false, nil
 	}
@@ -173,7 +173,7 @@ func (d *Dashboard) uploads(v *forms.Visit) (all []thing, more bool, err error) 
 		if err != nil {
 			return nil, false, err
 		}
-		all = append(all, things(v, page.Items, ofUpload)...)
+		all = append(all, toItems(v, page.Items, ofUpload)...)
 		if cursor = page.Next; cursor == "" {
 			return all, false, nil
 		}
@@ -182,20 +182,20 @@ func (d *Dashboard) uploads(v *forms.Visit) (all []thing, more bool, err error) 
 }
 
 // newest returns the n most recently created items, the newest first.
-func newest(all []thing, n int) []thing {
-	sorted := slices.SortedFunc(slices.Values(all), func(a, b thing) int { return cmp.Compare(b.Created, a.Created) })
+func newest(all []item, n int) []item {
+	sorted := slices.SortedFunc(slices.Values(all), func(a, b item) int { return cmp.Compare(b.Created, a.Created) })
 	return sorted[:min(n, len(sorted))]
 }
 
 // expiring returns the items that expire at or before the time `until`, the earliest first.
-func expiring(all []thing, until int64) []thing {
-	soon := slices.DeleteFunc(slices.Clone(all), func(t thing) bool { return t.Expires == 0 || t.Expires > until })
-	slices.SortFunc(soon, func(a, b thing) int { return cmp.Compare(a.Expires, b.Expires) })
+func expiring(all []item, until int64) []item {
+	soon := slices.DeleteFunc(slices.Clone(all), func(t item) bool { return t.Expires == 0 || t.Expires > until })
+	slices.SortFunc(soon, func(a, b item) int { return cmp.Compare(a.Expires, b.Expires) })
 	return soon
 }
 
 // rows is the input of the template that renders a table of items.
 type rows struct {
-	Visit  *forms.Visit
-	Things []thing
+	Visit *forms.Visit
+	Items []item
 }
