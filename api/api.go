@@ -52,12 +52,12 @@ type dialect struct {
 	claims func(r *http.Request) bool // reports whether this API owns the id in a shared path; may be nil
 	serve  func(w http.ResponseWriter, r *http.Request)
 	fail   func(w http.ResponseWriter, r *http.Request, err error)
-	// strangers, if not empty, makes root.ServeHTTP rate-limit this API's requests by client address. Its value
+	// anonymous, if not empty, makes root.ServeHTTP rate-limit this API's requests by client address. Its value
 	// is the API name that is logged for a refused request. It is empty for APIs that apply the limit themselves.
-	strangers string
+	anonymous string
 	// keys is true if the API accepts API keys in headers. root.ServeHTTP then exempts requests
 	// with a known key from the rate limit per client address. The API itself must rate-limit those
-	// requests: by key if it accepts the key, and otherwise by address, with [web.CountStranger].
+	// requests: by key if it accepts the key, and otherwise by address, with [web.CountAnonymous].
 	keys bool
 }
 
@@ -92,17 +92,17 @@ func publicRoutes(s *node.Service) *root {
 	})
 	operators, domain := operator.New(s), s.Config().S3Domain
 	provider := logins.New(s, pastewizard.AfterLogin, operator.AfterLogin)
-	count := func(r *http.Request) error { return web.CountStranger(r, s.Limits, s.Config().TrustedProxies) }
+	count := func(r *http.Request) error { return web.CountAnonymous(r, s.Limits, s.Config().TrustedProxies) }
 	return &root{count: count, tenants: open, dialects: []dialect{
 		{has: func(r *http.Request) bool { return s3.Has(r, domain) }, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // first, because buckets may have any name
 		{has: byPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
-		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, strangers: "operator"},
-		{has: byPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, strangers: "logins"},
-		{has: byPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, strangers: "dashboard"},
+		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
+		{has: byPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
+		{has: byPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
 		{has: dashboard.IsCompose, serve: desk.Compose, fail: desk.WriteError},
-		{has: byPath(isJSONBin), serve: bins.ServeHTTP, fail: bins.WriteError, strangers: accounts.APIJSONBin, keys: true},
-		{has: byPath(pastewizard.IsAPI), serve: wizard.ServeHTTP, fail: wizard.WriteError, strangers: accounts.APIPasteWizard, keys: true},
-		{has: byPath(pastewizard.IsPage), claims: wizard.ClaimsPaste, serve: wizard.ServePage, fail: wizard.WritePageError, strangers: accounts.APIPasteWizard},
+		{has: byPath(isJSONBin), serve: bins.ServeHTTP, fail: bins.WriteError, anonymous: accounts.APIJSONBin, keys: true},
+		{has: byPath(pastewizard.IsAPI), serve: wizard.ServeHTTP, fail: wizard.WriteError, anonymous: accounts.APIPasteWizard, keys: true},
+		{has: byPath(pastewizard.IsPage), claims: wizard.ClaimsPaste, serve: wizard.ServePage, fail: wizard.WritePageError, anonymous: accounts.APIPasteWizard},
 		{has: func(r *http.Request) bool { return s3.IsForm(r) && !pastes.TakesPost(r.URL.Path) }, serve: buckets.ServeHTTP, fail: buckets.WriteError},
 		{has: byPath(isPaste69), serve: pastes.ServeHTTP, fail: pastes.WriteError},
 		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError},
@@ -119,9 +119,9 @@ func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if !d.has(r) && (d.claims == nil || !d.claims(r)) {
 			continue
 		}
-		if rec := web.RecordOf(r); d.strangers != "" && (!d.keys || !rec.Known) {
+		if rec := web.RecordOf(r); d.anonymous != "" && (!d.keys || !rec.Known) {
 			if err := rt.count(r); err != nil {
-				rec.Dialect, rec.Err = d.strangers, err
+				rec.Dialect, rec.Err = d.anonymous, err
 				d.fail(w, r, err)
 				return
 			}

@@ -20,11 +20,11 @@ import (
 type tenants struct {
 	s         *node.Service
 	open      fairshare.Counter
-	strangers chan struct{} // open requests without a known key
+	anonymous chan struct{} // open requests without a known key
 }
 
 func newTenants(s *node.Service) *tenants {
-	return &tenants{s: s, strangers: make(chan struct{}, strangersMax)}
+	return &tenants{s: s, anonymous: make(chan struct{}, anonymousMax)}
 }
 
 // enter counts a request as open for its tenant (an account or a client's address) until leave is called. It
@@ -54,9 +54,9 @@ func (c *tenants) enter(r *http.Request) (with *http.Request, leave func(), err 
 	}
 	if !isOperator && !s3.Signed(r) { // a signed S3 request moves to its account's limit before any work
 		select {
-		case c.strangers <- struct{}{}:
+		case c.anonymous <- struct{}{}:
 			counted := own
-			own = func() { <-c.strangers; counted() }
+			own = func() { <-c.anonymous; counted() }
 		default:
 			own()
 			return r, nil, errOverloaded

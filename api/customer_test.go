@@ -75,7 +75,7 @@ func TestAnonymousClientsLeaveSlots(t *testing.T) {
 	t.Parallel()
 	own := openCustomer(t)
 	c := newTenants(own.n.Service())
-	c.strangers = make(chan struct{}, 1)
+	c.anonymous = make(chan struct{}, 1)
 	enter := func(from string, header ...string) (leave func(), err error) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
 		r.RemoteAddr = from + ":1"

@@ -19,7 +19,7 @@ import (
 // does any work for them.
 const (
 	requestsMax  = 4096
-	strangersMax = requestsMax - requestsMax/4 // requests without a known key; the other slots are for accounts
+	anonymousMax = requestsMax - requestsMax/4 // requests without a known key; the other slots are for accounts
 )
 
 // requestIDMax is the length of the longest request id that a client may choose.

@@ -38,7 +38,7 @@ func openGossip(t *testing.T, trust *Trust, id storage.NodeID, known ...GossipPe
 
 // A new node finds the others by gossip while strangers at its own address hold
 // twice as many connections as they may. Those beyond the limit are closed.
-func TestGossipStrangersHoldConnections(t *testing.T) {
+func TestGossipUnauthenticatedPeersHoldConnections(t *testing.T) {
 	t.Parallel()
 	trust := mustTrust(t, secretLine(1))
 	first, addr := openGossip(t, trust, "node-a")
@@ -46,7 +46,7 @@ func TestGossipStrangersHoldConnections(t *testing.T) {
 	var strangers sync.WaitGroup
 	defer strangers.Wait()
 	defer stop()
-	closed := make(chan struct{}, 2*admission.PerStrangerMax)
+	closed := make(chan struct{}, 2*admission.PerUnknownAddressMax)
 	for range cap(closed) {
 		strangers.Go(func() {
 			for ctx.Err() == nil {
@@ -65,7 +65,7 @@ func TestGossipStrangersHoldConnections(t *testing.T) {
 			}
 		})
 	}
-	for range admission.PerStrangerMax {
+	for range admission.PerUnknownAddressMax {
 		<-closed
 	}
 	second, _ := openGossip(t, trust, "node-b", GossipPeer{"node-a", addr})

@@ -143,7 +143,7 @@ func TestMuxRoutes(t *testing.T) {
 
 // A client that is not a member reaches no listener, and is disconnected in
 // time.
-func TestMuxStrangers(t *testing.T) {
+func TestMuxUnauthenticatedPeers(t *testing.T) {
 	t.Parallel()
 	stranger := mustIssue(t, mustTrust(t, secretLine(1)), "node-b")
 	for name, call := range map[string]func(*muxTest, net.Conn) error{
@@ -213,7 +213,7 @@ func TestMuxNoProtocol(t *testing.T) {
 // connections as they can: silent ones, and some that send a byte a second. It
 // is no matter whether the member's address is known, or is one of the
 // strangers'.
-func TestMuxStrangersHoldConnections(t *testing.T) {
+func TestMuxUnauthenticatedPeersHoldConnections(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name, from string
@@ -235,7 +235,7 @@ func TestMuxStrangersHoldConnections(t *testing.T) {
 				defer strangers.Wait()
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
-				for i := range 2 * admission.StrangersMax {
+				for i := range 2 * admission.UnknownAddressesMax {
 					strangers.Go(func() { m.l.hold(ctx, fmt.Sprintf("198.51.100.%d:1", i%100), i%2 == 0) })
 				}
 				time.Sleep(admission.Timeout/2 + time.Microsecond) // not at an instant at which strangers act
@@ -291,7 +291,7 @@ func TestMuxLanesAreApart(t *testing.T) {
 		m := newMuxTest(t)
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		for range acceptQueue + admission.PerStrangerMax + 1 {
+		for range acceptQueue + admission.PerUnknownAddressMax + 1 {
 			c := m.dial(t, ALPNRaft)
 			wg.Go(func() { _ = drain(c) })
 			t.Cleanup(func() { _ = c.Close() })

@@ -144,9 +144,9 @@ func TestRemovedNodeComesBack(t *testing.T) {
 	}
 }
 
-// TestStrangerIsNotHeard starts a node with another cluster secret. It must not
+// TestUnknownNodeIsIgnored starts a node with another cluster secret. It must not
 // join or change anything.
-func TestStrangerIsNotHeard(t *testing.T) {
+func TestUnknownNodeIsIgnored(t *testing.T) {
 	onlyInChaos(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1000)

@@ -69,11 +69,11 @@ func (c *call) identifyOptional(b meta.Bin, right string) error {
 		if c.r.Method == put && storage.KindOf(err) != storage.KindUnauthenticated {
 			return err // the key could not be checked, and the owner's update must not run as anonymous
 		}
-		return c.countStranger()
+		return c.countAnonymous()
 	}
 	if !c.caller.OwnsBin(b) || right != "" && !c.caller.CanBins(right) {
 		c.caller = accounts.Caller{}
-		return c.countStranger()
+		return c.countAnonymous()
 	}
 	return c.admit()
 }
@@ -110,9 +110,9 @@ func (c *call) admit() error {
 	return c.s.Limits.AdmitBins(c.r.Context(), c.caller)
 }
 
-// countStranger counts the request as anonymous, against the rate limit of the client's address.
-func (c *call) countStranger() error {
-	return web.CountStranger(c.r, c.s.Limits, c.s.Config().TrustedProxies)
+// countAnonymous counts the request as anonymous, against the rate limit of the client's address.
+func (c *call) countAnonymous() error {
+	return web.CountAnonymous(c.r, c.s.Limits, c.s.Config().TrustedProxies)
 }
 
 // needRight returns an error if the caller's key lacks a right.

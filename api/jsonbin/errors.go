@@ -22,7 +22,7 @@ type errorBody struct {
 // refuse answers a request with an error. If no key was accepted, the request counts against the rate
 // limit of its client's address.
 func (d *Dialect) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	if limited := web.CountStranger(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
+	if limited := web.CountAnonymous(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
 		err = limited
 		web.RecordOf(r).Err = err
 	}

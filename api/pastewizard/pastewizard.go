@@ -101,7 +101,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		return
 	}
-	if limited := web.CountStranger(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
+	if limited := web.CountAnonymous(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
 		err = limited // no token was accepted
 	}
 	rec.Err = err

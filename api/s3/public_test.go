@@ -38,9 +38,9 @@ func TestWithoutDomain(t *testing.T) {
 	}
 }
 
-// TestStrangersAreLimited checks that requests without a signature count against the limit of their
+// TestAnonymousClientsAreLimited checks that requests without a signature count against the limit of their
 // address, and that the log has no names of objects.
-func TestStrangersAreLimited(t *testing.T) {
+func TestAnonymousClientsAreLimited(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
 	r.buckets["photos"].public = true

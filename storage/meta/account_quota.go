@@ -34,9 +34,9 @@ const referenceBytes = 1 << 10
 // called references: one per referenceBytes, rounded up, and at least one.
 func referencesFor(n int) int64 { return max(1, (int64(n)+referenceBytes-1)/referenceBytes) }
 
-// strangersShare limits what clients without an API key can add to an account's public bins. The versions that they
-// write may use 1/strangersShare of the account's quota.
-const strangersShare = 100
+// anonymousWriteShare limits what clients without an API key can add to an account's public bins. The versions that they
+// write may use 1/anonymousWriteShare of the account's quota.
+const anonymousWriteShare = 100
 
 // Usage counts an account's references, the records that keep content stored (uploads, pastes, bins
 // and so on). It also counts deleted content whose last reference belonged to the account.
@@ -57,7 +57,7 @@ const (
 	classNone usageClass = iota // counted in neither Paid nor Free: the reference was made before the cluster's feature level was LevelBuckets
 	classPaid
 	classFree
-	classStrangers // a request without a key has written the content, to a public bin
+	classAnonymousWrite // a request without a key has written the content, to a public bin
 )
 
 // deletedBy identifies the account, and which of its [Usage] counters, deleted content is charged to. The charge ends
@@ -84,7 +84,7 @@ func (a *Account) usage(c usageClass) *Usage {
 		return &a.Paid
 	case classFree:
 		return &a.Free
-	case classStrangers:
+	case classAnonymousWrite:
 		return &a.Strangers
 	case classNone:
 	}
@@ -209,20 +209,20 @@ func (t *tx) countResult(scope string, n int64) bool {
 	return true
 }
 
-// forStrangers returns a copy of the account to use in the quota check when a client without an API key updates a
+// forAnonymousWrite returns a copy of the account to use in the quota check when a client without an API key updates a
 // public bin. The copy counts only the deleted content that such clients wrote. They thus get their own allowance for
 // deleted content, as large as the owner's.
-func (a Account) forStrangers() Account {
+func (a Account) forAnonymousWrite() Account {
 	a.Paid.Deleted, a.Paid.DeletedBytes = 0, 0
 	a.Free.Deleted, a.Free.DeletedBytes = a.Strangers.Deleted, a.Strangers.DeletedBytes
 	return a
 }
 
 // fitsAnonymousQuota reports whether an account has room for a bin version that is written without an
-// API key. Such versions may use 1/strangersShare of each of the account's quotas.
+// API key. Such versions may use 1/anonymousWriteShare of each of the account's quotas.
 func (s Settings) fitsAnonymousQuota(a Account, cid storage.CID) bool {
 	for _, q := range s.quotas(a, true) {
-		q.bytes = (q.bytes + strangersShare - 1) / strangersShare
+		q.bytes = (q.bytes + anonymousWriteShare - 1) / anonymousWriteShare
 		q.used = Usage{References: a.Strangers.References, Bytes: a.Strangers.Bytes}
 		if q.refuse(storedBytes(cid), 1) != nil {
 			return false
@@ -312,13 +312,13 @@ func (q quota) refuse(size, more int64) *storage.Error {
 // Claim describes new content, so that CheckQuota can compare it with the quotas of an
 // account.
 type Claim struct {
-	Account  string       // empty: the content is anonymous
-	Size     int64        // bytes of the content
-	Free     bool         // nobody pays for it
-	Replaces *storage.CID // content that loses its reference in the same step; nil: none
-	Freed    int64        // bytes of other content that the new content replaces
-	Pending  int64        // bytes of other uploads of the account that are under way
-	Stranger bool         // a request without a key writes it to a public bin of the account
+	Account         string       // empty: the content is anonymous
+	Size            int64        // bytes of the content
+	Free            bool         // nobody pays for it
+	Replaces        *storage.CID // content that loses its reference in the same step; nil: none
+	Freed           int64        // bytes of other content that the new content replaces
+	Pending         int64        // bytes of other uploads of the account that are under way
+	AnonymousWriter bool         // a request without a key writes it to a public bin of the account
 }
 
 // CheckQuota returns an error of KindFull (insufficient_storage) if Apply would refuse
@@ -335,8 +335,8 @@ func (f *FSM) CheckQuota(c Claim) error {
 		a.Free.refer(*c.Replaces, -1)
 	}
 	s := f.state.Load()
-	if c.Stranger && s.level >= LevelDates {
-		a = a.forStrangers()
+	if c.AnonymousWriter && s.level >= LevelDates {
+		a = a.forAnonymousWrite()
 	}
 	a.UsedBytes += c.Pending - c.Freed
 	a.Free.Bytes += c.Pending - c.Freed

@@ -306,10 +306,10 @@ func TestStoredResultsHaveAQuota(t *testing.T) {
 	}
 }
 
-// TestStrangersLeaveTheQuota updates a public bin without a key until its share of the quota
+// TestAnonymousClientsLeaveTheQuota updates a public bin without a key until its share of the quota
 // is used up. Then such updates replace each other, and the owner still has the quota and
 // all of its own records.
-func TestStrangersLeaveTheQuota(t *testing.T) {
+func TestAnonymousClientsLeaveTheQuota(t *testing.T) {
 	t.Parallel()
 	w := newLimited(t, SettingsPatch{})
 	w.must(UpdateAccount{ID: "ann", QuotaBytes: new(int64(200_000))}) // two records are a hundredth
@@ -345,7 +345,7 @@ func TestStrangersLeaveTheQuota(t *testing.T) {
 		deleted++
 	}
 	for _, stranger := range []bool{true, false} {
-		err := w.f.CheckQuota(Claim{Account: "ann", Size: 1000, Free: true, Stranger: stranger})
+		err := w.f.CheckQuota(Claim{Account: "ann", Size: 1000, Free: true, AnonymousWriter: stranger})
 		if (storage.KindOf(err) == storage.KindFull) != stranger {
 			t.Errorf("before the bytes are sent, by a stranger %t: %v", stranger, err)
 		}

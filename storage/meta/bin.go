@@ -202,14 +202,14 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	a := t.owner(b.Account)
 	versioned, class := t.versioned(b, c), classNone
 	if c.Keyless && t.level() >= LevelDates {
-		class = classStrangers
+		class = classAnonymousWrite
 		if versioned && !t.cache.settings.fitsAnonymousQuota(a, c.CID) {
 			// Versions written without an API key have used up their share of the quota. Overwrite the latest content
 			// instead of adding a version, but only if it was also written without a key.
-			replaces := t.byStrangers(b)
+			replaces := t.writtenAnonymously(b)
 			versioned = !replaces
 		}
-		a = a.forStrangers()
+		a = a.forAnonymousWrite()
 	}
 	n := b.Versions
 	if versioned {

@@ -101,12 +101,12 @@ func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usag
 	t.putContent(h, content, known, old)
 }
 
-// byStrangers reports whether the latest content of a bin was written without an API key. It returns false for content
+// writtenAnonymously reports whether the latest content of a bin was written without an API key. It returns false for content
 // written before the cluster reached the feature level LevelDates.
-func (t *tx) byStrangers(b Bin) bool {
+func (t *tx) writtenAnonymously(b Bin) bool {
 	latest := t.content(b, b.Versions, false)
 	r, _ := t.reference(latest.ref())
-	return r.Class == classStrangers
+	return r.Class == classAnonymousWrite
 }
 
 func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {

@@ -135,11 +135,11 @@ func (h *Handler) receive(v *Visit, p Page) error {
 	return h.showProblem(v, err, site.Problem{Typed: v.typed, Login: login})
 }
 
-// read reads the fields of a form. If the sender is not logged in (`stranger`), the limit is always formMax.
-func (h *Handler) read(v *Visit, p Page, stranger bool) (release func(), err error) {
+// read reads the fields of a form. If the sender is not logged in (`anonymous`), the limit is always formMax.
+func (h *Handler) read(v *Visit, p Page, anonymous bool) (release func(), err error) {
 	limit := int64(formMax)
 	reserve := func(int64) (func(), error) { return func() {}, nil }
-	if p.Max != nil && !stranger {
+	if p.Max != nil && !anonymous {
 		limit = p.Max()
 		reserve = func(size int64) (func(), error) { return h.o.Reserve(v.R, size) }
 	}

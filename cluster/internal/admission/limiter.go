@@ -18,13 +18,13 @@ const (
 	// Timeout is the time within which a new connection must authenticate as a cluster member.
 	Timeout = 5 * time.Second
 
-	// StrangersMax is the maximum number of unauthenticated connections from unknown addresses. It is high
+	// UnknownAddressesMax is the maximum number of unauthenticated connections from unknown addresses. It is high
 	// enough that a joining node can finish a 100 ms handshake during a flood of 1000 connections a second.
-	StrangersMax = 128
-	// PerStrangerMax is the maximum number of unauthenticated connections from one unknown IPv4 address or IPv6
+	UnknownAddressesMax = 128
+	// PerUnknownAddressMax is the maximum number of unauthenticated connections from one unknown IPv4 address or IPv6
 	// /64 network. It is enough for a few joining nodes behind one address. Once one of them has joined, the
 	// address is known and this limit no longer applies.
-	PerStrangerMax = 32
+	PerUnknownAddressMax = 32
 	// MembersMax is the maximum number of not yet authenticated connections from members'
 	// addresses. It is high, because in a burst of uploads each upload may open its own connection.
 	MembersMax = 1024
@@ -40,16 +40,16 @@ var (
 type Limiter struct {
 	hosts *Hosts
 
-	mu                 sync.Mutex // protects the fields below
-	members, strangers slotPool
+	mu               sync.Mutex // protects the fields below
+	members, unknown slotPool
 }
 
 // NewLimiter returns a limiter that serves the addresses in hosts first.
 func NewLimiter(hosts *Hosts) *Limiter {
 	return &Limiter{
-		hosts:     hosts,
-		members:   slotPool{max: MembersMax, perOrigin: MembersMax, conns: map[netip.Prefix][]*Conn{}},
-		strangers: slotPool{max: StrangersMax, perOrigin: PerStrangerMax, conns: map[netip.Prefix][]*Conn{}},
+		hosts:   hosts,
+		members: slotPool{max: MembersMax, perOrigin: MembersMax, conns: map[netip.Prefix][]*Conn{}},
+		unknown: slotPool{max: UnknownAddressesMax, perOrigin: PerUnknownAddressMax, conns: map[netip.Prefix][]*Conn{}},
 	}
 }
 
@@ -73,7 +73,7 @@ type Conn struct {
 // connection to free one. It never waits.
 func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 	ip := parse(raw.RemoteAddr().String())
-	c := &Conn{Conn: raw, limiter: l, slots: &l.strangers, since: time.Now()}
+	c := &Conn{Conn: raw, limiter: l, slots: &l.unknown, since: time.Now()}
 	bits := ip.BitLen()
 	if l.hosts.has(ip) {
 		c.slots = &l.members

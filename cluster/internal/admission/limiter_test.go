@@ -107,7 +107,7 @@ func TestReleasedConnectionStaysOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Release()
-		for range PerStrangerMax + 1 {
+		for range PerUnknownAddressMax + 1 {
 			admit(t, l, "192.0.2.1")
 		}
 		time.Sleep(time.Hour)
@@ -116,8 +116,8 @@ func TestReleasedConnectionStaysOpen(t *testing.T) {
 			t.Error(err)
 		}
 		_ = c.Close()
-		if l.strangers.taken != 0 || len(l.strangers.conns) != 0 {
-			t.Errorf("%d places are taken by %d addresses", l.strangers.taken, len(l.strangers.conns))
+		if l.unknown.taken != 0 || len(l.unknown.conns) != 0 {
+			t.Errorf("%d places are taken by %d addresses", l.unknown.taken, len(l.unknown.conns))
 		}
 	})
 }
@@ -141,7 +141,7 @@ func TestSlotsOfOneAddress(t *testing.T) {
 				l := NewLimiter(new(Hosts))
 				other := admit(t, l, tt.other)
 				var conns []*Conn
-				for i := range PerStrangerMax + 1 {
+				for i := range PerUnknownAddressMax + 1 {
 					conns = append(conns, admit(t, l, tt.from(i)))
 				}
 				for i, c := range append(conns, other) {
@@ -157,34 +157,34 @@ func TestSlotsOfOneAddress(t *testing.T) {
 // Strangers who open ever more connections do not displace a single one from
 // elsewhere. A member keeps its place even if each stranger has an address of its
 // own.
-func TestStrangersDisplaceEachOther(t *testing.T) {
+func TestUnauthenticatedPeersDisplaceEachOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		hosts := new(Hosts)
 		hosts.Add("203.0.113.1:8081", "member.example:8081", "2001:db8::1")
 		l := NewLimiter(hosts)
 		flood := func(addresses int) {
-			for i := range 4 * StrangersMax {
+			for i := range 4 * UnknownAddressesMax {
 				admit(t, l, fmt.Sprintf("198.18.%d.%d", i%addresses/256, i%addresses%256))
 			}
 		}
-		flood(StrangersMax / 2)
+		flood(UnknownAddressesMax / 2)
 		members := []*Conn{admit(t, l, "203.0.113.1"), admit(t, l, "2001:db8::1")}
 		other := admit(t, l, "192.0.2.1")
-		flood(StrangersMax / 2)
+		flood(UnknownAddressesMax / 2)
 		if why := lost(other); why != nil {
 			t.Errorf("a single connection is closed: %v", why)
 		}
-		flood(4 * StrangersMax)
+		flood(4 * UnknownAddressesMax)
 		for _, c := range members {
 			if why := lost(c); why != nil {
 				t.Errorf("member %s: %v", c.RemoteAddr(), why)
 			}
 		}
-		if l.strangers.taken != StrangersMax {
-			t.Errorf("%d strangers have places, want %d", l.strangers.taken, StrangersMax)
+		if l.unknown.taken != UnknownAddressesMax {
+			t.Errorf("%d strangers have places, want %d", l.unknown.taken, UnknownAddressesMax)
 		}
-		if beside := admit(t, l, "2001:db8::2"); beside.slots != &l.strangers { // in the network of a member
+		if beside := admit(t, l, "2001:db8::2"); beside.slots != &l.unknown { // in the network of a member
 			t.Error("a stranger takes a member's place")
 		}
 	})

@@ -19,12 +19,12 @@ func TestMail(t *testing.T) {
 	t.Parallel()
 	const link = "https://p.example/base/keys/verify?token=0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 	for _, c := range []struct {
-		name     string
-		tls      string
-		mode     smtptest.Mode
-		user     string
-		stranger bool // an unknown authority signed the server's certificate
-		fails    bool
+		name      string
+		tls       string
+		mode      smtptest.Mode
+		user      string
+		unknownCA bool // an unknown authority signed the server's certificate
+		fails     bool
 	}{
 		{name: "none", tls: "none"},
 		{name: "starttls", tls: "starttls", mode: smtptest.Mode{StartTLS: true}},
@@ -32,8 +32,8 @@ func TestMail(t *testing.T) {
 		{name: "tls", tls: "tls", mode: smtptest.Mode{TLS: true}},
 		{name: "with a password", mode: smtptest.Mode{StartTLS: true, Auth: true}, user: "node"},
 		{name: "starttls that the server lacks", tls: "starttls", fails: true},
-		{name: "starttls with a stranger", tls: "starttls", mode: smtptest.Mode{StartTLS: true}, stranger: true, fails: true},
-		{name: "tls with a stranger", tls: "tls", mode: smtptest.Mode{TLS: true}, stranger: true, fails: true},
+		{name: "starttls with a stranger", tls: "starttls", mode: smtptest.Mode{StartTLS: true}, unknownCA: true, fails: true},
+		{name: "tls with a stranger", tls: "tls", mode: smtptest.Mode{TLS: true}, unknownCA: true, fails: true},
 		{name: "recipient refused", tls: "none", mode: smtptest.Mode{Refuse: true}, fails: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestMail(t *testing.T) {
 				Host: "127.0.0.1", Port: server.Addr.Port, From: "ringbin@p.example", TLS: c.tls, User: c.user, Password: "secret",
 			}, (&net.Dialer{}).DialContext, slog.New(slog.DiscardHandler))
 			defer m.close(t.Context())
-			if !c.stranger {
+			if !c.unknownCA {
 				m.tls.RootCAs = server.Roots
 			}
 			err := m.sendLink(t.Context(), "you@example.com", link)

@@ -35,7 +35,7 @@ func (c Claim) tenant(ctx context.Context) fairshare.Tenant {
 // total size of the account's other uploads in progress.
 func (c Claim) of(size, pending int64) meta.Claim {
 	return meta.Claim{
-		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, Stranger: c.Anonymous && c.Account != "",
+		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, AnonymousWriter: c.Anonymous && c.Account != "",
 	}
 }
 

@@ -189,9 +189,9 @@ func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
 // fetchNote saves a PasteWizard paste. The API does not reveal whether a paste has a password. So
 // fetchNote requests the paste's page anonymously, and marks the paste as private if that is refused.
 func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
-	stranger := c.Clone()
-	stranger.Key = ""
-	_, _, refused := call(ctx, stranger, client.Request{Method: http.MethodHead, Path: "/p/" + url.PathEscape(e.ID)})
+	anonymous := c.Clone()
+	anonymous.Key = ""
+	_, _, refused := call(ctx, anonymous, client.Request{Method: http.MethodHead, Path: "/p/" + url.PathEscape(e.ID)})
 	if status := statusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
 		return refused
 	}
