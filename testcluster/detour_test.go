@@ -68,9 +68,9 @@ func filtered(t *testing.T, nodes int) (*testcluster.Cluster, []*dialFilter) {
 	return c, filters
 }
 
-// TestDetour uses a node that receives the leader's messages but can't connect to
+// TestRelay uses a node that receives the leader's messages but can't connect to
 // it. The node must write and read through another member.
-func TestDetour(t *testing.T) {
+func TestRelay(t *testing.T) {
 	testcluster.Parallel(t)
 	c, filters := filtered(t, 3)
 	_, key := c.Account(100_000)
@@ -94,9 +94,9 @@ func TestDetour(t *testing.T) {
 	filters[at].set("")
 }
 
-// TestNoDetour does the same without a third member. The node must refuse quickly
+// TestNoRelay does the same without a third member. The node must refuse quickly
 // instead of keeping its clients waiting.
-func TestNoDetour(t *testing.T) {
+func TestNoRelay(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, filters := filtered(t, 2)

@@ -225,9 +225,9 @@ func TestReplacedCloneLeavesItsName(t *testing.T) {
 	})
 }
 
-// TestHeirDies kills a new node before it has taken over a dead member's place.
+// TestReplacementDies kills a new node before it has taken over a dead member's place.
 // The dead member must keep the place.
-func TestHeirDies(t *testing.T) {
+func TestReplacementDies(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()

@@ -381,10 +381,10 @@ func TestDrainIsTakenBack(t *testing.T) {
 	balanced(t, c, 0, 4)
 }
 
-// TestNamesakeReplacesDeadVoter restarts a node that has lost all its data, under
+// TestNodeWithSameNameReplacesDeadVoter restarts a node that has lost all its data, under
 // its old name. It is a new node, which takes the place and the vote of its old
 // member.
-func TestNamesakeReplacesDeadVoter(t *testing.T) {
+func TestNodeWithSameNameReplacesDeadVoter(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})

@@ -207,9 +207,9 @@ func TestDrainAndReplace(t *testing.T) {
 	w.must(DrainNode{ID: "n3"}) // again, which changes nothing
 	w.must(RemoveNode{ID: "n2"})
 	equal(t, "leaving", w.f.Draining(), map[storage.NodeID]Drain{})
-	heir := testNode("n4", 1)
-	heir.Name = "node n3"
-	w.must(PutNode{Node: heir})
+	replacement := testNode("n4", 1)
+	replacement.Name = "node n3"
+	w.must(PutNode{Node: replacement})
 	w.refused(none, ReplaceNode{Old: "n9", New: "n4"}, storage.KindNotFound, "not_found")
 	w.refused(none, ReplaceNode{Old: "n1", New: "n4"}, storage.KindConflict, "other_name")
 	w.refused(none, ReplaceNode{Old: "n4", New: "n4"}, storage.KindConflict, "other_name")

@@ -72,11 +72,11 @@ func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 		return none{}
 	}
 	dead, known := t.cache.nodes[c.Old]
-	heir, also := t.cache.nodes[c.New]
+	replacement, also := t.cache.nodes[c.New]
 	switch {
 	case !known:
 		missingIf(true)
-	case c.Old == c.New || also && dead.Name != heir.Name:
+	case c.Old == c.New || also && dead.Name != replacement.Name:
 		refuse(storage.KindConflict, "other_name", nil)
 	}
 	t.Set(replaceKey(c.Old), []byte(c.New))

@@ -194,9 +194,9 @@ func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 	})
 	f.Vars["LEAVING"], f.Vars["DEAD"] = f.member(t, p, "n1", ""), f.member(t, p, "n2", "")
 	p.Kill(dead)
-	heir := p.Join(releasedBin, "--name", "n2", "--replace", "n2", "--advertise-host", "127.0.0.2") // where it does not answer, so it can't take over
+	replacement := p.Join(releasedBin, "--name", "n2", "--replace", "n2", "--advertise-host", "127.0.0.2") // where it does not answer, so it can't take over
 	f.Vars["HEIR"] = f.member(t, p, "n2", f.Vars["DEAD"])
-	p.Kill(heir)
+	p.Kill(replacement)
 	a, err := p.Client(0, p.OperatorToken()).Do("POST", "/api/admin/cluster/nodes/"+f.Vars["LEAVING"]+"/leave", nil, strings.NewReader(`{"force": true}`))
 	if err != nil || a.Status != 200 {
 		t.Fatalf("leave: %v %d %s", err, a.Status, a.Body)
