@@ -90,7 +90,7 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 // persist. It writes only if one of these has changed.
 func (d *leaderDuties) observe(ctx context.Context) error {
 	n := d.n
-	if n.fsm.Level() < meta.LevelDates || time.Since(d.observed) < observeEvery {
+	if n.fsm.Level() < meta.Level3 || time.Since(d.observed) < observeEvery {
 		return nil
 	}
 	statuses, reasons := n.health.last()

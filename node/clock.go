@@ -69,7 +69,7 @@ func (n *Node) running() int64 { return n.times().Running }
 func (n *Node) stamp(ctx context.Context) clock.Stamp {
 	now := n.times()
 	date := n.readDate(ctx, now)
-	if n.fsm.Level() >= meta.LevelDates {
+	if n.fsm.Level() >= meta.Level3 {
 		return clock.Stamp{Running: now.Running, Date: date}
 	}
 	return clock.Stamp{Running: max(date, now.Running)}
@@ -80,8 +80,8 @@ func (n *Node) stamp(ctx context.Context) clock.Stamp {
 // of their clocks supports. It returns 0 if no majority agrees that the replicated time is wrong.
 func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 	r := n.readClock()
-	if n.fsm.Level() < meta.LevelDates && r.now < now.Clocks {
-		return 0 // below LevelDates the cluster's time never goes back
+	if n.fsm.Level() < meta.Level3 && r.now < now.Clocks {
+		return 0 // below Level3 the cluster's time never goes back
 	}
 	asked := false
 	date := clock.Read(now, r.now, func() []int64 {

@@ -177,7 +177,7 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
 	}
 	add(health.CodeNoRoom, int64(count(h.noRoom.Load())), "too few nodes have room for content: uploads are refused")
-	if n.fsm.Level() >= meta.LevelBuckets {
+	if n.fsm.Level() >= meta.Level2 {
 		missing, text := health.MissingLimits(n.fsm.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
 	}

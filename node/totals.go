@@ -36,7 +36,7 @@ var totalsOf = []struct {
 	},
 	{
 		desc: totalDesc("ledger_charged_cents_total", "Sum of all charges."), kind: prometheus.CounterValue,
-		account: func(a meta.Account) int64 { return max(0, a.DepositedCents-a.BalanceCents) }, // deposits are 0 below LevelBuckets
+		account: func(a meta.Account) int64 { return max(0, a.DepositedCents-a.BalanceCents) }, // deposits are 0 below Level2
 	},
 	{
 		desc: totalDesc("s3_object_bytes", "Sizes of the current objects of all buckets. Equal objects count each time."), kind: prometheus.GaugeValue,

@@ -144,7 +144,7 @@ func TestTenThousandFiles(t *testing.T) { //nolint:paralleltest // a whole clust
 // TestPutDuringAnUpgrade checks that content is stored while the cluster can't keep names.
 func TestPutDuringAnUpgrade(t *testing.T) { //nolint:paralleltest // a whole node
 	testenv.Long(t)
-	key, url := customer(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.LevelBuckets) }}), 1)
+	key, url := customer(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.Level2) }}), 1)
 	text := strings.Repeat("kept ", 20)
 	dir := fileSet{"a": text}.write(t)
 	for arg, want := range map[string]int{dir + "/a": exitcode.OK, dir: exitcode.Failed} {

@@ -96,7 +96,7 @@ func MissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (mi
 			volume = st.TotalBytes
 		}
 	}
-	advised := meta.NewClusterSettings(meta.LevelBuckets, volume)
+	advised := meta.NewClusterSettings(meta.Level2, volume)
 	anonymous := s.Paste69.Enabled && s.Paste69.AnonymousUploads
 	var set strings.Builder
 	for _, l := range []struct {

@@ -42,7 +42,7 @@ func (t *tx) putHolder(a Account) {
 		return
 	}
 	table.Put(t, single(singleUnpaid), a.UsedBytes)
-	if t.level() < LevelBuckets {
+	if t.level() < Level2 {
 		return
 	}
 	table.Put(t, single(singleAnonymous), a.Free)
@@ -162,9 +162,9 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 }
 
 // keyIndex returns the value of [Key].Index for a new key: the current Raft index. It returns 0 until all nodes support
-// that field (feature level LevelBuckets).
+// that field (feature level Level2).
 func (t *tx) keyIndex() uint64 {
-	if t.level() < LevelBuckets {
+	if t.level() < Level2 {
 		return 0
 	}
 	return t.index

@@ -15,9 +15,9 @@ type Credential struct {
 
 // creator returns the value of [Key].CreatedWith for a new key: the id of the key that
 // the client used to create it. It returns "" until the cluster's feature level is
-// LevelBuckets, because older nodes cannot store the id.
+// Level2, because older nodes cannot store the id.
 func (t *tx) creator(h Header) string {
-	if t.level() < LevelBuckets {
+	if t.level() < Level2 {
 		return ""
 	}
 	return h.Actor.Key

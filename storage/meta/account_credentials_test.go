@@ -21,7 +21,7 @@ func (w *world) created() (ids []string) {
 }
 
 // TestCreatedWith checks that each kind of key records the key that created it, from
-// LevelBuckets on.
+// Level2 on.
 func TestCreatedWith(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
@@ -31,7 +31,7 @@ func TestCreatedWith(t *testing.T) {
 	equal(t, "below the level", w.created(), []string(nil))
 	equal(t, "rows below the level", w.rows(tableKeysCreated), 0)
 
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.must(testKey("operators", 3))
 	w.mustAs(h, testKey("new", 4))
 	w.mustAs(h, w.newToken("ann", 5))
@@ -52,7 +52,7 @@ func TestCreatedWith(t *testing.T) {
 	w.sound(t)
 }
 
-// TestLastUseOfSessions checks that a session has its last use from LevelBuckets on.
+// TestLastUseOfSessions checks that a session has its last use from Level2 on.
 func TestLastUseOfSessions(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
@@ -62,7 +62,7 @@ func TestLastUseOfSessions(t *testing.T) {
 	before := w.content()
 	w.must(use(session.ID(), testStart+5))
 	equal(t, "below the level", w.content(), before)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	for _, at := range []int64{7, 5} { // the later one counts
 		w.must(use(session.ID(), testStart+at))
 	}
@@ -133,10 +133,10 @@ func TestAdminScopeGivesTheRole(t *testing.T) {
 	w.must(RevokeToken{Number: admins("eve", 2).Number})
 	w.must(w.newToken("dan", 3))
 	role("below the level")
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	role("accounts with such a token", "bob")
 	w.must(UpdateAccount{ID: "bob", Admin: new(false)})
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	role("the role was taken away")
 
 	ann := admins("ann", 4)
@@ -158,7 +158,7 @@ func TestFormerAdministrators(t *testing.T) {
 	w := newCluster(t)
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.org"})
 	w.must(testKey("key", 1))
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	token := func(account string, n byte, scopes ...string) CreateToken {
 		c := w.newToken(account, n)
 		c.Scopes = scopes
@@ -189,7 +189,7 @@ func TestCheckOfCreatedKeys(t *testing.T) {
 		"the index of keys by the key that created them has 2 rows, want 1":               func(x *tx) { x.Set(createdBy("key").str("key"), nil) },
 	} {
 		w := newCluster(t)
-		w.must(w.raise(LevelBuckets))
+		w.must(w.raise(Level2))
 		w.must(testKey("key", 1))
 		w.mustAs(Header{Actor: Actor{Account: "ann", Key: "key"}}, testKey("new", 2))
 		w.sound(t)

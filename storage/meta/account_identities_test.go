@@ -46,9 +46,9 @@ func withAnnsAddress(c *AdmitIdentity) { c.Email = "Ann@example.org" }
 func TestFirstLoginOfAnIdentity(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.refused(Header{}, person("a", 1, withAnnsAddress), storage.KindUnavailable, CodeUpgradeUnfinished)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(Tick{}) // the first entry at this level stores the clocks
 
 	w.refused(Header{}, person("a", 1, nil), storage.KindForbidden, CodeIdentityUnknown)
@@ -76,7 +76,7 @@ func TestFirstLoginOfAnIdentity(t *testing.T) {
 func TestIdentityIsConnectedAndRevoked(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(testKey("key", 9))
 	ann := Header{Actor: Actor{Account: "ann", Key: "key"}}
 	w.must(person("e", 1, func(c *AdmitIdentity) { c.NewAccount = "eve" }))
@@ -97,7 +97,7 @@ func TestIdentityIsConnectedAndRevoked(t *testing.T) {
 func TestRoleOfAnIdentity(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	user, admin := person("a", 1, withAnnsAddress), person("a", 1, func(c *AdmitIdentity) { c.Admin = true })
 	k := mustBe[Key](w, user)
 	login := Header{Actor: Actor{Account: "ann", Key: k.ID}}

@@ -71,7 +71,7 @@ func (t *tx) post(a *Account, e Entry) {
 			table.Ensure(as(opPost, refusal(storage.KindConflict, "id_taken", nil)))
 		}
 	}
-	if e.Kind == kindDeposit && t.level() >= LevelBuckets {
+	if e.Kind == kindDeposit && t.level() >= Level2 {
 		a.DepositedCents += e.AmountCents
 		t.record(Activity{Kind: ActivityDeposit, Subject: a.ID, Text: e.Reference, Amount: e.AmountCents})
 	}
@@ -122,7 +122,7 @@ func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 }
 
 // countDeposits backfills Account.DepositedCents with the sum of each account's deposits. It reads
-// all deposits, but runs only once: when the cluster reaches the feature level LevelBuckets.
+// all deposits, but runs only once: when the cluster reaches the feature level Level2.
 func (t *tx) countDeposits() {
 	totals := map[string]int64{}
 	r := t

@@ -15,16 +15,16 @@ import (
 //   - free_quota_bytes: what an account does not pay for, unless it has a quota of
 //     its own
 //
-// Once the cluster's feature level is LevelBuckets, each quota limits three things. The
+// Once the cluster's feature level is Level2, each quota limits three things. The
 // first is the bytes of stored content. The second is the number of references. Each
 // reference takes room in the metadata of every node, even if its content is so small
 // that the CID contains it. The third is deleted content that is still on the disks.
 // Otherwise a client could store, delete and store again until the disks are full.
 //
-// From the feature level LevelDates on, a quota also limits records that are larger than a
+// From the feature level Level3 on, a quota also limits records that are larger than a
 // reference, or have no reference. Such a record is charged as a number of extra references. It
 // stores that number, and exactly that number is subtracted when the record is removed. Records
-// from before LevelDates store 0, so they never make the counters wrong.
+// from before Level3 store 0, so they never make the counters wrong.
 
 // referenceBytes determines how many references (records that keep content stored) a quota allows. A quota of n bytes
 // allows n/referenceBytes references.
@@ -45,8 +45,8 @@ type Usage struct { //nolint:recvcheck // readers get copies, counters are chang
 	Bytes        int64 `cbor:"2,keyasint,omitempty"` // stored bytes of the referenced content
 	Deleted      int64 `cbor:"3,keyasint,omitempty"` // number of deleted CIDs that nodes must not erase yet
 	DeletedBytes int64 `cbor:"4,keyasint,omitempty"`
-	Answers      int64 `cbor:"5,keyasint,omitempty"` // answers that are stored under Idempotency-Keys, from LevelDates on
-	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished multipart uploads, if begun at LevelDates or above
+	Answers      int64 `cbor:"5,keyasint,omitempty"` // answers that are stored under Idempotency-Keys, from Level3 on
+	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished multipart uploads, if begun at Level3 or above
 }
 
 // usageClass selects which of an account's counters a reference is added to: Account.Paid,
@@ -54,7 +54,7 @@ type Usage struct { //nolint:recvcheck // readers get copies, counters are chang
 type usageClass uint8
 
 const (
-	classNone usageClass = iota // counted in neither Paid nor Free: the reference was made before the cluster's feature level was LevelBuckets
+	classNone usageClass = iota // counted in neither Paid nor Free: the reference was made before the cluster's feature level was Level2
 	classPaid
 	classFree
 	classAnonymousWrite // a request without a key has written the content, to a public bin
@@ -131,7 +131,7 @@ func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents
 	case held:
 		r, _ := b.reference(t, id)
 		was, now = r.Class, r.Class
-	case t.level() >= LevelBuckets:
+	case t.level() >= Level2:
 		now = cmp.Or(first, classFree)
 	}
 	if now == classFree && cents > 0 {
@@ -181,7 +181,7 @@ func (t *tx) withinQuotas(a Account, size, references int64, free bool) {
 // quota of n bytes allows n/referenceBytes of them. Old responses can't be dropped to make room, because the
 // APIs promise to keep them.
 func (t *tx) checkResultQuota(h Header) {
-	if h.Idem == nil || t.level() < LevelDates {
+	if h.Idem == nil || t.level() < Level3 {
 		return
 	}
 	a, ok := t.holder(h.Idem.Scope)
@@ -255,7 +255,7 @@ func (s Settings) quotas(a Account, free bool) []quota {
 		all.bytes = s.AnonymousQuotaBytes
 	}
 	all.used.References += a.Strangers.References
-	all.used.Bytes = a.UsedBytes // includes references from before LevelBuckets, which no class counts
+	all.used.Bytes = a.UsedBytes // includes references from before Level2, which no class counts
 	if !free || a.ID == anonymous || a.QuotaBytes != 0 {
 		return []quota{all}
 	}
@@ -269,7 +269,7 @@ func (s Settings) quotas(a Account, free bool) []quota {
 // of the account. Otherwise it returns nil.
 func (s Settings) quotaRefusal(level Level, a Account, size, references int64, free bool) *storage.Error {
 	for _, q := range s.quotas(a, free) {
-		if level < LevelBuckets {
+		if level < Level2 {
 			return q.refuseBytes(size)
 		}
 		if refusal := q.refuse(size, references); refusal != nil {
@@ -335,7 +335,7 @@ func (f *FSM) CheckQuota(c Claim) error {
 		a.Free.refer(*c.Replaces, -1)
 	}
 	s := f.state.Load()
-	if c.AnonymousWriter && s.level >= LevelDates {
+	if c.AnonymousWriter && s.level >= Level3 {
 		a = a.forAnonymousWrite()
 	}
 	a.UsedBytes += c.Pending - c.Freed
@@ -362,7 +362,7 @@ func (f *FSM) holder(account string) (a Account, ok bool, err error) {
 
 func anonymousAt(r table.Reader) (a Account) {
 	a.UsedBytes, _ = table.Get[int64](r, single(singleUnpaid))
-	a.Free, _ = table.Get[Usage](r, single(singleAnonymous)) // none below LevelBuckets
+	a.Free, _ = table.Get[Usage](r, single(singleAnonymous)) // none below Level2
 	return a
 }
 

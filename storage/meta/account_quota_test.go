@@ -8,11 +8,11 @@ import (
 	"ringbin/storage"
 )
 
-// newLimited returns a world at LevelBuckets with these settings.
+// newLimited returns a world at Level2 with these settings.
 func newLimited(t *testing.T, p SettingsPatch) *world {
 	t.Helper()
 	w := newCluster(t)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.must(SetSettings{Patch: p})
 	return w
 }
@@ -154,14 +154,14 @@ func TestDeletedCountsWhereTheLastReferenceWas(t *testing.T) {
 	}
 }
 
-// TestOldReferencesDoNotCount checks that references from below LevelBuckets count as
+// TestOldReferencesDoNotCount checks that references from below Level2 count as
 // stored bytes only, also when they are dropped after the upgrade.
 func TestOldReferencesDoNotCount(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.paste("old", "ann", sized(1000, 1)))
 	w.must(w.paste("older", anonymous, sized(1000, 2)))
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.must(SetPasteExpiry{ID: "old", Expires: w.now + dayMillis})
 	w.must(w.paste("new", "ann", sized(1000, 3)))
 	equal(t, "ann", []any{w.account("ann").UsedBytes, w.account("ann").Free}, []any{int64(2000), Usage{References: 1, Bytes: 1000}})
@@ -207,7 +207,7 @@ func TestCheckQuotaKnowsWhatIsReplaced(t *testing.T) {
 }
 
 // TestRecordsCountAsReferences fills a quota with records whose content takes no room:
-// objects, unfinished uploads and short links. Records from below LevelDates never
+// objects, unfinished uploads and short links. Records from below Level3 never
 // change the numbers.
 func TestRecordsCountAsReferences(t *testing.T) {
 	t.Parallel()
@@ -233,7 +233,7 @@ func TestRecordsCountAsReferences(t *testing.T) {
 	w.must(begin("old"))
 	w.must(link("old", 2000))
 	counts("below the level", 1, 0)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	counts("at the level", 1, 0)
 
 	w.must(begin("new"))
@@ -266,7 +266,7 @@ func TestRecordsCountAsReferences(t *testing.T) {
 func TestUploadsOfAccount(t *testing.T) {
 	t.Parallel()
 	w := newLimited(t, SettingsPatch{})
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(CreateBucket{Name: "a", Account: "ann"})
 	w.must(CreateBucket{Name: "b", Account: "ann"})
 	for i := range UploadsMax {
@@ -287,7 +287,7 @@ func TestStoredResultsHaveAQuota(t *testing.T) {
 	w := newLimited(t, SettingsPatch{FreeQuotaBytes: new(int64(3000))}) // allows three
 	request := func(scope string, n byte) Header { return Header{Idem: &Idempotency{Scope: scope, Key: [32]byte{n}}} }
 	w.mustAs(request("ann", 9), Tick{})
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	for n := range byte(3) {
 		w.mustAs(request("ann", n), Tick{})
 	}
@@ -313,7 +313,7 @@ func TestAnonymousClientsLeaveTheQuota(t *testing.T) {
 	t.Parallel()
 	w := newLimited(t, SettingsPatch{})
 	w.must(UpdateAccount{ID: "ann", QuotaBytes: new(int64(200_000))}) // two records are a hundredth
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	b := w.newBin(0)
 	b.Private = false
 	id := mustBe[Bin](w, b).ID

@@ -20,7 +20,7 @@ const (
 	// in folders called "locks".
 	S3Append = "append"
 
-	// The scopes below can be given to API keys only after the cluster has reached the feature level LevelDates.
+	// The scopes below can be given to API keys only after the cluster has reached the feature level Level3.
 
 	S3Get    = "get"    // read objects
 	S3List   = "list"   // list buckets and objects
@@ -53,7 +53,7 @@ type CreateS3Key struct {
 func (c CreateS3Key) needs() Level {
 	later := []string{S3Get, S3List, S3Put, S3Delete, S3Bypass}
 	if c.Chosen || len(c.Buckets) > 0 || slices.ContainsFunc(c.Scopes, func(s string) bool { return slices.Contains(later, s) }) {
-		return LevelDates
+		return Level3
 	}
 	return LevelReleased
 }

@@ -17,7 +17,7 @@ type Session struct {
 	Created int64    `cbor:"4,keyasint"`
 	Expires int64    `cbor:"5,keyasint"`
 
-	LastUsed int64 `cbor:"6,keyasint,omitempty"` // 0: not used since the login; approximate; not stored before the cluster's feature level is LevelBuckets
+	LastUsed int64 `cbor:"6,keyasint,omitempty"` // 0: not used since the login; approximate; not stored before the cluster's feature level is Level2
 }
 
 // loginPrefix begins the ids of sessions. No key id begins with it.
@@ -113,7 +113,7 @@ func (t *tx) removeSessions(keyID string) {
 
 // touchSession records the last use of a session.
 func (t *tx) touchSession(hash [32]byte, at int64) {
-	if t.level() < LevelBuckets {
+	if t.level() < Level2 {
 		return // nodes of the first released version do not know the field LastUsed
 	}
 	if s, ok := sessions.Get(t, string(hash[:])); ok && at > s.LastUsed {

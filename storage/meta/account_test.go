@@ -146,7 +146,7 @@ func TestRenameKey(t *testing.T) {
 	w := newCluster(t)
 	w.must(testKey("key", 1))
 	w.refused(Header{}, RenameKey{Account: "ann", ID: "key", Name: "desk"}, storage.KindUnavailable, CodeUpgradeUnfinished)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.refused(Header{}, RenameKey{Account: "bob", ID: "key", Name: "desk"}, storage.KindNotFound, "not_found")
 	w.refused(Header{}, RenameKey{Account: "ann", ID: "key"}, storage.KindInvalid, "invalid_parameter")
 	w.must(RenameKey{Account: "ann", ID: "key", Name: "desk"})
@@ -222,7 +222,7 @@ func TestNewestFirst(t *testing.T) {
 	w := newCluster(t)
 	w.must(testKey("old", 9))
 	w.must(w.upload("ann", sized(9, 9), 30))
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.now += 1500
 	keys, uploads := []string{"old"}, []string{sized(9, 9).String()}
 	for i, id := range []string{"b", "d", "a", "c"} {
@@ -268,7 +268,7 @@ func TestNewestFirst(t *testing.T) {
 func TestCursorsOfLists(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.org"})
 	w.must(testKey("key1", 1))
 	w.must(testKey("key2", 2))
@@ -352,7 +352,7 @@ func TestDepositsAreCounted(t *testing.T) {
 	pay("one", 5)
 	w.must(w.upload("ann", sized(gib, 1), 30))
 	equal(t, "below the level", w.account("ann").DepositedCents, int64(0))
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	equal(t, "at the level", w.account("ann").DepositedCents, int64(1005))
 	pay("two", 7)
 	pay("two", 7)

@@ -87,7 +87,7 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 	t.keyFree(k)
 	k.Number = t.nextPublicNumber(singleTokenNumber)
 	t.number(&a)
-	if admin && t.level() >= LevelBuckets {
+	if admin && t.level() >= Level2 {
 		a.Admin = true
 	}
 	t.putAccount(a)
@@ -105,7 +105,7 @@ func (t *tx) updateToken(h Header, c UpdateToken) Key {
 	patch(&k.Scopes, c.Scopes)
 	patch(&k.RatePerMinute, c.RatePerMinute)
 	k.checkToken()
-	if t.level() >= LevelBuckets && !had && slices.Contains(k.Scopes, TokenAdmin) {
+	if t.level() >= Level2 && !had && slices.Contains(k.Scopes, TokenAdmin) {
 		t.giveRole(k.Account)
 	}
 	keys.put(t, k)
@@ -118,7 +118,7 @@ func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
 	return t.revoke(k)
 }
 
-// Once the cluster's feature level is LevelBuckets, the scope admin of a token has an effect only
+// Once the cluster's feature level is Level2, the scope admin of a token has an effect only
 // while its account has the role of an administrator ([Account.Admin]). When a token gets the
 // scope, its account also gets the role. That is safe, because only the operator and administrators
 // can grant the scope. Taking the role away disables the scope in all tokens of the account.
@@ -127,7 +127,7 @@ func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
 // the command has checked this too, but perhaps against stale state. Without this second check, a user who has just
 // lost the role could create a token that gives it back.
 func (t *tx) administers(h Header) {
-	if h.Actor == (Actor{}) || t.level() < LevelBuckets {
+	if h.Actor == (Actor{}) || t.level() < Level2 {
 		return
 	}
 	k, _ := keys.Get(t, h.Actor.Key)
@@ -146,7 +146,7 @@ func (t *tx) giveRole(account string) {
 }
 
 // giveRoles makes every account that has a token with the scope "admin" an administrator. Below the feature level
-// LevelBuckets such tokens worked without that role, and they must keep working. giveRoles reads all tokens, but runs
+// Level2 such tokens worked without that role, and they must keep working. giveRoles reads all tokens, but runs
 // only once: when the cluster reaches that level.
 func (t *tx) giveRoles() {
 	accounts := map[string]bool{}

@@ -103,9 +103,9 @@ var activities = declare(records[Activity]{
 	removal: dueActivity, expiry: func(a Activity) int64 { return a.Date + ActivityKept.Milliseconds() },
 })
 
-// record adds an entry to the event log. It does nothing below the feature level LevelDates.
+// record adds an entry to the event log. It does nothing below the feature level Level3.
 func (t *tx) record(a Activity) {
-	if t.level() < LevelDates {
+	if t.level() < Level3 {
 		return
 	}
 	a.Number, a.Date = t.nextPublicNumber(singleActivityNumber), t.now.Date

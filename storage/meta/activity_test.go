@@ -78,13 +78,13 @@ func TestCommandsRecord(t *testing.T) {
 		{"a setting", settings("ann@example.org"), "settings||contact|0"},
 		{"the same setting", settings("ann@example.org"), ""},
 		{"no setting", SetSettings{}, ""},
-		{"a new member", PutNode{Node: Node{ID: "n4", Name: "d", Incarnation: 1, Level: LevelDates}}, "node_joined|d||0"},
-		{"the same member", PutNode{Node: Node{ID: "n4", Name: "e", Incarnation: 2, Level: LevelDates}}, ""},
+		{"a new member", PutNode{Node: Node{ID: "n4", Name: "d", Incarnation: 1, Level: Level3}}, "node_joined|d||0"},
+		{"the same member", PutNode{Node: Node{ID: "n4", Name: "e", Incarnation: 2, Level: Level3}}, ""},
 		{"a removed member", RemoveNode{ID: "n4"}, "node_removed|e||0"},
 		{"a login", RecordActivity{Kind: ActivityLogin, Node: "n1"}, "operator_login|node n1||0"},
 		{"a backup", RecordActivity{Kind: ActivityBackup, Node: "n2"}, "backup|node n2||0"},
 	}
-	for _, level := range []Level{LevelBuckets, LevelDates} {
+	for _, level := range []Level{Level2, Level3} {
 		w := newCluster(t)
 		w.must(w.raise(level))
 		w.must(SetSettings{}) // a new cluster stores its first settings
@@ -105,7 +105,7 @@ func TestCommandsRecord(t *testing.T) {
 				w.refused(Header{}, s.command, storage.KindUnavailable, CodeUpgradeUnfinished)
 				continue
 			}
-			if w.must(s.command); level < LevelDates {
+			if w.must(s.command); level < Level3 {
 				equal(t, s.what+" below the level", w.happened(0), []string(nil))
 				continue
 			}
@@ -123,7 +123,7 @@ func TestCommandsRecord(t *testing.T) {
 func TestObserveCluster(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	away := func(id storage.NodeID) Condition { return Condition{Code: "node_down", Node: id} }
 	lost := Condition{Code: "lost", Count: 3}
 	for i, s := range []struct {
@@ -162,7 +162,7 @@ func TestObserveCluster(t *testing.T) {
 func TestActivityLimits(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(Deposit{EntryID: "txn_2", Account: "ann", AmountCents: 1, Reference: strings.Repeat("ä", 1000)})
 	for range ActivityMax + 5 {
 		w.now += 1000

@@ -26,7 +26,7 @@ type Bin struct {
 	// yet.
 	Clearings uint64 `cbor:"11,keyasint,omitempty"`
 	// XL marks an extra-large bin. Such a bin never has versions or a collection, and lists of bins
-	// leave it out. XL bins need the feature level [LevelBuckets].
+	// leave it out. XL bins need the feature level [Level2].
 	XL bool `cbor:"12,keyasint,omitempty"`
 }
 
@@ -59,10 +59,10 @@ type CreateBin struct {
 // needs returns the lowest feature level of the cluster at which the command may be proposed.
 func (c CreateBin) needs() Level {
 	if c.Imported != nil {
-		return LevelDates
+		return Level3
 	}
 	if c.XL {
-		return LevelBuckets
+		return Level2
 	}
 	return LevelReleased
 }
@@ -201,7 +201,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	t.mayUpdate(b, c)
 	a := t.owner(b.Account)
 	versioned, class := t.versioned(b, c), classNone
-	if c.Keyless && t.level() >= LevelDates {
+	if c.Keyless && t.level() >= Level3 {
 		class = classAnonymousWrite
 		if versioned && !t.cache.settings.fitsAnonymousQuota(a, c.CID) {
 			// Versions written without an API key have used up their share of the quota. Overwrite the latest content

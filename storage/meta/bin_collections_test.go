@@ -257,14 +257,14 @@ func TestListAfterForeignID(t *testing.T) {
 }
 
 // TestXLBins checks that XL bins use the quota of their account, that no list has them, and
-// that a cluster below LevelBuckets makes none.
+// that a cluster below Level2 makes none.
 func TestXLBins(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	c := w.newBin(1)
 	c.XL = true
 	w.refused(Header{}, c, storage.KindUnavailable, CodeUpgradeUnfinished)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	b := mustBe[Bin](w, c)
 	equal(t, "made", []any{b.XL, w.bin(b.ID)}, []any{true, b})
 	equal(t, "listed", w.listed(BinList{Limit: 10}), []string{})

@@ -102,7 +102,7 @@ func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usag
 }
 
 // writtenAnonymously reports whether the latest content of a bin was written without an API key. It returns false for content
-// written before the cluster reached the feature level LevelDates.
+// written before the cluster reached the feature level Level3.
 func (t *tx) writtenAnonymously(b Bin) bool {
 	latest := t.content(b, b.Versions, false)
 	r, _ := t.reference(latest.ref())

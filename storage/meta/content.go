@@ -21,7 +21,7 @@ func (t *tx) wholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
 // timestamp only if there are more than 1000 in one second.
 func (t *tx) uploadTime(a Account) int64 {
 	now := t.wholeSeconds()
-	if t.level() < LevelBuckets || a.LastUpload < now {
+	if t.level() < Level2 || a.LastUpload < now {
 		return now
 	}
 	return min(a.LastUpload+1, now+999)
@@ -69,7 +69,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if !hasLive {
 		b.ContentType = c.ContentType
 	}
-	if !live && t.level() >= LevelBuckets {
+	if !live && t.level() >= Level2 {
 		a.LastUpload = next.Uploaded
 	}
 	t.addReference(&a, uploadRef(c.CID, c.Account), b, known, heldRef(held, old), next, entry)

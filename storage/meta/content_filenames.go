@@ -9,7 +9,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// From the feature level LevelDates on, an account can give filenames to its uploads. Within the account, a filename
+// From the feature level Level3 on, an account can give filenames to its uploads. Within the account, a filename
 // resolves to one upload. An upload can have any number of filenames, because a folder may contain identical files.
 // There may be too many to remove in one command.
 //
@@ -65,7 +65,7 @@ func (c DeleteReference) needs() Level { return levelOfFilename(c.Filename) }
 
 func levelOfFilename(name string) Level {
 	if name != "" {
-		return LevelDates
+		return Level3
 	}
 	return LevelReleased
 }

@@ -11,7 +11,7 @@ import (
 func newNaming(t *testing.T) *world {
 	t.Helper()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	return w
 }
 
@@ -106,7 +106,7 @@ func TestFilenamesRefused(t *testing.T) {
 	cid := sized(5, 1)
 	w := newLimited(t, SettingsPatch{QuotaBytes: new(int64(3 * referenceBytes))})
 	w.refused(Header{}, w.named("ann", "a", cid), storage.KindUnavailable, CodeUpgradeUnfinished)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(Tick{}) // the first entry at this level stores the clocks
 	for _, name := range []string{"/a", "../a", "a/../b", "a//b", ".", "./", "/", "a\x00b", "folder/", strings.Repeat("a", FilenameMax+1)} {
 		w.refused(Header{}, w.named("ann", name, cid), storage.KindInvalid, "invalid_parameter")

@@ -52,7 +52,7 @@ func retiredBin(id string) string { return "b/" + id }
 
 // retireBin marks the id of a deleted bin as used, so that no import can give that id to another account.
 func (t *tx) retireBin(id string) {
-	if t.level() >= LevelDates {
+	if t.level() >= Level3 {
 		t.issue(retiredBin(id))
 	}
 }

@@ -28,10 +28,10 @@ func TestOnlyTheOperatorImports(t *testing.T) {
 	w := newCluster(t)
 	w.must(CreateKey{ID: "key_1", Account: "ann", API: "hashbin", Name: "laptop", Hash: [32]byte{1}})
 	for _, c := range imports("ann") {
-		equal(t, fmt.Sprintf("level of %T", c), RequiredLevel(c), LevelDates)
+		equal(t, fmt.Sprintf("level of %T", c), RequiredLevel(c), Level3)
 		w.refused(Header{}, c, storage.KindUnavailable, CodeUpgradeUnfinished)
 	}
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(Tick{}) // the first entry at this level stores the date
 	w.refused(Header{}, imports(anonymous)[0], storage.KindForbidden, "not_authorized")
 	for _, c := range imports("ann") {
@@ -45,7 +45,7 @@ func TestOnlyTheOperatorImports(t *testing.T) {
 func TestImportTakesNoUsedID(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.org", Name: "Bob"})
 	for _, c := range imports("ann") {
 		w.must(c)
@@ -73,7 +73,7 @@ func TestImportTakesNoUsedID(t *testing.T) {
 func TestPagesOfImportedBins(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	native := mustBe[Bin](w, w.newBin(1))
 	w.must(CreateBin{Account: "ann", CID: sized(5, 'x'), Imported: &oldOrigin})
 	page, err := w.f.BinsOf(BinList{Account: "ann", After: oldOrigin.ID, Limit: 10})

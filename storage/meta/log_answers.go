@@ -78,7 +78,7 @@ func (t *tx) remember(d decoded, r Result) {
 	table.Put(t, idemKey(idem.Scope, idem.Key), s)
 	t.queues.idem.Added(s.Forget)
 	var counted []byte
-	if t.level() >= LevelDates && t.countResult(idem.Scope, 1) {
+	if t.level() >= Level3 && t.countResult(idem.Scope, 1) {
 		counted = []byte{1}
 	}
 	t.Add(key(tableIdemAge).time(s.Forget).str(idem.Scope).raw(idem.Key[:]), counted)

@@ -122,7 +122,7 @@ type TouchKeys struct {
 
 // KeyUse is the time of the last use of a key or a login.
 type KeyUse struct {
-	ID   string `cbor:"1,keyasint"` // key id or, from the feature level LevelBuckets on, [Session.ID]
+	ID   string `cbor:"1,keyasint"` // key id or, from the feature level Level2 on, [Session.ID]
 	Time int64  `cbor:"2,keyasint"`
 }
 

@@ -48,14 +48,14 @@ const (
 	// LevelMembers adds to each member's record the highest feature level that its program supports. A node that does
 	// not support the cluster's level can't join.
 	LevelMembers Level = 1
-	// LevelBuckets is the feature level that adds S3 buckets, abuse reports, and the limits that a cluster
+	// Level2 is the feature level that adds S3 buckets, abuse reports, and the limits that a cluster
 	// needs on the open internet.
-	LevelBuckets Level = 2
+	Level2 Level = 2
 
-	// LevelDates is the feature level that separates the cluster's wall-clock date, which may be set back, from its
+	// Level3 is the feature level that separates the cluster's wall-clock date, which may be set back, from its
 	// monotonic clock. It also adds quotas on metadata, the event log, and S3 versioning, object locks, bucket
 	// configurations and events.
-	LevelDates Level = 3
+	Level3 Level = 3
 
 	// Level4 is the feature level of version 1.1.0. It adds [FenceEpoch] and [ResumeEvents].
 	Level4 Level = 4
@@ -85,7 +85,7 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	if c.Level > t.newest {
 		table.Ensure(fmt.Errorf("cluster level %d, and this program knows levels up to %d: install the version that the other members run", c.Level, t.newest))
 	}
-	if t.level() < LevelBuckets && c.Level >= LevelBuckets {
+	if t.level() < Level2 && c.Level >= Level2 {
 		t.giveRoles()
 		t.countDeposits()
 	}
@@ -123,7 +123,7 @@ func (n Node) needs() Level {
 
 func (c BlockContent) needs() Level {
 	if c.Name != "" {
-		return LevelDates
+		return Level3
 	}
 	return LevelReleased
 }

@@ -8,14 +8,14 @@ import (
 )
 
 // The replicated state keeps three times (see package clock). The running time is monotonic, the date is wall-clock
-// time, and the settled date follows a clock jump only after a delay. Below the feature level [LevelDates], all three
+// time, and the settled date follows a clock jump only after a delay. Below the feature level [Level3], all three
 // equal the largest timestamp in the Raft log.
 
 // setTimes advances the replicated clock, t.now, to the timestamp that the leader wrote into the log entry.
 func (t *tx) setTimes(s clock.Stamp) {
 	s.Running = max(t.now.Running, s.Running)
 	was := t.clocks
-	if t.level() >= LevelDates {
+	if t.level() >= Level3 {
 		t.clocks = t.clocks.Next(s, t.cache.settings.ClockProofMillis())
 	}
 	t.now = t.clocks.Times(s.Running)

@@ -34,7 +34,7 @@ type model struct {
 	floor    uint64
 	changed  int64 // when the grace last changed
 	unpaid   int64
-	limits   bool // the cluster is at LevelBuckets
+	limits   bool // the cluster is at Level2
 	requests map[RequestID]modelResult
 	level    Level
 	applied  []modelRequest // requests in the order of the log
@@ -161,7 +161,7 @@ func (m *model) forgetIdem() {
 
 // ownsResults reports whether a scope of Idempotency-Keys has a quota.
 func (m *model) ownsResults(scope string) bool {
-	return m.level >= LevelDates && (scope == anonymous || m.accounts[scope] != nil)
+	return m.level >= Level3 && (scope == anonymous || m.accounts[scope] != nil)
 }
 
 // resultsFull reports whether an account has as many answers under Idempotency-Keys as its
@@ -255,7 +255,7 @@ func (m *model) carryOut(h Header, c Command) modelResult {
 			return modelResult{code: "id_taken"}
 		}
 		m.keys[c.ID] = &modelKey{account: c.Account, expires: m.time/1000*1000 + int64(c.Days)*dayMillis}
-		if m.level >= LevelBuckets {
+		if m.level >= Level2 {
 			m.keys[c.ID].creator = h.Actor.Key
 		}
 		return modelResult{}
@@ -305,7 +305,7 @@ func (m *model) carryOut(h Header, c Command) modelResult {
 		return modelResult{value: none{}}
 	case RaiseLevel:
 		m.level = max(m.level, c.Level)
-		m.limits = m.level >= LevelBuckets
+		m.limits = m.level >= Level2
 		return modelResult{value: m.level}
 	case BlockDestination, AddReport, DismissReports:
 		return m.carryOutReport(c)
@@ -746,7 +746,7 @@ func (s *script) command(account string) Command {
 	case 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31:
 		return s.pasteCommand(account)
 	case 18:
-		return RaiseLevel{Level: []Level{LevelBuckets, LevelDates}[s.pick(2)], Members: []storage.NodeID{"n1", "n2", "n3"}}
+		return RaiseLevel{Level: []Level{Level2, Level3}[s.pick(2)], Members: []storage.NodeID{"n1", "n2", "n3"}}
 	case 19, 32, 33, 34, 35:
 		return s.reportCommand()
 	case 16:
@@ -766,7 +766,7 @@ func (s *script) command(account string) Command {
 		n := s.pick(3)
 		return CreateKey{ID: fmt.Sprintf("key%d", n), Account: account, API: "hashbin", Hash: [32]byte{byte(n)}, Days: 1 + s.pick(20)}
 	case 6:
-		if s.w.f.Level() >= LevelBuckets && s.pick(3) == 0 {
+		if s.w.f.Level() >= Level2 && s.pick(3) == 0 {
 			return RenameKey{Account: account, ID: fmt.Sprintf("key%d", s.pick(6)), Name: fmt.Sprintf("name %d", s.pick(3))}
 		}
 		return RevokeKey{Account: account, ID: fmt.Sprintf("key%d", s.pick(6))}
@@ -783,7 +783,7 @@ func (s *script) command(account string) Command {
 			PriceCentsPerGiB: new(int64(s.pick(5))), AnonymousQuotaBytes: new(s.quota()),
 			DeletionGraceSeconds: new([]int64{60, 60, 3600, 86400}[s.pick(4)]),
 		}}
-		if s.w.f.Level() >= LevelBuckets {
+		if s.w.f.Level() >= Level2 {
 			c.Patch.FreeQuotaBytes, c.Patch.HideAfterReports = new(s.quota()), new([]int64{2, 2, 3, 0}[s.pick(4)])
 		}
 		return c
@@ -791,7 +791,7 @@ func (s *script) command(account string) Command {
 		return Tick{}
 	case 13:
 		if s.pick(4) == 0 { // seldom, so that much happens below the level
-			return s.w.raise([]Level{LevelBuckets, LevelDates}[s.pick(2)])
+			return s.w.raise([]Level{Level2, Level3}[s.pick(2)])
 		}
 	}
 	c := CommitUpload{Account: account, CID: s.cid(), Days: 1 + s.pick(40), EntryID: s.entryID()}

@@ -21,7 +21,7 @@ type modelActivity struct {
 
 // happens adds an entry to the record.
 func (m *model) happens(kind string, amount int64) {
-	if m.level < LevelDates {
+	if m.level < Level3 {
 		return
 	}
 	m.happened[kind]++

@@ -27,14 +27,14 @@ type binModel struct {
 	docs    map[string]*docInModel
 	cleared []*heldInModel // content that waits for a sweep
 	blocked map[storage.CID]int64
-	dates   bool // the cluster is at LevelDates
+	dates   bool // the cluster is at Level3
 }
 
 type heldInModel struct {
 	account   string
 	cid       storage.CID
 	takenDown bool
-	keyless   bool // written without a key, from LevelDates on
+	keyless   bool // written without a key, from Level3 on
 }
 
 type binInModel struct {
@@ -375,7 +375,7 @@ func (s *binScript) command() Command {
 	switch s.pick(16) {
 	case 0, 1, 2:
 		c := CreateBin{Account: account, Random: random, CID: cid, Private: s.pick(2) == 0, Receipts: s.w.proof(cid)}
-		c.XL = s.w.f.Level() >= LevelBuckets && s.pick(4) == 0
+		c.XL = s.w.f.Level() >= Level2 && s.pick(4) == 0
 		if s.pick(3) > 0 {
 			c.Collection = one(s, s.m.cols)
 		}
@@ -440,7 +440,7 @@ func (s *binScript) aside() {
 			w.must(UpdateAccount{ID: account, QuotaBytes: new(m.quota[account])})
 			return
 		}
-		if w.f.Level() >= LevelBuckets { // TestModel knows what quotas limit then
+		if w.f.Level() >= Level2 { // TestModel knows what quotas limit then
 			return
 		}
 		m.quota[account] = int64(s.pick(3)) * 5000
@@ -481,9 +481,9 @@ func newBinScript(rt *rapid.T, w *world) *binScript {
 	for _, id := range []string{"ann", "bob"} {
 		w.must(CreateAccount{ID: id, Email: id + "@example.org"})
 	}
-	m, level := newBinModel(), rapid.SampledFrom([]Level{LevelReleased, LevelBuckets, LevelDates}).Draw(rt, "level")
+	m, level := newBinModel(), rapid.SampledFrom([]Level{LevelReleased, Level2, Level3}).Draw(rt, "level")
 	w.must(w.raise(level))
-	m.dates = level >= LevelDates
+	m.dates = level >= Level3
 	numbers := rapid.IntRange(0, 1<<16)
 	return &binScript{w: w, m: m, pick: func(n int) int { return numbers.Draw(rt, "pick") % n }}
 }

@@ -311,7 +311,7 @@ func newNoteScript(rt *rapid.T, w *world) *noteScript {
 		w.must(CreateAccount{ID: id, Email: id + "@example.org", Numbered: true})
 	}
 	if rapid.Bool().Draw(rt, "limits") {
-		w.must(w.raise(LevelBuckets))
+		w.must(w.raise(Level2))
 	}
 	return &noteScript{w: w, m: newNoteModel(), pick: picker(rt)}
 }
@@ -411,7 +411,7 @@ func (s *noteScript) aside() {
 		m.keep = int64(s.pick(4)) * 10
 		w.must(SetSettings{Patch: SettingsPatch{PasteWizard: &PasteWizardPatch{ExpiredKeepDays: &m.keep}}})
 	case 4:
-		if w.f.Level() >= LevelBuckets { // TestModel knows what quotas limit then
+		if w.f.Level() >= Level2 { // TestModel knows what quotas limit then
 			return
 		}
 		account := s.account()
@@ -578,7 +578,7 @@ func (s *noteScript) other() Command {
 	case 3:
 		return AddCounts{Uses: []KeyUse{{ID: Session{Hash: secret(n)}.ID(), Time: s.w.now}}}
 	case 4:
-		return s.w.raise(LevelBuckets)
+		return s.w.raise(Level2)
 	}
 	return Sweep{Limit: 1 + s.pick(3)}
 }

@@ -24,7 +24,7 @@ type objectModel struct {
 	uploads map[string]*uploadInModel
 	blocked map[storage.CID]int64
 	calls   map[Call]callInModel
-	dates   bool // the cluster is at LevelDates
+	dates   bool // the cluster is at Level3
 }
 
 type bucketInModel struct {
@@ -85,7 +85,7 @@ type uploadInModel struct {
 	key    string
 	header ObjectHeader
 	parts  map[int64]*Part
-	by     string // key that began it, from LevelDates on
+	by     string // key that began it, from Level3 on
 
 	references int64 // that it counts while it is unfinished
 	begun      int64
@@ -534,7 +534,7 @@ func (s *objectScript) aside() {
 	w, m := s.w, s.m
 	switch s.pick(6) {
 	case 5:
-		w.must(w.raise(LevelDates))
+		w.must(w.raise(Level3))
 		m.dates = true
 	case 4:
 		s.expire()
@@ -609,7 +609,7 @@ func (m *objectModel) take(cid storage.CID) {
 }
 
 func newObjectScript(w *world, pick func(n int) int) *objectScript {
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	for i, id := range []string{"ann", "bob"} {
 		w.must(CreateAccount{ID: id, Email: id + "@example.org"})
 		w.must(CreateS3Key{ID: id + "-writes", Account: id, Name: "k", Hash: secret(byte(10 + i)), Sealed: []byte{1}, Scopes: []string{S3Read, S3Write}})

@@ -175,7 +175,7 @@ func (m *model) createPaste(c CreatePaste) modelResult {
 }
 
 func (m *model) made() uint64 {
-	if m.level < LevelBuckets {
+	if m.level < Level2 {
 		return 0
 	}
 	return m.index
@@ -201,7 +201,7 @@ func (m *model) createLink(c CreateLink) modelResult {
 		return modelResult{code: "content_blocked"}
 	}
 	references := int64(0)
-	if m.level >= LevelDates {
+	if m.level >= Level3 {
 		references = int64(len(c.Target)+len(c.Title)+1023) / 1024
 		if m.exceedsQuota(c.Account, 0, references, true) {
 			return modelResult{code: "insufficient_storage"}
@@ -412,7 +412,7 @@ func (s *script) pasteCommand(account string) Command {
 	case 10:
 		return s.redeem()
 	case 11, 14:
-		if s.w.f.Level() >= LevelDates {
+		if s.w.f.Level() >= Level3 {
 			return UpdateLink{ID: link, Target: new(s.destination()), Title: new(strings.Repeat("t", 1500*s.pick(2)))}
 		}
 	}

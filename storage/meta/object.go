@@ -26,7 +26,7 @@ type Object struct {
 	// set on the affected Part instead.
 	Taken bool `cbor:"9,keyasint,omitempty"`
 	// References is the extra amount that a long name and long headers add to the account's Usage.References, which
-	// quotas limit. It is 0 for objects written before the cluster reached the feature level LevelDates.
+	// quotas limit. It is 0 for objects written before the cluster reached the feature level Level3.
 	References int64 `cbor:"10,keyasint,omitempty"`
 
 	Traits ObjectProperties `cbor:"11,keyasint,omitzero"`
@@ -434,7 +434,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 // furtherReferences returns the extra amount that an object's name, headers and tags add to Usage.References, which
 // quotas limit. The first KiB is free, and each further KiB or part of one costs 1.
 func (t *tx) furtherReferences(o Object) int64 {
-	if t.level() < LevelDates {
+	if t.level() < Level3 {
 		return 0
 	}
 	return referencesFor(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1

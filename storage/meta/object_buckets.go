@@ -72,11 +72,11 @@ func (c UpdateBucket) needs() Level {
 	return levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil)
 }
 
-// levelIf returns the feature level that a command needs: LevelDates if `newer` is true, which means that the command
+// levelIf returns the feature level that a command needs: Level3 if `newer` is true, which means that the command
 // uses a feature of that level, and otherwise the lowest level.
 func levelIf(newer bool) Level {
 	if newer {
-		return LevelDates
+		return Level3
 	}
 	return LevelReleased
 }

@@ -12,7 +12,7 @@ import (
 func newEvents(t *testing.T) *world {
 	t.Helper()
 	w := newStore(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	for _, name := range []string{"a", "b"} {
 		w.must(SetWebhook{Name: name, URL: "https://example.org/" + name, Sealed: []byte{1}})
 	}

@@ -149,7 +149,7 @@ func (t *tx) bucketFor(h Header, actions Actions, bucket string, names ...string
 // mustReach refuses a command if the client's key allows none of `actions`, or if any of `names` is
 // outside the key's buckets and prefixes.
 func (t *tx) mustReach(h Header, actions Actions, bucket string, names ...string) {
-	if t.level() < LevelDates {
+	if t.level() < Level3 {
 		return
 	}
 	r := t.objectRights(h)

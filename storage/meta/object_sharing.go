@@ -130,7 +130,7 @@ func (t *tx) mustShow(h Header, b Bucket, name, version string, o *Object) {
 	if o == nil {
 		o = &Object{Key: name}
 	}
-	refuseIf(t.level() < LevelDates || !b.Shows(h.Actor.Account, *o, version), storage.KindForbidden, codeDenied)
+	refuseIf(t.level() < Level3 || !b.Shows(h.Actor.Account, *o, version), storage.KindForbidden, codeDenied)
 }
 
 // checkGrants refuses the command if a bucket policy is too large, names an unknown account, or grants public

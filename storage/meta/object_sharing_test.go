@@ -11,7 +11,7 @@ import (
 func newSharing(t *testing.T) (w *world, share func(grants ...Grant)) {
 	t.Helper()
 	w = newStore(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	for i, id := range []string{"ann", "bob", "eve"} {
 		if id != "ann" {
 			w.must(CreateAccount{ID: id, Email: id + "@example.org"})
@@ -190,7 +190,7 @@ func TestPublicBucketsOfOldMembers(t *testing.T) {
 	}
 	c := CopyObject{FromBucket: "one", FromKey: "a", FromETag: o.Object.ETag, FromModified: o.Object.Modified, Bucket: "bobs", Key: "a"}
 	w.refused(by("bob"), c, storage.KindForbidden, codeDenied)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	if r := w.do(by("bob"), c); r.Err != nil {
 		t.Error(r.Err)
 	}

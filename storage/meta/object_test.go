@@ -14,11 +14,11 @@ import (
 	"ringbin/storage/table"
 )
 
-// newStore returns a cluster at LevelBuckets in which ann has the bucket "one".
+// newStore returns a cluster at Level2 in which ann has the bucket "one".
 func newStore(t *testing.T) *world {
 	t.Helper()
 	w := newCluster(t)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.must(CreateBucket{Name: "one", Account: "ann"})
 	return w
 }

@@ -38,7 +38,7 @@ func (s ObjectProperties) needs() Level {
 	if s.IsZero() {
 		return LevelReleased
 	}
-	return LevelDates
+	return Level3
 }
 
 func (c PutObject) needs() Level { return c.Properties.needs() }

@@ -11,7 +11,7 @@ import (
 func TestTagsCountAsMetadata(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	references := func() int64 {
 		t.Helper()
 		s, err := w.f.Object("one", "a", "", w.now)

@@ -30,10 +30,10 @@ type Upload struct {
 	Objects int64 `cbor:"11,keyasint,omitempty"` // number of objects that have its parts
 
 	// By is the id of the API key that began the upload. It is cleared on completion, and is empty if the upload began
-	// before the cluster reached the feature level LevelDates.
+	// before the cluster reached the feature level Level3.
 	By string `cbor:"12,keyasint,omitempty"`
 	// References is the amount that the upload, while unfinished, adds to the account's Usage.References, which quotas
-	// limit. It is 0 if the upload began before the cluster reached the feature level LevelDates.
+	// limit. It is 0 if the upload began before the cluster reached the feature level Level3.
 	References int64 `cbor:"13,keyasint,omitempty"`
 
 	Traits ObjectProperties `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
@@ -121,7 +121,7 @@ type CompleteUpload struct {
 // needs returns the feature level that the cluster must have reached before the command may be proposed.
 func (c CompleteUpload) needs() Level {
 	if len(c.Drop) > 0 {
-		return LevelDates
+		return Level3
 	}
 	return LevelReleased
 }
@@ -209,7 +209,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Properties, Sums: c.Sums,
 		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis,
 	}
-	if t.level() >= LevelDates {
+	if t.level() >= Level3 {
 		u.By = h.Actor.Key
 		t.countUpload(&u)
 	}

@@ -23,7 +23,7 @@ type Paste struct {
 	Expires   int64       `cbor:"10,keyasint,omitempty"` // 0: never
 	DeleteKey [32]byte    `cbor:"11,keyasint"`           // SHA-256 of the delete key
 	Views     int64       `cbor:"12,keyasint,omitempty"`
-	Index     uint64      `cbor:"13,keyasint,omitempty"` // log index of the entry that made the paste; 0 below LevelBuckets
+	Index     uint64      `cbor:"13,keyasint,omitempty"` // log index of the entry that made the paste; 0 below Level2
 }
 
 // CreatePaste makes a paste, if the receipts from storage nodes prove that enough of

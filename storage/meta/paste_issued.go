@@ -32,7 +32,7 @@ func withinOwned(owned int64) {
 // made returns the log index to store in a new paste or short link. Lists use it to order items
 // that were created in the same second.
 func (t *tx) made() uint64 {
-	if t.level() < LevelBuckets {
+	if t.level() < Level2 {
 		return 0
 	}
 	return t.index

@@ -16,9 +16,9 @@ type Link struct {
 	DeleteKey [32]byte `cbor:"7,keyasint"`           // SHA-256 of the delete key
 	Clicks    int64    `cbor:"8,keyasint,omitempty"`
 	LastClick int64    `cbor:"9,keyasint,omitempty"`  // 0: none yet
-	Index     uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below LevelBuckets
+	Index     uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below Level2
 	// References is the amount that the link adds to its account's Usage.References, which quotas limit. It is 0 for
-	// links created before the cluster reached the feature level LevelDates.
+	// links created before the cluster reached the feature level Level3.
 	References int64 `cbor:"11,keyasint,omitempty"`
 }
 
@@ -105,7 +105,7 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	l := Link{
 		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.made(),
 	}
-	if t.level() >= LevelDates {
+	if t.level() >= Level3 {
 		l.References = referencesFor(len(l.Target) + len(l.Title))
 		t.withinQuotas(a, 0, l.References, true)
 	}

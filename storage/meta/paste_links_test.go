@@ -116,7 +116,7 @@ func TestLinkExpiry(t *testing.T) {
 func TestLinkLeadsElsewhere(t *testing.T) {
 	t.Parallel()
 	w, none := newCluster(t), Header{}
-	w.must(w.raise(LevelDates))
+	w.must(w.raise(Level3))
 	chosen := w.link("my-talk", "ann")
 	chosen.Chosen = true
 	w.must(chosen)

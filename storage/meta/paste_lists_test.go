@@ -20,7 +20,7 @@ func TestListsWithinASecond(t *testing.T) {
 		w.must(w.paste(id, "ann", sized(5, 1)))
 	}
 	equal(t, "below the level", w.pasteIDs("ann"), []string{"a", "b", "c"})
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	for _, id := range []string{"e", "f", "d"} {
 		w.must(w.paste(id, "ann", sized(5, 1)))
 		w.must(w.link("l"+id, "ann"))

@@ -43,7 +43,7 @@ func TestGoldenReported(t *testing.T) {
 func newLimits(t *testing.T) *world {
 	t.Helper()
 	w := newCluster(t)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	return w
 }
 
@@ -75,7 +75,7 @@ func TestBlockDestination(t *testing.T) {
 	w.must(evil)
 	w.must(good)
 	w.refused(Header{}, block, storage.KindUnavailable, CodeUpgradeUnfinished)
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	w.refused(Header{}, BlockDestination{Block: true}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, BlockDestination{Target: "x", Reason: strings.Repeat("x", reasonMax+1)}, storage.KindInvalid, "invalid_parameter")
 

@@ -117,7 +117,7 @@ const (
 // volume limits the whole cluster.
 func NewClusterSettings(at Level, volumeBytes int64) Settings {
 	s := ReleasedSettings()
-	if at < LevelBuckets {
+	if at < Level2 {
 		return s
 	}
 	if volumeBytes <= 0 {
@@ -128,7 +128,7 @@ func NewClusterSettings(at Level, volumeBytes int64) Settings {
 	s.AnonymousDailyBytes = min(volumeBytes/dailyShare, dailyMax)
 	s.ConcurrentKey, s.ConcurrentIP = 256, 64
 	s.S3.UploadDays = uploadDaysDefault
-	if at >= LevelDates {
+	if at >= Level3 {
 		s.ClockProofSeconds = clockProofDefault
 	}
 	return s

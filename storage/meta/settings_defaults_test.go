@@ -46,7 +46,7 @@ func TestSettingsPatchIsWhole(t *testing.T) {
 	released := ReleasedPaste69()
 	released.PlainLinks = true // a setting that was added later is not in the patch
 	equal(t, "released", w.f.Settings().Paste69, released)
-	for _, level := range []Level{LevelReleased, LevelMembers, LevelBuckets} {
+	for _, level := range []Level{LevelReleased, LevelMembers, Level2} {
 		c := SetSettings{Patch: NewClusterSettings(level, 1<<40).Patch()}
 		if _, err := Encode(Header{}, c); err != nil {
 			t.Error(err)
@@ -66,7 +66,7 @@ func TestNewClustersHaveQuotas(t *testing.T) {
 		{1000 << 30, 100 << 30, 10 << 30, 1 << 30},
 		{0, 10 << 30, 10 << 30, 1 << 30},
 	} {
-		s := NewClusterSettings(LevelBuckets, c.volume)
+		s := NewClusterSettings(Level2, c.volume)
 		equal(t, "quotas", []int64{s.AnonymousQuotaBytes, s.FreeQuotaBytes, s.AnonymousDailyBytes}, []int64{c.anonymous, c.free, c.daily})
 	}
 	equal(t, "below the level", NewClusterSettings(LevelMembers, 1<<40), ReleasedSettings())

@@ -33,7 +33,7 @@ type Paste69Settings struct {
 	Rates Paste69Rates `cbor:"20,keyasint" json:"rates"`
 
 	// PlainLinks makes the endpoint "POST /" reply to a multipart form upload with only the paste's URL,
-	// as 0x0.st does. It is stored from the feature level LevelBuckets on.
+	// as 0x0.st does. It is stored from the feature level Level2 on.
 	PlainLinks bool `cbor:"21,keyasint,omitempty" json:"plain_links"`
 }
 

@@ -49,7 +49,7 @@ func TestPaste69Settings(t *testing.T) {
 	equal(t, "one member of the rates", w.f.Settings().Paste69, want)
 
 	// Each field of a patch changes the setting of the same name.
-	w.must(w.raise(LevelBuckets))
+	w.must(w.raise(Level2))
 	all := goldenPaste69()
 	all.PlainLinks = new(true)
 	w.must(SetSettings{Patch: SettingsPatch{Paste69: all}})

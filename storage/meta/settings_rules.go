@@ -31,24 +31,24 @@ var settingRules = []settingRule{
 	{name: "rate_limit_ip_per_minute", maximum: rateMax, text: "Requests to HashBin or S3 a minute from one address without a valid key. 0: no limit."},
 	{name: "quota_bytes", maximum: quotaMax, text: "What an account may store. An account can have a quota of its own. 0: no quota."},
 	{name: "anonymous_quota_bytes", maximum: quotaMax, text: "What all uploads without a key may take together. 0: no quota."},
-	{name: "free_quota_bytes", maximum: quotaMax, level: LevelBuckets, text: "What an account may store without paying for it. 0: no quota."},
-	{name: "anonymous_daily_bytes", maximum: quotaMax, level: LevelBuckets, text: "What one address may store in a day through each node, without a key. 0: no limit."},
+	{name: "free_quota_bytes", maximum: quotaMax, level: Level2, text: "What an account may store without paying for it. 0: no quota."},
+	{name: "anonymous_daily_bytes", maximum: quotaMax, level: Level2, text: "What one address may store in a day through each node, without a key. 0: no limit."},
 	{name: "copies", minimum: 1, maximum: storage.OwnersMax, text: "Copies of each content, on as many nodes."},
 	{name: "voter_target", maximum: storage.OwnersMax, text: "Nodes that vote in Raft. 0: chosen by the number of nodes."},
 	{name: "cors_origins", maximum: originsMax, text: "Sites whose pages may call HashBin or S3 in a browser; * stands for all."},
 	{name: "deletion_grace_seconds", minimum: 1, maximum: graceMax, text: "How long deleted content stays on the disks, so that a takedown can be undone."},
-	{name: "clock_proof_seconds", maximum: graceMax, level: LevelDates, text: "How long the clocks must agree on a date before anything that ended by it is removed. A clock that is wrong for a shorter time costs no content; 0 for 3 days."},
-	{name: "concurrent_requests_key", maximum: rateMax, level: LevelBuckets, text: "Requests that the keys of one account may have open on a node. 0: no limit."},
-	{name: "concurrent_requests_ip", maximum: rateMax, level: LevelBuckets, text: "Requests that one address may have open on a node without a key. 0: no limit."},
-	{name: "hide_after_reports", maximum: ReportersMax, level: LevelBuckets, text: "How many people must report something as abuse to hide it until the operator has looked. 0: never."},
-	{name: "contact", maximum: urlMaxBytes, level: LevelBuckets, text: "How people reach the operator: a mail address or a URL. All pages show it."},
+	{name: "clock_proof_seconds", maximum: graceMax, level: Level3, text: "How long the clocks must agree on a date before anything that ended by it is removed. A clock that is wrong for a shorter time costs no content; 0 for 3 days."},
+	{name: "concurrent_requests_key", maximum: rateMax, level: Level2, text: "Requests that the keys of one account may have open on a node. 0: no limit."},
+	{name: "concurrent_requests_ip", maximum: rateMax, level: Level2, text: "Requests that one address may have open on a node without a key. 0: no limit."},
+	{name: "hide_after_reports", maximum: ReportersMax, level: Level2, text: "How many people must report something as abuse to hide it until the operator has looked. 0: never."},
+	{name: "contact", maximum: urlMaxBytes, level: Level2, text: "How people reach the operator: a mail address or a URL. All pages show it."},
 	{name: "admin_api", text: "Whether the public port serves the operator's API. The admin port always does."},
-	{name: "unlimited_ok", level: LevelBuckets, text: "Whether health keeps quiet about missing limits."},
+	{name: "unlimited_ok", level: Level2, text: "Whether health keeps quiet about missing limits."},
 	{name: "hide_after_reports", wrong: func(s *Settings) string {
 		return orElse(s.HideAfterReports != 1, "0, or 2 to 10: one person alone must not hide anything")
 	}},
 
-	{name: "hashbin.plain_uploads", level: LevelBuckets, text: "Whether uploads with neither X-Content-Hash nor X-Retention-Days are accepted, and kept for a month."},
+	{name: "hashbin.plain_uploads", level: Level2, text: "Whether uploads with neither X-Content-Hash nor X-Retention-Days are accepted, and kept for a month."},
 
 	{name: "jsonbin.access_keys_max", maximum: AccessKeysMax, text: "Access keys of an account. 0: as many as the program allows."},
 	{name: "jsonbin.name_max", minimum: 1, maximum: nameCharsMax, text: "Characters in the name of a key, a collection or a schema doc."},
@@ -74,9 +74,9 @@ var settingRules = []settingRule{
 	{name: "pastewizard.base_url", maximum: urlMaxBytes, text: "Beginning of the links in answers; empty: the host of the request."},
 	{name: "pastewizard.cors", text: "Whether pages of other sites may call PasteWizard in a browser."},
 
-	{name: "s3.lock_days", maximum: daysAheadMax, level: LevelDates, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
-	{name: "s3.upload_days", maximum: daysAheadMax, level: LevelBuckets, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
-	{name: "s3.encrypted_volumes", level: LevelDates, text: "Whether the volumes of all nodes are encrypted, by your word. Answers then say that objects are encrypted (AES256), and clients can ask for it."},
+	{name: "s3.lock_days", maximum: daysAheadMax, level: Level3, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
+	{name: "s3.upload_days", maximum: daysAheadMax, level: Level2, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
+	{name: "s3.encrypted_volumes", level: Level3, text: "Whether the volumes of all nodes are encrypted, by your word. Answers then say that objects are encrypted (AES256), and clients can ask for it."},
 
 	{name: "paste69.max_upload", minimum: 1, maximum: storage.ContentMax, text: "Largest paste without a key."},
 	{name: "paste69.max_upload_key", minimum: 1, maximum: storage.ContentMax, text: "Largest paste with a key."},
@@ -124,7 +124,7 @@ var settingRules = []settingRule{
 	{name: "paste69.fetch_uploads", text: "Whether a node fetches a URL to make a paste of it."},
 	{name: "paste69.fetch_titles", text: "Whether a node fetches the title of a page for a short link."},
 	{name: "paste69.serve_html", text: "Whether HTML pastes are shown as pages. They run no scripts."},
-	{name: "paste69.plain_links", level: LevelBuckets, text: "Whether POST / with a form answers the link as text, as 0x0.st does. Its expires is in hours then."},
+	{name: "paste69.plain_links", level: Level2, text: "Whether POST / with a form answers the link as text, as 0x0.st does. Its expires is in hours then."},
 }
 
 // Limits of settings.
@@ -224,7 +224,7 @@ func checkSettings(s *Settings) error {
 // patch can be stored.
 func (p SettingsPatch) needs() (level Level) {
 	if p.HashBin != nil || p.S3 != nil {
-		level = LevelBuckets // older versions lack the fields HashBin and S3, even if they are empty
+		level = Level2 // older versions lack the fields HashBin and S3, even if they are empty
 	}
 	set := map[string]bool{}
 	eachSetting("", reflect.ValueOf(p), func(name string, _ reflect.Value) { set[name] = true })

@@ -41,7 +41,7 @@ func TestSettingsAreDescribed(t *testing.T) {
 func TestEmptyGroupWaitsForItsLevel(t *testing.T) {
 	t.Parallel()
 	for _, p := range []SettingsPatch{{S3: &S3Patch{}}, {HashBin: &HashBinPatch{}}} {
-		equal(t, "level", RequiredLevel(SetSettings{Patch: p}), LevelBuckets)
+		equal(t, "level", RequiredLevel(SetSettings{Patch: p}), Level2)
 	}
 	equal(t, "level of a released group", RequiredLevel(SetSettings{Patch: SettingsPatch{Paste69: &Paste69Patch{}}}), LevelReleased)
 }

@@ -152,7 +152,7 @@ func (a *audit) accounts(r table.Reader) {
 		switch {
 		case acc.BalanceCents != a.sums[acc.ID]:
 			table.Ensure(fmt.Errorf("account %s has %d cents, its entries say %d", acc.ID, acc.BalanceCents, a.sums[acc.ID]))
-		case level >= LevelBuckets && acc.DepositedCents != a.deposits[acc.ID]:
+		case level >= Level2 && acc.DepositedCents != a.deposits[acc.ID]:
 			table.Ensure(fmt.Errorf("account %s counts deposits of %d cents, its entries say %d", acc.ID, acc.DepositedCents, a.deposits[acc.ID]))
 		case acc.BalanceCents < 0:
 			table.Ensure(fmt.Errorf("account %s has %d cents", acc.ID, acc.BalanceCents))

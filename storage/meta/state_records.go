@@ -3,7 +3,7 @@ package meta
 import "ringbin/storage"
 
 // Unless a comment says otherwise, times in records are wall-clock times in Unix milliseconds; see
-// package clock. Until the cluster is upgraded to feature level LevelDates, the current time is
+// package clock. Until the cluster is upgraded to feature level Level3, the current time is
 // the latest timestamp that a leader has written into the Raft log.
 
 // Account owns content and pays for it.
@@ -27,18 +27,18 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Notes  int64 `cbor:"14,keyasint,omitempty"` // notes with content, including expired ones that are not removed yet
 
 	// Paid counts the stored content that the account pays for, and Free the content that it stores at no
-	// charge. Both omit content that was stored before the cluster was upgraded to feature level LevelBuckets.
+	// charge. Both omit content that was stored before the cluster was upgraded to feature level Level2.
 	Paid Usage `cbor:"15,keyasint,omitzero"`
 	Free Usage `cbor:"16,keyasint,omitzero"`
 
 	// DepositedCents is the sum of all deposits, so the account has spent DepositedCents minus
-	// BalanceCents. The field is 0 until the cluster is upgraded to feature level LevelBuckets.
+	// BalanceCents. The field is 0 until the cluster is upgraded to feature level Level2.
 	DepositedCents int64 `cbor:"17,keyasint,omitempty"`
 	// LastUpload is the timestamp of the account's newest upload (refRecord.Uploaded). It keeps uploads made
-	// within the same second in order. It is 0 until the cluster is upgraded to feature level LevelBuckets.
+	// within the same second in order. It is 0 until the cluster is upgraded to feature level Level2.
 	LastUpload int64 `cbor:"18,keyasint,omitempty"`
 	// Strangers counts the content that anonymous clients have written to the account's public JSON
-	// documents (bins). It is zero until the cluster is upgraded to feature level LevelDates.
+	// documents (bins). It is zero until the cluster is upgraded to feature level Level3.
 	Strangers Usage `cbor:"19,keyasint,omitzero"`
 }
 
@@ -64,10 +64,10 @@ type Key struct {
 	Number int64 `cbor:"13,keyasint,omitempty"` // id of a token in PasteWizard, from 1, never reused
 
 	// CreatedWith is the id of the API key that was used to create this key, directly or through a web session. It
-	// is empty if the operator created this key, or if the key predates the upgrade to feature level LevelBuckets.
+	// is empty if the operator created this key, or if the key predates the upgrade to feature level Level2.
 	CreatedWith string `cbor:"14,keyasint,omitempty"`
 	// Index is the Raft log index at which the key was created. It orders keys created within the same second. It is
-	// set only for keys of the HashBin and Paste69 APIs that were created at feature level LevelBuckets or later.
+	// set only for keys of the HashBin and Paste69 APIs that were created at feature level Level2 or later.
 	Index uint64 `cbor:"15,keyasint,omitempty"`
 	// Buckets restricts an S3 key. Each entry is BUCKET, or BUCKET/PREFIX for the names that begin with
 	// PREFIX. If it is empty, the key works for all buckets of the account.
@@ -142,7 +142,7 @@ type Settings struct {
 
 	// ClockProofSeconds keeps a wrong clock from destroying data. If a clock jump makes records expire,
 	// they are removed only after the jump has lasted this many seconds of cluster uptime. 0 means
-	// three days. The setting is stored only after the cluster is upgraded to feature level LevelDates.
+	// three days. The setting is stored only after the cluster is upgraded to feature level Level3.
 	ClockProofSeconds int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds"`
 
 	Paste69 Paste69Settings `cbor:"46,keyasint" json:"paste69"`
@@ -152,12 +152,12 @@ type Settings struct {
 	PasteWizard PasteWizardSettings `cbor:"48,keyasint" json:"pastewizard"`
 
 	// ConcurrentKey and ConcurrentIP limit how many requests one client may have in progress on a
-	// node. They are stored only after the cluster is upgraded to feature level LevelBuckets.
+	// node. They are stored only after the cluster is upgraded to feature level Level2.
 	ConcurrentKey int64 `cbor:"60,keyasint,omitempty" json:"concurrent_requests_key"` // requests with keys of one account; 0: no limit
 	ConcurrentIP  int64 `cbor:"61,keyasint,omitempty" json:"concurrent_requests_ip"`  // requests without a key from one client address; 0: no limit
 
 	// The following settings limit unpaid use of the cluster. They are stored only after the cluster
-	// is upgraded to feature level LevelBuckets.
+	// is upgraded to feature level Level2.
 
 	// FreeQuotaBytes limits what each account stores without paying for it. It does
 	// not apply to accounts with a quota of their own. 0: no quota.
@@ -171,15 +171,15 @@ type Settings struct {
 	// hidden. It then stays hidden from visitors until the operator reviews it. 0: reports never hide anything.
 	HideAfterReports int64 `cbor:"62,keyasint,omitempty" json:"hide_after_reports"`
 	// Contact is an e-mail address or URL at which people can reach the operator; it may be empty. It
-	// is stored only after the cluster is upgraded to feature level LevelBuckets.
+	// is stored only after the cluster is upgraded to feature level Level2.
 	Contact string `cbor:"65,keyasint,omitempty" json:"contact"`
 
 	// HashBin holds the settings of the HashBin API. They are stored only after the cluster is
-	// upgraded to feature level LevelBuckets.
+	// upgraded to feature level Level2.
 	HashBin HashBinSettings `cbor:"63,keyasint,omitzero" json:"hashbin"`
 
 	// S3 holds the settings of the S3 API. They are stored only after the cluster is upgraded to
-	// feature level LevelBuckets.
+	// feature level Level2.
 	S3 S3Settings `cbor:"64,keyasint,omitzero" json:"s3"`
 }
 

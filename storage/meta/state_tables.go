@@ -105,7 +105,7 @@ const (
 	singleCounts     = "counts"
 	singleFloor      = "condemn-floor"  // the highest log index of a Condemn whose record was dropped; older receipts are refused
 	singleUnpaid     = "anonymous-used" // stored bytes of all content that was uploaded without an account
-	singleAnonymous  = "anonymous"      // Usage of all anonymous content since the feature level LevelBuckets
+	singleAnonymous  = "anonymous"      // Usage of all anonymous content since the feature level Level2
 
 	singleGraceSince = "grace-since" // running time when the deletion grace last changed
 

@@ -156,8 +156,8 @@ func (s *Service) find(ctx context.Context, op, link string) (meta.ItemDetails, 
 	})
 }
 
-// Open reports whether abuse reports are accepted. That needs a cluster feature level of at least LevelBuckets.
-func (s *Service) Open() bool { return s.o.State.Applied.Level() >= meta.LevelBuckets }
+// Open reports whether abuse reports are accepted. That needs a cluster feature level of at least Level2.
+func (s *Service) Open() bool { return s.o.State.Applied.Level() >= meta.Level2 }
 
 // NewReport is an abuse report, as a visitor submits it.
 type NewReport struct {

@@ -19,7 +19,7 @@ func TestOpenFromItsLevel(t *testing.T) {
 	if s.Open() {
 		t.Error("it is open at the released level")
 	}
-	statetest.Must(t, st, meta.RaiseLevel{Level: meta.LevelBuckets})
+	statetest.Must(t, st, meta.RaiseLevel{Level: meta.Level2})
 	if !s.Open() {
 		t.Error("it is shut at its level")
 	}

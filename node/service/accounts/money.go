@@ -22,7 +22,7 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 	if err := Require("node.Balance", c, Spend); err != nil {
 		return Balance{}, err
 	}
-	counted := s.state.Applied.Level() >= meta.LevelBuckets // read before the account, or it may lack the totals
+	counted := s.state.Applied.Level() >= meta.Level2 // read before the account, or it may lack the totals
 	a, err := s.Account(ctx, c)
 	if err != nil || !counted {
 		return Balance{Cents: a.BalanceCents}, err

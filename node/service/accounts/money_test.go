@@ -14,7 +14,7 @@ import (
 // TestMonths adds up more movements than a page of the history has, within several limits.
 func TestMonths(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelBuckets)
+	r := newRig(t, meta.Level2)
 	log, ok := r.st.Log.(*statetest.Log)
 	if !ok {
 		t.Fatalf("the log is a %T", r.st.Log)

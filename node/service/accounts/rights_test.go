@@ -114,7 +114,7 @@ func rightsIn(c Caller, account string) string {
 // administrator.
 func TestRights(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelBuckets)
+	r := newRig(t, meta.Level2)
 	other := r.newAccount("b@example.com")
 	secretOf := func(api string, scopes ...string) string {
 		_, secret := r.key(api, scopes...)
@@ -190,7 +190,7 @@ func TestRights(t *testing.T) {
 }
 
 // TestRightsBeforeTheLevel checks that a token with the scope admin works as in the
-// released version until the cluster has LevelBuckets, and goes on until somebody takes
+// released version until the cluster has Level2, and goes on until somebody takes
 // the role from its account.
 func TestRightsBeforeTheLevel(t *testing.T) {
 	t.Parallel()
@@ -205,7 +205,7 @@ func TestRightsBeforeTheLevel(t *testing.T) {
 		}
 	}
 	want("below the level", true, false)
-	statetest.Must(t, r.st, meta.RaiseLevel{Level: meta.LevelBuckets})
+	statetest.Must(t, r.st, meta.RaiseLevel{Level: meta.Level2})
 	want("from the level on", true, true)
 	r.setRole(false)
 	want("after the role was taken", false, false)
@@ -215,7 +215,7 @@ func TestRightsBeforeTheLevel(t *testing.T) {
 // become an administrator's, and that only a key of HashBin creates and revokes keys.
 func TestLoginsKeepToTheirRights(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelBuckets)
+	r := newRig(t, meta.Level2)
 	ctx := t.Context()
 	r.setRole(true)
 	_, hashbin := r.key(APIHashBin)

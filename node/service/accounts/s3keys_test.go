@@ -12,7 +12,7 @@ import (
 // TestS3Key checks the format of keys of S3, their scopes, and that they end.
 func TestS3Key(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelBuckets)
+	r := newRig(t, meta.Level2)
 	const reads, writes = meta.ActionGet | meta.ActionList, meta.ActionAdd | meta.ActionReplace | meta.ActionDelete | meta.ActionManage
 	for scopes, want := range map[string]meta.Actions{
 		"": reads | writes, "read": reads, "write": writes, "append": reads | meta.ActionAdd | meta.ActionLocks, "read,write,append": reads | writes | meta.ActionLocks,
@@ -59,7 +59,7 @@ func TestS3Key(t *testing.T) {
 // URL shows, nor the secret of a key of S3 works anywhere else.
 func TestAccessKeyIDIsNoPassword(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelBuckets)
+	r := newRig(t, meta.Level2)
 	k, secret := r.key(APIS3)
 	for what, text := range map[string]string{"id": k.ID, "secret": secret} {
 		for _, api := range []string{APIHashBin, APIPaste69, APIJSONBin, APIPasteWizard, APIS3} {
@@ -96,7 +96,7 @@ func (r *rig) chosen(account, id, secret string) (meta.Key, string, error) {
 // secret of a third key. None of them learns of the others.
 func TestSameSecretInTwoAccounts(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelDates)
+	r := newRig(t, meta.Level3)
 	other := r.newAccount("b@example.com")
 	_, secret := r.key(APIS3)
 	for id, account := range map[string]string{"minio-nas": r.account, "minio-web": other, "minio-third": other} {
@@ -122,7 +122,7 @@ func TestSameSecretInTwoAccounts(t *testing.T) {
 // TestChosenKeys checks which ids, secrets and places a key can have.
 func TestChosenKeys(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelDates)
+	r := newRig(t, meta.Level3)
 	_, hashbin := r.key(APIHashBin)
 	const id, secret = "minio.nas@home_1", "minio123"
 	for name, c := range map[string]struct {
@@ -167,7 +167,7 @@ func TestChosenKeys(t *testing.T) {
 // misread.
 func TestChosenKeysWaitForTheirLevel(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.LevelBuckets)
+	r := newRig(t, meta.Level2)
 	for name, k := range map[string]NewKey{
 		"id": {AccessKey: "minio-nas"}, "secret": {Secret: "minio123"}, "places": {Buckets: []string{"photos"}}, "scopes": {Scopes: []string{meta.S3Get}},
 	} {

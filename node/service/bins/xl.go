@@ -29,7 +29,7 @@ func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, 
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return nil, err
 	}
-	if s.state.Applied.Level() < meta.LevelBuckets {
+	if s.state.Applied.Level() < meta.Level2 {
 		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
 	}
 	claim := content.Claim{Account: c.Account}

@@ -359,7 +359,7 @@ func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid stora
 			return meta.BlockResult{}, err
 		}
 	}
-	if s.state.Applied.Level() < meta.LevelDates {
+	if s.state.Applied.Level() < meta.Level3 {
 		name = ""
 	}
 	return state.Submit[meta.BlockResult](ctx, s.state, c, meta.BlockContent{CID: cid, Block: block, Reason: reason, Name: name})

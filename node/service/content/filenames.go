@@ -22,7 +22,7 @@ func CheckFilename(name string) error {
 // keptFilename returns the filename to store with an upload. It returns "" while the cluster's feature
 // level is too low to store filenames. Storing the content without its name is better than refusing it.
 func (s *Service) keptFilename(name string) string {
-	if s.state.Applied.Level() < meta.LevelDates {
+	if s.state.Applied.Level() < meta.Level3 {
 		return ""
 	}
 	return name

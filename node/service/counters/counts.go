@@ -138,7 +138,7 @@ func (c *Counts) Use(id string, written, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	first := c.used.add(id, now)
-	if c.state.Applied.Level() < meta.LevelBuckets || first && written/state.DayMillis < now/state.DayMillis {
+	if c.state.Applied.Level() < meta.Level2 || first && written/state.DayMillis < now/state.DayMillis {
 		c.now.addUse(id, now)
 	}
 }

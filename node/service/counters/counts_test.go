@@ -261,7 +261,7 @@ func TestCountsFlushByThemselves(t *testing.T) {
 func TestLastUseOnceADay(t *testing.T) {
 	t.Parallel()
 	first, l := open(t)
-	statetest.Must(t, first.state, meta.RaiseLevel{Level: meta.LevelBuckets})
+	statetest.Must(t, first.state, meta.RaiseLevel{Level: meta.Level2})
 	statetest.Must(t, first.state, meta.CreateKey{ID: "key", Account: "a", API: "hashbin", Hash: [32]byte{1}})
 	second := New(first.state, &Countries{}, slog.New(slog.DiscardHandler))
 	written := func() int64 {

@@ -65,7 +65,7 @@ func TestTakeBytes(t *testing.T) {
 	if err := s.TakeBytes(a, 1<<40); err != nil {
 		t.Errorf("without a limit: %v", err)
 	}
-	statetest.Must(t, st, meta.RaiseLevel{Level: meta.LevelBuckets})
+	statetest.Must(t, st, meta.RaiseLevel{Level: meta.Level2})
 	statetest.Must(t, st, meta.SetSettings{Patch: meta.SettingsPatch{AnonymousDailyBytes: new(int64(4 << 10))}})
 	for range 4 {
 		if err := s.TakeBytes(a, 1); err != nil {

@@ -124,7 +124,7 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algorithm string) (*meta.ObjectChecksum, error) {
 	const op = "node.CopyObject"
 	has := o.Object.Checksum
-	if algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.LevelDates {
+	if algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.Level3 {
 		return nil, nil
 	}
 	if o.Object.Upload != "" && CanJoin(algorithm) {

@@ -179,7 +179,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 		return err
 	}
 	// Asking the leader costs more than sending a small body in vain. But a refusal must not rest on outdated metadata.
-	if size >= 0 && size <= localCheckMax && s.state.Applied.Level() >= meta.LevelDates && s.checkLocally(ctx, c, w, size) == nil {
+	if size >= 0 && size <= localCheckMax && s.state.Applied.Level() >= meta.Level3 && s.checkLocally(ctx, c, w, size) == nil {
 		return s.content.CheckLeader()
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -189,7 +189,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 }
 
 // localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
-// only from LevelDates on: below it, [Service.propertiesFor] needs the bucket's current settings.
+// only from Level3 on: below it, [Service.propertiesFor] needs the bucket's current settings.
 const localCheckMax = 1 << 20
 
 // checkLocally checks a write against this node's metadata, which may be outdated.

@@ -45,7 +45,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 		return meta.Upload{}, err
 	}
 	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Properties: s.propertiesFor(w, b)}
-	if s.state.Applied.Level() >= meta.LevelDates {
+	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
 	}
 	u, err := state.Submit[meta.Upload](ctx, s.state, c, cmd)
@@ -393,7 +393,7 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 	if cmd.Checksum, err = JoinedChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
 		return err
 	}
-	if s.state.Applied.Level() >= meta.LevelDates {
+	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Drop = unnamed
 		return nil
 	}
