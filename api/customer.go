@@ -32,7 +32,7 @@ func newTenants(s *node.Service) *tenants {
 // is KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
 func (c *tenants) enter(r *http.Request) (with *http.Request, leave func(), err error) {
 	settings, rec := c.s.Settings(), web.RecordOf(r)
-	account, isOperator := c.knownKey(r)
+	account, isOperator := c.findKnownKey(r)
 	rec.Known = account != "" || isOperator
 	if account != "" {
 		who := fairshare.Account(account)
@@ -74,9 +74,9 @@ func withSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Req
 	return r.WithContext(context.WithValue(fairshare.WithTenant(r.Context(), who), slotKey{}, at)), func() { at.leave() }
 }
 
-// knownKey looks for the first known secret in a request's headers. For a key it returns the key's
+// findKnownKey looks for the first known secret in a request's headers. For a key it returns the key's
 // account. For the operator's token or the backup token it sets isOperator.
-func (c *tenants) knownKey(r *http.Request) (account string, isOperator bool) {
+func (c *tenants) findKnownKey(r *http.Request) (account string, isOperator bool) {
 	for _, secret := range secretsOf(r.Header) {
 		if account := c.s.Accounts.AccountOf(secret); account != "" {
 			return account, false

@@ -76,7 +76,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.numbers.inFlight.Inc()
 	defer func() {
 		f.numbers.inFlight.Dec()
-		trapped := f.trap(recover(), sent, r, rec, id)
+		trapped := f.recoverPanic(recover(), sent, r, rec, id)
 		sent.Finish()
 		took := time.Since(start)
 		f.numbers.observe(r, rec, sent, start, took)
@@ -84,7 +84,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if trapped {
 			panic(http.ErrAbortHandler)
 		}
-		f.linger.After(sent) // may wait, so it runs last, when the request's slot is free
+		f.linger.DrainAfterResponse(sent) // may wait, so it runs last, when the request's slot is free
 	}()
 	own, leave, err := f.admit(r)
 	if err != nil {
@@ -129,9 +129,9 @@ func requestID(given string) string {
 	return rand.Text()
 }
 
-// trap turns a panic into a response with status 500 if nothing was sent yet. It returns true if the
+// recoverPanic turns a panic into a response with status 500 if nothing was sent yet. It returns true if the
 // caller must cut the connection, because a part of the response was sent already.
-func (f *front) trap(panicked any, sent *web.Response, r *http.Request, rec *web.Record, id string) bool {
+func (f *front) recoverPanic(panicked any, sent *web.Response, r *http.Request, rec *web.Record, id string) bool {
 	if panicked == nil {
 		return false
 	}

@@ -138,7 +138,7 @@ func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprou
 	}{res.CID.String(), res.Blocked})
 }
 
-func (d *dialect) takedowns(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listTakedowns(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	type entry struct {
 		CID     *string `json:"cid"`
 		Target  *string `json:"target"` // the URL, if the entry is about short links; null if it is about content

@@ -156,7 +156,7 @@ func (d *dialect) createKeyFor(w http.ResponseWriter, r *http.Request, p httprou
 	return rest.Respond(w, http.StatusOK, made)
 }
 
-func (d *dialect) credentialsOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listCredentialsOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	return rest.ListCredentials(d.s, w, r, c, p.ByName("id"))
 }
 

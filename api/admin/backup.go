@@ -12,9 +12,9 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-// snapshot streams a backup of all metadata, which ends with a checksum. If an error ends the
+// getSnapshot streams a backup of all metadata, which ends with a checksum. If an error ends the
 // stream early, snapshot closes the connection, so that the client notices.
-func (d *dialect) snapshot(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	s, err := d.s.Snapshot(r.Context(), c)
 	if err != nil {
 		return err
@@ -45,8 +45,8 @@ func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprou
 	}{true})
 }
 
-// storedBlob sends a blob by its CID, for backups. It serves any stored content, not only uploads.
-func (d *dialect) storedBlob(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+// getStoredBlob sends a blob by its CID, for backups. It serves any stored content, not only uploads.
+func (d *dialect) getStoredBlob(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err

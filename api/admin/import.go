@@ -73,7 +73,7 @@ func checkTexts(i *transfer.Item) error {
 	case !languageName.MatchString(i.Language):
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "language", "at most 32 letters, digits and +#._-")
 	case i.Kind == transfer.Link:
-		i.Name = naming.Title(i.Name)
+		i.Name = naming.CleanTitle(i.Name)
 		if _, err := weburl.Parse(i.Target); err != nil {
 			return storage.Invalid(opImport, web.CodeInvalidParameter, "target", "an absolute URL with http or https")
 		}

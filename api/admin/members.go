@@ -18,7 +18,7 @@ import (
 // plainSpaces replaces non-breaking spaces, which only web pages need, by ordinary ones.
 var plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ")
 
-func (d *dialect) clusterEvents(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listClusterEvents(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	type event struct {
 		At      string `json:"at"`
 		Kind    string `json:"kind"`
@@ -97,7 +97,7 @@ func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httpro
 	}{*hold})
 }
 
-func (d *dialect) clusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	s, err := d.s.ClusterStatus(r.Context(), c)
 	if err != nil {
 		return err

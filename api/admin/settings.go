@@ -12,7 +12,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-func (d *dialect) settings(w http.ResponseWriter, _ *http.Request, _ httprouter.Params, _ accounts.Caller) error {
+func (d *dialect) getSettings(w http.ResponseWriter, _ *http.Request, _ httprouter.Params, _ accounts.Caller) error {
 	return d.writeSettings(w, d.s.Settings())
 }
 

@@ -180,7 +180,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	p := pauses{c: c, began: time.Now(), next: retryPauseMin, silent: true, told: c.Waiting == nil}
 	var last error // the last failure; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
-		resp, err := c.once(ctx, r, idem, limit)
+		resp, err := c.attempt(ctx, r, idem, limit)
 		if err == nil {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
@@ -308,8 +308,8 @@ func (p *waitLimit) stop() {
 	p.timer.Stop()
 }
 
-// once makes one attempt at a request. It restarts the timer in `limit` whenever a part of the body was sent.
-func (c *Client) once(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
+// attempt makes one attempt at a request. It restarts the timer in `limit` whenever a part of the body was sent.
+func (c *Client) attempt(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
 	var body io.Reader // not *sentBody: a nil pointer in an interface would count as a body
 	var sent *sentBody
 	if r.Body != nil {

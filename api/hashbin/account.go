@@ -18,7 +18,7 @@ import (
 // key. Logins on the web pages report it too, because they begin with a key.
 const authMethod = "apikey"
 
-func (d *dialect) session(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) getSession(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	a, err := d.s.Accounts.Account(r.Context(), c)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (d *dialect) revokeKey(w http.ResponseWriter, r *http.Request, p httprouter
 	}{k.ID, true})
 }
 
-func (d *dialect) balance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) getBalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	b, err := d.s.Accounts.Balance(r.Context(), c)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ type entryJSON struct {
 	CreatedAt    string `json:"created_at"`
 }
 
-func (d *dialect) history(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) getHistory(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	entries, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.HistoryEntry], error) {
 		return d.s.Accounts.History(r.Context(), c, limit, at)
 	}, func(e meta.HistoryEntry) entryJSON {

@@ -21,7 +21,7 @@ type bucketJSON struct {
 	OldBytes   int64  `json:"old_bytes"` // of versions that are not current
 }
 
-func (d *dialect) buckets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listBuckets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	all, err := d.s.Objects.Buckets(r.Context(), c)
 	if err != nil {
 		return err

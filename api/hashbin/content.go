@@ -59,7 +59,7 @@ func (d *dialect) serve(w http.ResponseWriter, r *http.Request, cid storage.CID,
 	return web.ServeContent(w, r, c, time.Time{})
 }
 
-func (d *dialect) metadata(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+func (d *dialect) getMetadata(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func newItem(cid storage.CID, uploaded, expires int64, contentType string) itemJ
 	return itemJSON{cid.String(), cid.Size(), rest.Timestamp(uploaded), rest.Timestamp(expires), "active", contentType}
 }
 
-func (d *dialect) exists(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+func (d *dialect) checkExists(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	there := false
 	if cid, err := storage.ParseCID(p.ByName("cid")); err == nil {
 		if there, err = d.s.Content.Exists(r.Context(), cid); err != nil {
@@ -110,9 +110,9 @@ func (d *dialect) references(r *http.Request, c accounts.Caller) func(limit int,
 	}
 }
 
-// uploads lists the caller's uploads in the format of the original HashBin service. That service
+// listUploads lists the caller's uploads in the format of the original HashBin service. That service
 // also reports the numbers of uploads and downloads, which ringbin does not count.
-func (d *dialect) uploads(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listUploads(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	if sort := r.URL.Query().Get("sort"); sort != "" && sort != "uploaded_at_desc" {
 		return storage.Invalid("hashbin.uploads", "invalid_parameter", "sort", "uploaded_at_desc, the only order")
 	}

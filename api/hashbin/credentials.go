@@ -11,7 +11,7 @@ import (
 	"ringbin/storage"
 )
 
-func (d *dialect) ownCredentials(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) listOwnCredentials(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	return rest.ListCredentials(d.s, w, r, c, c.Account)
 }
 

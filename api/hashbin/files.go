@@ -70,8 +70,8 @@ func respondWithItems(w http.ResponseWriter, r *http.Request, read func(limit in
 	}{items, next})
 }
 
-// files lists the caller's uploads by filename.
-func (d *dialect) files(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+// listFiles lists the caller's uploads by filename.
+func (d *dialect) listFiles(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	prefix, _, err := queryText(r, "prefix")
 	if err != nil {
 		return err

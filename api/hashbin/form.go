@@ -70,7 +70,7 @@ func (f *formBody) find() error {
 			f.content = part
 			return nil
 		}
-		if err := f.field(part); err != nil {
+		if err := f.readField(part); err != nil {
 			return err
 		}
 	}
@@ -88,8 +88,8 @@ func (f *formBody) next() (*fields.Field, error) {
 	return part, nil
 }
 
-// field reads a form part other than the content. It records retention_months and ignores all other fields.
-func (f *formBody) field(part *fields.Field) error {
+// readField reads a form part other than the content. It records retention_months and ignores all other fields.
+func (f *formBody) readField(part *fields.Field) error {
 	b, err := io.ReadAll(io.LimitReader(part.Value, fields.ValueMax+1))
 	switch {
 	case err != nil:
@@ -147,7 +147,7 @@ func (f *formBody) finish() error {
 		if part.Name == "content" {
 			return missingContent("one part of that name only")
 		}
-		if err := f.field(part); err != nil {
+		if err := f.readField(part); err != nil {
 			return err
 		}
 	}

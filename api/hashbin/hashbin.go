@@ -32,44 +32,44 @@ type dialect struct {
 func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
 	rt := NewRouter(s)
-	d.accountRoutes(rt)
-	d.contentRoutes(rt)
+	d.addAccountRoutes(rt)
+	d.addContentRoutes(rt)
 	return rt
 }
 
 // NewRouter returns a router without routes that renders errors and CORS preflight responses as HashBin does.
 func NewRouter(s *node.Service) *web.Router {
-	return web.NewRouter(accounts.APIHashBin, WriteError, (&dialect{s: s}).options)
+	return web.NewRouter(accounts.APIHashBin, WriteError, (&dialect{s: s}).servePreflight)
 }
 
-func (d *dialect) accountRoutes(rt *web.Router) {
-	rt.Handle(http.MethodGet, "/api/auth/session", d.asUser(d.session))
+func (d *dialect) addAccountRoutes(rt *web.Router) {
+	rt.Handle(http.MethodGet, "/api/auth/session", d.asUser(d.getSession))
 	rt.Handle(http.MethodGet, "/api/auth/apikeys", d.asCaller(d.listKeys))
 	rt.Handle(http.MethodPost, "/api/auth/apikeys", d.asCaller(d.createKey))
 	rt.Handle(http.MethodDelete, "/api/auth/apikeys/:id", d.asCaller(d.revokeKey))
-	rt.Handle(http.MethodGet, "/api/auth/credentials", d.asCaller(d.ownCredentials))
+	rt.Handle(http.MethodGet, "/api/auth/credentials", d.asCaller(d.listOwnCredentials))
 	rt.Handle(http.MethodDelete, "/api/auth/credentials/:id", d.asCaller(d.revokeOwnCredential))
 	rt.Handle(http.MethodPost, "/api/auth/s3keys", d.asCaller(d.createOwnS3Key))
-	rt.Handle(http.MethodGet, "/api/quota", d.asCaller(d.quota))
+	rt.Handle(http.MethodGet, "/api/quota", d.asCaller(d.getQuota))
 	rt.Handle(http.MethodGet, "/api/items/:kind", d.asCaller(d.listItems))
 	rt.Handle(http.MethodGet, "/api/items/:kind/:id", d.asCaller(d.readItem))
-	rt.Handle(http.MethodGet, "/api/buckets", d.asCaller(d.buckets))
-	rt.Handle(http.MethodGet, "/api/balance", d.asCaller(d.balance))
-	rt.Handle(http.MethodGet, "/api/balance/history", d.asCaller(d.history))
+	rt.Handle(http.MethodGet, "/api/buckets", d.asCaller(d.listBuckets))
+	rt.Handle(http.MethodGet, "/api/balance", d.asCaller(d.getBalance))
+	rt.Handle(http.MethodGet, "/api/balance/history", d.asCaller(d.getHistory))
 	rt.Handle(http.MethodGet, "/api/payments/calculate", d.asPublic(d.calculateQuery))
 	rt.Handle(http.MethodPost, "/api/payments/calculate", d.asPublic(d.calculateBody))
 }
 
-func (d *dialect) contentRoutes(rt *web.Router) {
+func (d *dialect) addContentRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/content", d.asCaller(d.upload))
 	rt.Handle(http.MethodGet, "/api/content", d.asCaller(d.list))
-	rt.Handle(http.MethodGet, "/api/files", d.asCaller(d.files))
-	rt.Handle(http.MethodGet, "/api/user/uploads", d.asCaller(d.uploads))
+	rt.Handle(http.MethodGet, "/api/files", d.asCaller(d.listFiles))
+	rt.Handle(http.MethodGet, "/api/user/uploads", d.asCaller(d.listUploads))
 	rt.Handle(http.MethodPost, "/api/content/:cid/extend", d.asCaller(d.extend))
 	rt.Handle(http.MethodDelete, "/api/content/:cid", d.asCaller(d.remove))
 	rt.Handle(http.MethodGet, "/api/content/:cid", allowAnyOrigin(d.asPublic(d.read)))
-	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", allowAnyOrigin(d.asPublic(d.metadata)))
-	rt.Handle(http.MethodGet, "/api/content/:cid/exists", allowAnyOrigin(d.asPublic(d.exists)))
+	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", allowAnyOrigin(d.asPublic(d.getMetadata)))
+	rt.Handle(http.MethodGet, "/api/content/:cid/exists", allowAnyOrigin(d.asPublic(d.checkExists)))
 	rt.Handle(http.MethodGet, "/:file", allowAnyOrigin(d.asPublic(d.readRoot)))
 }
 
@@ -97,9 +97,9 @@ func setAnyOrigin(h http.Header) {
 	h["Content-Security-Policy"] = sandboxed
 }
 
-// options answers CORS preflight requests (OPTIONS). Any origin may read content. Only origins in
+// servePreflight answers CORS preflight requests (OPTIONS). Any origin may read content. Only origins in
 // the setting cors_origins may use the other endpoints.
-func (d *dialect) options(w http.ResponseWriter, r *http.Request, allow []string) {
+func (d *dialect) servePreflight(w http.ResponseWriter, r *http.Request, allow []string) {
 	h := w.Header()
 	switch {
 	case isPublicRead(r.URL):

@@ -24,8 +24,8 @@ type quotaJSON struct {
 	UsedItems int64   `json:"used_items"`
 }
 
-// quota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
-func (d *dialect) quota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+// getQuota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
+func (d *dialect) getQuota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	rooms, err := d.s.Moving.Rooms(r.Context(), c)
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if r.URL.Query().Has("retention_months") || mediaType == formType {
 		return d.uploadSecondForm(w, r, c, mediaType)
 	}
-	u, err := documentedForm(r)
+	u, err := parseDocumentedForm(r)
 	if err != nil && d.isPlain(r) {
 		plain := r.WithContext(r.Context()) // a copy, because the HTTP server still uses r
 		plain.Body = &plainBody{ReadCloser: r.Body, empty: err}
@@ -104,8 +104,8 @@ func (f *headerFaults) add(code, header, want string) {
 
 func (f *headerFaults) err() error { return web.Faults("hashbin.upload", f.code, f.faults...) }
 
-// documentedForm reads the headers and query of an upload in the format that HashBin's documentation describes.
-func documentedForm(r *http.Request) (content.Upload, error) {
+// parseDocumentedForm reads the headers and query of an upload in the format that HashBin's documentation describes.
+func parseDocumentedForm(r *http.Request) (content.Upload, error) {
 	var f headerFaults
 	if t := r.Header.Values("Content-Type"); len(t) > 0 {
 		if mediaType, ok := web.MediaType(t[0]); !ok || len(t) > 1 || mediaType != rawType {
@@ -113,17 +113,17 @@ func documentedForm(r *http.Request) (content.Upload, error) {
 		}
 	}
 	u := content.Upload{ContentLength: r.ContentLength}
-	u.CID = contentHash(r.Header, true, &f)
-	u.Days = retentionDays(r.Header, true, &f)
-	identityOnly(r.Header, &f)
+	u.CID = parseContentHash(r.Header, true, &f)
+	u.Days = parseRetentionDays(r.Header, true, &f)
+	rejectCompressed(r.Header, &f)
 	u.Idem = uploadIdempotency(r, "raw", &f)
-	u.CostMax = costMax(r, &f)
-	u.Filename = filename(r, &f)
+	u.CostMax = parseCostMax(r, &f)
+	u.Filename = parseFilename(r, &f)
 	return u, f.err()
 }
 
-// contentHash reads X-Content-Hash. It returns nil if the header is missing or invalid.
-func contentHash(h http.Header, required bool, f *headerFaults) *storage.CID {
+// parseContentHash reads X-Content-Hash. It returns nil if the header is missing or invalid.
+func parseContentHash(h http.Header, required bool, f *headerFaults) *storage.CID {
 	const name = "X-Content-Hash"
 	value := h.Get(name)
 	if value == "" {
@@ -140,8 +140,8 @@ func contentHash(h http.Header, required bool, f *headerFaults) *storage.CID {
 	return &cid
 }
 
-// retentionDays reads X-Retention-Days. It returns 0 if the header is missing or invalid.
-func retentionDays(h http.Header, required bool, f *headerFaults) int {
+// parseRetentionDays reads X-Retention-Days. It returns 0 if the header is missing or invalid.
+func parseRetentionDays(h http.Header, required bool, f *headerFaults) int {
 	const name = "X-Retention-Days"
 	value := h.Get(name)
 	if value == "" {
@@ -158,8 +158,8 @@ func retentionDays(h http.Header, required bool, f *headerFaults) int {
 	return int(days)
 }
 
-// costMax reads max_cost_cents from the query. It returns nil if the parameter is missing or invalid.
-func costMax(r *http.Request, f *headerFaults) *int64 {
+// parseCostMax reads max_cost_cents from the query. It returns nil if the parameter is missing or invalid.
+func parseCostMax(r *http.Request, f *headerFaults) *int64 {
 	const name = "max_cost_cents"
 	query := r.URL.Query()
 	if !query.Has(name) {
@@ -173,8 +173,8 @@ func costMax(r *http.Request, f *headerFaults) *int64 {
 	return &cents
 }
 
-// filename reads filename from the query. It returns "" if the parameter is missing or invalid.
-func filename(r *http.Request, f *headerFaults) string {
+// parseFilename reads filename from the query. It returns "" if the parameter is missing or invalid.
+func parseFilename(r *http.Request, f *headerFaults) string {
 	name, _, err := queryText(r, "filename")
 	if err != nil {
 		f.add(web.CodeInvalidParameter, "filename", oneEscapedValue)
@@ -182,9 +182,9 @@ func filename(r *http.Request, f *headerFaults) string {
 	return name
 }
 
-// identityOnly refuses compressed bodies, since the CID is computed from the bytes as
+// rejectCompressed refuses compressed bodies, since the CID is computed from the bytes as
 // sent.
-func identityOnly(h http.Header, f *headerFaults) {
+func rejectCompressed(h http.Header, f *headerFaults) {
 	for _, v := range h.Values("Content-Encoding") {
 		if !strings.EqualFold(v, "identity") {
 			f.add("invalid_header", "Content-Encoding", "must be absent or identity: the CID names the bytes as sent")
@@ -210,17 +210,17 @@ func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Ide
 func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c accounts.Caller, mediaType string) error {
 	var f headerFaults
 	u := content.Upload{ContentLength: r.ContentLength}
-	u.CID = contentHash(r.Header, false, &f)
+	u.CID = parseContentHash(r.Header, false, &f)
 	keep := retentionChoice{}
-	keep.add(retentionDays(r.Header, false, &f))
-	identityOnly(r.Header, &f)
+	keep.add(parseRetentionDays(r.Header, false, &f))
+	rejectCompressed(r.Header, &f)
 	form := "second " + mediaType
 	if mediaType == formType {
 		form = "second" // a retry has another multipart boundary; uploadForm adds the content's type
 	}
 	u.Idem = uploadIdempotency(r, form, &f)
-	u.CostMax = costMax(r, &f)
-	u.Filename = filename(r, &f)
+	u.CostMax = parseCostMax(r, &f)
+	u.Filename = parseFilename(r, &f)
 	if err := f.err(); err != nil {
 		return err
 	}

@@ -55,15 +55,15 @@ func (c *call) listAccessKeys() error {
 	return c.respond(items, err)
 }
 
-// keyName checks the name of an access key.
-func (c *call) keyName(name string) error { return c.checkName(name, blankKeyName, "Key name") }
+// parseKeyName checks the name of an access key.
+func (c *call) parseKeyName(name string) error { return c.checkName(name, blankKeyName, "Key name") }
 
-// rights reads the rights of an access key from the body.
-func (c *call) rights() ([]string, error) {
+// parseRights reads the rights of an access key from the body.
+func (c *call) parseRights() ([]string, error) {
 	if err := c.needJSON(); err != nil {
 		return nil, err
 	}
-	body, release, err := c.body("Payload", web.JSONMax)
+	body, release, err := c.readBody("Payload", web.JSONMax)
 	defer release()
 	if err != nil {
 		return nil, invalid(invalidPayload)
@@ -80,10 +80,10 @@ func (c *call) createAccessKey() error {
 		return err
 	}
 	name, _ := c.name("X-Key-Name")
-	if err := c.keyName(name); err != nil {
+	if err := c.parseKeyName(name); err != nil {
 		return err
 	}
-	rights, err := c.rights()
+	rights, err := c.parseRights()
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (c *call) createAccessKey() error {
 
 // ownAccessKey returns the access key whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) ownAccessKey() (accounts.AccessKey, error) {
-	return owned(c, invalidAccessID, c.s.Accounts.AccessKey)
+	return findOwned(c, invalidAccessID, c.s.Accounts.AccessKey)
 }
 
 func (c *call) updateAccessKey() error {
@@ -103,12 +103,12 @@ func (c *call) updateAccessKey() error {
 	}
 	var rename *string
 	if name, sent := c.name("X-Key-Name"); sent {
-		if err := c.keyName(name); err != nil {
+		if err := c.parseKeyName(name); err != nil {
 			return err
 		}
 		rename = &name
 	}
-	rights, err := c.rights()
+	rights, err := c.parseRights()
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (c *call) createBin() error {
 		return err
 	}
 	b := bins.NewBin{Record: record, Private: true, Collection: strings.ToLower(c.header("X-Collection-Id"))}
-	if private := c.flag("X-Bin-Private"); private != nil {
+	if private := c.parseFlag("X-Bin-Private"); private != nil {
 		b.Private = *private
 	}
 	name, sent := c.name("X-Bin-Name")
@@ -99,7 +99,7 @@ func (c *call) createBin() error {
 		return invalid(invalidCollectionHeader)
 	}
 	b.Name = name
-	made, err := withSchema(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (meta.Bin, error) {
+	made, err := validateAndWrite(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (meta.Bin, error) {
 		b.Schema = used
 		return c.s.Bins.CreateBin(c.r.Context(), c.caller, b)
 	})
@@ -111,7 +111,7 @@ func (c *call) createBin() error {
 	}
 	c.bin = made
 	c.setETag(made)
-	return c.withRecord(record, binCreated{made.ID, date(made.Created), made.Private, made.Name, made.Collection})
+	return c.respondWithRecord(record, binCreated{made.ID, date(made.Created), made.Private, made.Name, made.Collection})
 }
 
 func (c *call) wrongBinName() error {
@@ -184,7 +184,7 @@ func (c *call) read(id string, version int64) error {
 		}
 	}
 	c.setFormETag(v.Bin, c.header("X-JSON-Path"))
-	if c.notModified() {
+	if c.respondIfNotModified() {
 		return nil
 	}
 	release, err := c.s.Content.ReserveRecordMemory(c.r.Context(), v.Size())
@@ -305,8 +305,8 @@ func (c *call) updateBin() error {
 		return refused
 	}
 	c.setETag(b)
-	u := bins.BinUpdate{Record: record, Versioning: c.flag("X-Bin-Versioning"), IfMatch: c.ifMatch()}
-	made, err := withSchema(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
+	u := bins.BinUpdate{Record: record, Versioning: c.parseFlag("X-Bin-Versioning"), IfMatch: c.parseIfMatch()}
+	made, err := validateAndWrite(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
 		u.Schema = used
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
 	})
@@ -317,7 +317,7 @@ func (c *call) updateBin() error {
 		return c.withShortMessage(err)
 	}
 	c.setETag(made.Bin)
-	return c.withRecord(record, binUpdated{made.Bin.ID, made.Bin.Private, made.Version})
+	return c.respondWithRecord(record, binUpdated{made.Bin.ID, made.Bin.Private, made.Version})
 }
 
 // binToUpdate returns the bin with the given id if the request may update it. It also sets
@@ -360,7 +360,7 @@ func (c *call) deleteBin() error {
 	if !c.caller.OwnsBin(b) {
 		return c.notOwner()
 	}
-	b, err = c.s.Bins.DeleteBin(c.r.Context(), c.caller, id, c.ifMatch())
+	b, err = c.s.Bins.DeleteBin(c.r.Context(), c.caller, id, c.parseIfMatch())
 	return c.respond(gone{versionsGone{b.ID, b.Versions}, binDeleted}, err)
 }
 
@@ -391,11 +391,11 @@ func (c *call) setPrivacy() error {
 	if err != nil {
 		return err
 	}
-	private := c.flag("X-Bin-Private")
+	private := c.parseFlag("X-Bin-Private")
 	if private == nil {
 		return invalid(needPrivacy)
 	}
-	if b, err = c.s.Bins.SetBinPrivacy(c.r.Context(), c.caller, b.ID, *private, c.ifMatch()); err != nil {
+	if b, err = c.s.Bins.SetBinPrivacy(c.r.Context(), c.caller, b.ID, *private, c.parseIfMatch()); err != nil {
 		return err
 	}
 	c.setETag(b)
@@ -414,7 +414,7 @@ func (c *call) renameBin() error {
 	case isBlankName(name) || isLonger(name, c.settings.BinNameMax):
 		return c.wrongBinName()
 	}
-	if b, err = c.s.Bins.RenameBin(c.r.Context(), c.caller, b.ID, name, c.ifMatch()); err != nil {
+	if b, err = c.s.Bins.RenameBin(c.r.Context(), c.caller, b.ID, name, c.parseIfMatch()); err != nil {
 		return err
 	}
 	c.setETag(b)

@@ -48,9 +48,9 @@ func (c *call) id(wrong string) (string, error) {
 	return id, nil
 }
 
-// owned authenticates the request by its master key, parses the id in the URL path, and calls `read`
+// findOwned authenticates the request by its master key, parses the id in the URL path, and calls `read`
 // to fetch the item with that id. The argument `wrong` is the error message for a malformed id.
-func owned[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
+func findOwned[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
 	var none T
 	if err := c.requireMaster(); err != nil {
 		return none, err
@@ -92,8 +92,8 @@ func (c *call) checkName(name, blank, subject string) error {
 	return nil
 }
 
-// flag reads a boolean header. It returns nil if the value is neither true nor false.
-func (c *call) flag(header string) *bool {
+// parseFlag reads a boolean header. It returns nil if the value is neither true nor false.
+func (c *call) parseFlag(header string) *bool {
 	var v bool
 	switch strings.ToLower(c.header(header)) {
 	case "true":
@@ -107,7 +107,7 @@ func (c *call) flag(header string) *bool {
 
 // isTrue reports whether a boolean header is true.
 func (c *call) isTrue(header string) bool {
-	v := c.flag(header)
+	v := c.parseFlag(header)
 	return v != nil && *v
 }
 
@@ -123,17 +123,17 @@ func (c *call) needJSON() error {
 // `name` is the noun, such as "Record", in the error message for a larger body. The argument `blank`
 // is the error message for a blank body. release frees the memory of the body and is never nil.
 func (c *call) record(name string, limit int64, blank string, allowBlank bool) (record []byte, release func(), err error) {
-	body, release, err := c.body(name, limit)
+	body, release, err := c.readBody(name, limit)
 	if err != nil {
 		return nil, release, err
 	}
-	record, err = asRecord(body, blank, allowBlank)
+	record, err = compactRecord(body, blank, allowBlank)
 	return record, release, err
 }
 
-// asRecord checks that body is valid JSON, and returns it without insignificant white space. The argument
+// compactRecord checks that body is valid JSON, and returns it without insignificant white space. The argument
 // `blank` is the error message for a blank body. Unless allowBlank is true, {} and [] also count as blank.
-func asRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
+func compactRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 	if isBlank(body) {
 		return nil, invalid(blank)
 	}
@@ -181,8 +181,8 @@ func (c *call) respondParts(all ...iter.Seq[[]byte]) error {
 
 func asParts(parts ...[]byte) iter.Seq[[]byte] { return slices.Values(parts) }
 
-// withRecord responds with a record and its metadata.
-func (c *call) withRecord(record []byte, metadata any) error {
+// respondWithRecord responds with a record and its metadata.
+func (c *call) respondWithRecord(record []byte, metadata any) error {
 	return c.respondText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.JSON(metadata), []byte("}"))
 }
 

@@ -38,8 +38,8 @@ type binItem struct {
 	CreatedAt string `json:"createdAt"`
 }
 
-// collectionName reads the name of a collection.
-func (c *call) collectionName() (string, error) {
+// parseCollectionName reads the name of a collection.
+func (c *call) parseCollectionName() (string, error) {
 	name, sent := c.name("X-Collection-Name")
 	if !sent {
 		return "", invalid(needCollectionName)
@@ -51,7 +51,7 @@ func (c *call) createCollection() error {
 	if err := c.requireMaster(); err != nil {
 		return err
 	}
-	name, err := c.collectionName()
+	name, err := c.parseCollectionName()
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (c *call) listCollections() error {
 
 // ownCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) ownCollection() (meta.Collection, error) {
-	return owned(c, invalidCollectionID, c.s.Bins.Collection)
+	return findOwned(c, invalidCollectionID, c.s.Bins.Collection)
 }
 
 func (c *call) readCollection() error {
@@ -95,7 +95,7 @@ func (c *call) renameCollection() error {
 	if err != nil {
 		return err
 	}
-	name, err := c.collectionName()
+	name, err := c.parseCollectionName()
 	if err != nil {
 		return err
 	}
@@ -111,22 +111,22 @@ func (c *call) listBins() error {
 		if err := c.requireMaster(); err != nil {
 			return err
 		}
-		return c.binsOf("")
+		return c.respondWithBins("")
 	}
 	l, err := c.ownCollection()
 	if err != nil {
 		return err
 	}
-	return c.binsOf(l.ID)
+	return c.respondWithBins(l.ID)
 }
 
 // pageDigits is the largest number of digits in a page number.
 const pageDigits = 6
 
-// binsOf responds with a page of the bins in a collection. If collection is "", it lists the bins
+// respondWithBins responds with a page of the bins in a collection. If collection is "", it lists the bins
 // that are in no collection. The last segment of the path is a page number, or the id of the last
 // bin on the previous page.
-func (c *call) binsOf(collection string) error {
+func (c *call) respondWithBins(collection string) error {
 	list := bins.CollectionBins{Collection: collection, Ascending: c.header("X-Sort-Order") == "ascending"}
 	switch last := c.params.ByName("last"); {
 	case last == "":

@@ -12,9 +12,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// ifMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is
+// parseIfMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is
 // absent. It skips weak ETags and ETags that hold no revision number, since they can never match.
-func (c *call) ifMatch() *bins.IfMatch {
+func (c *call) parseIfMatch() *bins.IfMatch {
 	values := c.r.Header.Values("If-Match")
 	if len(values) == 0 {
 		return nil
@@ -61,12 +61,12 @@ const formBytes = 4
 
 // isBare reports whether the client wants a record without its metadata.
 func (c *call) isBare() bool {
-	withMeta := c.flag("X-Bin-Meta")
+	withMeta := c.parseFlag("X-Bin-Meta")
 	return withMeta != nil && !*withMeta || strings.EqualFold(c.r.URL.Query().Get("meta"), "false")
 }
 
-// notModified responds with 304 and returns true if If-None-Match has the response's ETag.
-func (c *call) notModified() bool {
+// respondIfNotModified responds with 304 and returns true if If-None-Match has the response's ETag.
+func (c *call) respondIfNotModified() bool {
 	for _, tag := range tagsOf(c.r.Header.Values("If-None-Match")) {
 		if tag == "*" || strings.TrimPrefix(tag, "W/") == c.w.Header().Get("ETag") {
 			c.w.WriteHeader(http.StatusNotModified)

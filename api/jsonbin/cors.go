@@ -13,9 +13,9 @@ func setOrigin(h http.Header) {
 	h.Set("Access-Control-Expose-Headers", "ETag, Retry-After, Content-Disposition")
 }
 
-// preflight answers OPTIONS on any path. It allows all headers that the browser asks
+// servePreflight answers OPTIONS on any path. It allows all headers that the browser asks
 // for, since unknown ones have no effect.
-func preflight(w http.ResponseWriter, r *http.Request) {
+func servePreflight(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Methods", "GET,HEAD,PUT,PATCH,POST,DELETE")
 	h.Set("Access-Control-Max-Age", "86400")

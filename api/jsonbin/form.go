@@ -26,7 +26,7 @@ func (d *Dialect) SaveFor(r *http.Request, user accounts.Caller, b meta.Bin, tex
 }
 
 func (c *call) save(b meta.Bin, text []byte) (meta.Bin, error) {
-	record, err := asRecord(text, blankBin, c.settings.AllowBlank)
+	record, err := compactRecord(text, blankBin, c.settings.AllowBlank)
 	switch {
 	case err != nil:
 		return b, err
@@ -46,7 +46,7 @@ func (c *call) save(b meta.Bin, text []byte) (meta.Bin, error) {
 	if !c.caller.OwnsBin(stored) {
 		return b, &storage.Error{Op: "jsonbin.save", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}
-	updated, err := withSchema(c, stored.Collection, stored.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
+	updated, err := validateAndWrite(c, stored.Collection, stored.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, b.ID, bins.BinUpdate{Record: record, Schema: used, IfMatch: &bins.IfMatch{Revisions: []uint64{b.Revision}}})
 	})
 	return updated.Bin, err

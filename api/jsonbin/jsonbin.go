@@ -32,7 +32,7 @@ func New(s *node.Service) *Dialect {
 	for _, rt := range routes() {
 		d.router.Handle(rt.method, rt.pattern, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 			c := &call{s: s, w: w, r: r, params: p, keys: rt.keys, settings: s.Settings().JSONBin}
-			return c.withKeyMessage(d.logged(c, rt))
+			return c.withKeyMessage(d.withRequestLog(c, rt))
 		})
 	}
 	return d
@@ -47,7 +47,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodOptions {
 		web.RecordOf(r).Dialect = accounts.APIJSONBin
 		h.Del("Cache-Control")
-		preflight(w, r)
+		servePreflight(w, r)
 		return
 	}
 	lower, u := *r, *r.URL

@@ -8,16 +8,16 @@ import (
 	"ringbin/storage"
 )
 
-// body reads the whole request body, of at most limit bytes, as UTF-8 text. The argument `name` is the noun, such
+// readBody reads the whole request body, of at most limit bytes, as UTF-8 text. The argument `name` is the noun, such
 // as "Record", in the error message for a larger body. release frees the memory of the body and is never nil.
-func (c *call) body(name string, limit int64) (body []byte, release func(), err error) {
+func (c *call) readBody(name string, limit int64) (body []byte, release func(), err error) {
 	body, release, err = web.ReadJSON(c.r, limit, func(size int64) (func(), error) { return c.s.Content.ReserveRecordMemory(c.r.Context(), size) })
-	return body, release, named(err, name)
+	return body, release, rewordBodyError(err, name)
 }
 
-// named gives an error from reading a request body the wording of the JSONBin API. The argument
+// rewordBodyError gives an error from reading a request body the wording of the JSONBin API. The argument
 // `name` is the noun, such as "Record", in the error message for a body that is too large.
-func named(err error, name string) error {
+func rewordBodyError(err error, name string) error {
 	e, ok := errors.AsType[*storage.Error](err)
 	switch {
 	case !ok:

@@ -23,23 +23,25 @@ type schemaDocRenamed struct {
 	Metadata idAndName `json:"metadata"`
 }
 
-// withSchemaDoc responds with a schema and its metadata. If err is not nil, it only returns err.
-func (c *call) withSchemaDoc(d meta.SchemaDoc, text []byte, err error) error {
+// respondWithSchemaDoc responds with a schema and its metadata. If err is not nil, it only returns err.
+func (c *call) respondWithSchemaDoc(d meta.SchemaDoc, text []byte, err error) error {
 	if err != nil {
 		return err
 	}
-	return c.withRecord(text, schemaDocMeta{d.ID, d.Name, date(d.Created)})
+	return c.respondWithRecord(text, schemaDocMeta{d.ID, d.Name, date(d.Created)})
 }
 
 // validateTimeMax is how long the validation of one record may take.
 const validateTimeMax = 10 * time.Second
 
-// schemaName checks the name of a schema doc.
-func (c *call) schemaName(name string) error { return c.checkName(name, needSchemaName, "Schema Doc") }
+// parseSchemaName checks the name of a schema doc.
+func (c *call) parseSchemaName(name string) error {
+	return c.checkName(name, needSchemaName, "Schema Doc")
+}
 
 // schemaText returns a body without insignificant white space, if it is a valid schema.
 func schemaText(body []byte) ([]byte, error) {
-	text, err := asRecord(body, blankSchema, false)
+	text, err := compactRecord(body, blankSchema, false)
 	if err != nil {
 		return nil, err
 	}
@@ -59,13 +61,13 @@ func (c *call) createSchemaDoc() error {
 		return err
 	}
 	name, _ := c.name("X-Schema-Doc-Name")
-	if err := c.schemaName(name); err != nil {
+	if err := c.parseSchemaName(name); err != nil {
 		return err
 	}
 	if err := c.needJSON(); err != nil {
 		return err
 	}
-	body, release, err := c.body("Schema Doc", c.settings.SchemaMaxBytes)
+	body, release, err := c.readBody("Schema Doc", c.settings.SchemaMaxBytes)
 	defer release()
 	if err != nil {
 		return err
@@ -75,12 +77,12 @@ func (c *call) createSchemaDoc() error {
 		return err
 	}
 	d, err := c.s.Bins.CreateSchemaDoc(c.r.Context(), c.caller, name, text)
-	return c.withSchemaDoc(d, text, err)
+	return c.respondWithSchemaDoc(d, text, err)
 }
 
 // ownSchemaDoc returns the schema doc whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) ownSchemaDoc() (meta.SchemaDoc, error) {
-	return owned(c, invalidSchemaID, c.s.Bins.SchemaDoc)
+	return findOwned(c, invalidSchemaID, c.s.Bins.SchemaDoc)
 }
 
 func (c *call) readSchemaDoc() error {
@@ -89,7 +91,7 @@ func (c *call) readSchemaDoc() error {
 		return err
 	}
 	text, err := c.s.Bins.Schema(c.r.Context(), d)
-	return c.withSchemaDoc(d, text, err)
+	return c.respondWithSchemaDoc(d, text, err)
 }
 
 // updateSchemaDoc replaces a schema. It also renames the schema doc if the request has a name. If
@@ -101,15 +103,15 @@ func (c *call) updateSchemaDoc() error {
 	}
 	var rename *string
 	if name, sent := c.name("X-Schema-Doc-Name"); sent {
-		if err := c.schemaName(name); err != nil {
+		if err := c.parseSchemaName(name); err != nil {
 			return err
 		}
 		rename = &name
 	}
-	body, release, tooLarge := c.body("Schema Doc", c.settings.SchemaMaxBytes)
+	body, release, tooLarge := c.readBody("Schema Doc", c.settings.SchemaMaxBytes)
 	defer release()
 	if rename != nil && tooLarge == nil && isEmptySchema(body) {
-		return c.onlyRename(d, *rename)
+		return c.renameOnly(d, *rename)
 	}
 	if err := c.needJSON(); err != nil {
 		return err
@@ -122,7 +124,7 @@ func (c *call) updateSchemaDoc() error {
 		return err
 	}
 	d, err = c.s.Bins.UpdateSchemaDoc(c.r.Context(), c.caller, d.ID, text, rename)
-	return c.withSchemaDoc(d, text, err)
+	return c.respondWithSchemaDoc(d, text, err)
 }
 
 // isEmptySchema reports whether a body is blank or an empty object.
@@ -131,13 +133,13 @@ func isEmptySchema(body []byte) bool {
 	return isBlank(body) || ok && string(text) == "{}"
 }
 
-func (c *call) onlyRename(d meta.SchemaDoc, name string) error {
+func (c *call) renameOnly(d meta.SchemaDoc, name string) error {
 	d, err := c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
 	if err != nil {
 		return err
 	}
 	text, err := c.s.Bins.Schema(c.r.Context(), d)
-	return c.withSchemaDoc(d, text, err)
+	return c.respondWithSchemaDoc(d, text, err)
 }
 
 func (c *call) renameSchemaDoc() error {
@@ -146,7 +148,7 @@ func (c *call) renameSchemaDoc() error {
 		return err
 	}
 	name, _ := c.name("X-Schema-Doc-Name")
-	if err := c.schemaName(name); err != nil {
+	if err := c.parseSchemaName(name); err != nil {
 		return err
 	}
 	d, err = c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
@@ -193,13 +195,13 @@ func (c *call) attach(l meta.Collection, doc string) error {
 	return c.respond(a, err)
 }
 
-// schemaTries is how often withSchema tries to store a record while the schema keeps changing.
+// schemaTries is how often validateAndWrite tries to store a record while the schema keeps changing.
 const schemaTries = 5
 
-// withSchema validates a record against the schema of its collection, and then calls `propose` to
+// validateAndWrite validates a record against the schema of its collection, and then calls `propose` to
 // store it, passing the schema's id and revision. If the schema has changed in between, propose
-// fails with schema_changed, and withSchema retries both steps.
-func withSchema[T any](c *call, collection, account string, record []byte, propose func(*bins.SchemaUsed) (T, error)) (T, error) {
+// fails with schema_changed, and validateAndWrite retries both steps.
+func validateAndWrite[T any](c *call, collection, account string, record []byte, propose func(*bins.SchemaUsed) (T, error)) (T, error) {
 	var none T
 	for range schemaTries {
 		used, err := c.validate(collection, account, record)

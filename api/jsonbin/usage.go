@@ -14,9 +14,9 @@ import (
 	"ringbin/storage"
 )
 
-// logged calls the handler of a route. If the request was about a bin, it adds the request to the
+// withRequestLog calls the handler of a route. If the request was about a bin, it adds the request to the
 // log of the bin's owner.
-func (d *Dialect) logged(c *call, rt route) (err error) {
+func (d *Dialect) withRequestLog(c *call, rt route) (err error) {
 	defer func() { // also if the handler cuts the connection with a panic
 		status := http.StatusInternalServerError
 		if sent, ok := c.w.(*web.Response); err != nil {

@@ -38,7 +38,7 @@ func (c *call) countVersions() error {
 		return err
 	}
 	c.setETag(b)
-	if c.notModified() {
+	if c.respondIfNotModified() {
 		return nil
 	}
 	count := versionCount{b.ID, b.Versions, b.Private}
@@ -51,10 +51,10 @@ func (c *call) deleteVersions() error {
 		return err
 	}
 	keep := c.isTrue("X-Preserve-Latest")
-	if c.header("X-Preserve-Latest") != "" && c.flag("X-Preserve-Latest") == nil {
+	if c.header("X-Preserve-Latest") != "" && c.parseFlag("X-Preserve-Latest") == nil {
 		return invalid(unclearPreserve) // guessing at an invalid value could delete the latest version
 	}
-	cleared, err := c.s.Bins.ClearVersions(c.r.Context(), c.caller, b.ID, keep, c.ifMatch())
+	cleared, err := c.s.Bins.ClearVersions(c.r.Context(), c.caller, b.ID, keep, c.parseIfMatch())
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (c *call) createXLBin() error {
 	if err := c.readForm(in); err != nil {
 		return err
 	}
-	private := c.flag("X-Bin-Private")
+	private := c.parseFlag("X-Bin-Private")
 	b, err := in.Commit(c.r.Context(), name, private == nil || *private)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (c *call) readXLRecord(in *bins.IncomingXL, f *fields.Field) error {
 	case errors.Is(err, rawjson.ErrTooDeep):
 		return invalid(fmt.Sprintf(tooDeep, rawjson.DepthMax))
 	}
-	return named(err, "Record")
+	return rewordBodyError(err, "Record")
 }
 
 // recordTooLarge returns the error for a record of more than limit bytes.
@@ -130,7 +130,7 @@ func (c *call) readXLBin() error {
 		return invalid(noXLBin)
 	}
 	c.setFormETag(v.Bin, "")
-	if c.notModified() {
+	if c.respondIfNotModified() {
 		return nil
 	}
 	return c.streamXL(v)

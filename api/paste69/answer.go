@@ -99,18 +99,18 @@ func (c *call) send(u *union, message string) error {
 	return c.sendObject(append(out, u.flat...))
 }
 
-// done responds with success and a message, but no data.
-func (c *call) done(message string) error {
+// respondDone responds with success and a message, but no data.
+func (c *call) respondDone(message string) error {
 	return c.sendObject(object{{"success", true}, {"message", message}})
 }
 
 func (c *call) sendObject(o object) error {
-	c.secretHeaders()
+	c.setSecretHeaders()
 	return web.WriteJSON(c.w, http.StatusOK, o)
 }
 
-// secretHeaders sets the headers of answers that hold private data or secrets.
-func (c *call) secretHeaders() {
+// setSecretHeaders sets the headers of answers that hold private data or secrets.
+func (c *call) setSecretHeaders() {
 	h := c.w.Header()
 	h.Set("Cache-Control", "private, no-store")
 	h.Set("Referrer-Policy", "no-referrer")

@@ -76,7 +76,7 @@ func TestTopNames(t *testing.T) {
 	for name := range 20 {
 		days[0].Referrers[string(rune('k'+name))] = 1
 	}
-	got := encode(t, counted(top(days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })))
+	got := encode(t, counted(rankTop(days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })))
 	if want := `{"c":9,"a":2,"b":2,"k":1,"l":1,"m":1,"n":1,"o":1,"p":1,"q":1}`; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

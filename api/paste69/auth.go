@@ -33,7 +33,7 @@ func (c *call) enter(w who, rate limits.RateClass) error {
 		return err
 	}
 	if storage.CodeOf(refused) != "auth_missing" {
-		return c.wrongSecret(refused)
+		return c.countWrongSecret(refused)
 	}
 	return refused
 }
@@ -83,10 +83,10 @@ func (c *call) admit(rate limits.RateClass) error {
 	return c.service().Limits.Admit(rate, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 }
 
-// wrongSecret limits the guessing of secrets. If err shows that a secret was wrong, it counts the
+// countWrongSecret limits the guessing of secrets. If err shows that a secret was wrong, it counts the
 // request against the rate limit of its client's address. Above that limit it returns the rate
 // limit error. Otherwise it returns err, which may be nil.
-func (c *call) wrongSecret(err error) error {
+func (c *call) countWrongSecret(err error) error {
 	if kind := storage.KindOf(err); kind != storage.KindUnauthenticated && kind != storage.KindNotFound {
 		return err
 	}
@@ -97,19 +97,19 @@ func (c *call) wrongSecret(err error) error {
 	return err
 }
 
-// byDeleteKey counts a failed request with a delete key against the rate limit for wrong secrets. It counts a
+// countDeleteKeyFailure counts a failed request with a delete key against the rate limit for wrong secrets. It counts a
 // wrong key and a missing paste alike. Otherwise the rate limit would show whether a private paste exists.
-func (c *call) byDeleteKey(err error) error {
+func (c *call) countDeleteKeyFailure(err error) error {
 	if c.deleteKey() == "" {
 		return err
 	}
-	return c.wrongSecret(err)
+	return c.countWrongSecret(err)
 }
 
-// named attaches the given client-facing message, such as "Paste not found or expired", to a
+// withMessage attaches the given client-facing message, such as "Paste not found or expired", to a
 // not-found error. If the request's API key could not be verified, it returns that failure instead,
 // because the item might exist and be visible with that key.
-func (c *call) named(err error, sentence string) error {
+func (c *call) withMessage(err error, sentence string) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}

@@ -20,13 +20,13 @@ import (
 func pageRoutes() []route {
 	const get, reads = http.MethodGet, limits.RateReads
 	return []route{
-		{method: get, pattern: "/", who: nobody, rate: reads, do: (*call).frontPage, html: true},
-		{method: get, pattern: "/submit", who: nobody, rate: reads, do: (*call).frontPage, html: true},
-		{method: get, pattern: "/docs", who: nobody, rate: reads, do: (*call).docsPage, html: true},
-		{method: get, pattern: "/docs/:name", who: nobody, rate: reads, do: (*call).recipe, html: true},
-		{method: get, pattern: "/stats", who: nobody, rate: reads, do: (*call).statsPage, html: true},
-		{method: get, pattern: "/keys/request", who: nobody, rate: reads, do: (*call).keyForm, html: true},
-		{method: get, pattern: "/assets/:name", who: nobody, rate: reads, do: (*call).asset},
+		{method: get, pattern: "/", who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
+		{method: get, pattern: "/submit", who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
+		{method: get, pattern: "/docs", who: nobody, rate: reads, do: (*call).serveDocsPage, html: true},
+		{method: get, pattern: "/docs/:name", who: nobody, rate: reads, do: (*call).serveRecipe, html: true},
+		{method: get, pattern: "/stats", who: nobody, rate: reads, do: (*call).serveStatsPage, html: true},
+		{method: get, pattern: "/keys/request", who: nobody, rate: reads, do: (*call).serveKeyForm, html: true},
+		{method: get, pattern: "/assets/:name", who: nobody, rate: reads, do: (*call).serveAsset},
 	}
 }
 
@@ -48,7 +48,7 @@ func (d *Dialect) retention() pages.Retention {
 	}
 }
 
-func (c *call) frontPage() error {
+func (c *call) serveFrontPage() error {
 	settings := c.service().Settings()
 	p := settings.Paste69
 	user, err := c.d.logins().User(c.r.Context(), c.r)
@@ -77,7 +77,7 @@ func (c *call) frontPage() error {
 func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) error {
 	p, err := c.service().Pastes.Paste(c.r.Context(), user, id)
 	if err != nil {
-		return c.named(err, noPaste)
+		return c.withMessage(err, noPaste)
 	}
 	refused := &storage.Error{
 		Op: "paste69.duplicate", Kind: storage.KindInvalid,
@@ -102,7 +102,7 @@ func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) erro
 	return c.d.pages.Show(c.w, c.r, page)
 }
 
-func (c *call) docsPage() error {
+func (c *call) serveDocsPage() error {
 	settings := c.service().Settings()
 	p := settings.Paste69
 	return c.d.pages.Show(c.w, c.r, pages.Docs{
@@ -111,7 +111,7 @@ func (c *call) docsPage() error {
 	})
 }
 
-func (c *call) statsPage() error {
+func (c *call) serveStatsPage() error {
 	p, n := c.service().Settings().Paste69, c.service().Pastes.Stats()
 	return c.d.pages.Show(c.w, c.r, pages.Stats{
 		Site: c.site(), Pastes: n.Pastes, Links: n.Links, Blobs: n.Blobs, Bytes: n.Bytes,
@@ -119,15 +119,15 @@ func (c *call) statsPage() error {
 	})
 }
 
-func (c *call) recipe() error { return pages.Recipe(c.w, c.site(), c.params.ByName("name")) }
+func (c *call) serveRecipe() error { return pages.ServeRecipe(c.w, c.site(), c.params.ByName("name")) }
 
-// asset answers 404 for assets that do not exist. Package api serves the existing ones.
-func (c *call) asset() error {
+// serveAsset answers 404 for assets that do not exist. Package api serves the existing ones.
+func (c *call) serveAsset() error {
 	return &storage.Error{Op: "paste69.asset", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 }
 
-// keyForm answers GET /keys/request. Browsers get the form, and other clients get 405.
-func (c *call) keyForm() error {
+// serveKeyForm answers GET /keys/request. Browsers get the form, and other clients get 405.
+func (c *call) serveKeyForm() error {
 	if !isBrowser(c.r) {
 		c.w.Header().Set("Allow", "POST, OPTIONS")
 		return web.ErrMethodNotAllowed
@@ -152,7 +152,7 @@ const (
 func (c *call) showPaste(p meta.Paste, deleteKey string) error {
 	at := c.base() + "/" + pasteTail(p)
 	c.keepDeleteKey(p, deleteKey)
-	c.secretHeaders()
+	c.setSecretHeaders()
 	h := c.w.Header()
 	h.Set("Location", at)
 	h.Set("Content-Length", "0")

@@ -25,8 +25,8 @@ var (
 	}, ", ")
 )
 
-// preflight answers OPTIONS on a known path.
-func (d *Dialect) preflight(w http.ResponseWriter, _ *http.Request, _ []string) {
+// servePreflight answers OPTIONS on a known path.
+func (d *Dialect) servePreflight(w http.ResponseWriter, _ *http.Request, _ []string) {
 	if h := w.Header(); h.Get("Access-Control-Allow-Origin") != "" {
 		h.Set("Access-Control-Allow-Methods", corsMethods)
 		h.Set("Access-Control-Allow-Headers", corsHeaders)

@@ -90,7 +90,7 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 		c.length = -1
 	}
 	if o.Hours {
-		c.options.expires = expiry.Hours
+		c.options.expires = expiry.ParseHours
 	}
 	if said := c.options.query[contentField]; said.text != "" {
 		c.query = said.text
@@ -228,7 +228,7 @@ func (c *create) find() error {
 	if c.value != nil {
 		return nil
 	}
-	return c.notInBody()
+	return c.handleMissingContent()
 }
 
 // advance reads the next field. After the last one it sets c.src to nil.
@@ -241,11 +241,11 @@ func (c *create) advance() error {
 	if err != nil {
 		return fields.Fault(err)
 	}
-	return c.field(f)
+	return c.readField(f)
 }
 
-// notInBody handles a body without content: the content must come from a URL or from the query.
-func (c *create) notInBody() error {
+// handleMissingContent handles a body without content: the content must come from a URL or from the query.
+func (c *create) handleMissingContent() error {
 	switch {
 	case c.sourceURL != "" && c.query != "":
 		return tooManySources()
@@ -258,19 +258,19 @@ func (c *create) notInBody() error {
 	return nil
 }
 
-// field handles one field. If the field is the content, it sets c.value.
-func (c *create) field(f *fields.Field) error {
+// readField handles one field. If the field is the content, it sets c.value.
+func (c *create) readField(f *fields.Field) error {
 	switch {
 	case f.Name == apiKeyField:
 		return invalid("invalid_api_key_place", textAPIKey, nil)
 	case strings.EqualFold(f.Name, bucketField):
 		return invalid("form_for_bucket", textBucket, nil)
 	case f.Name == fileField && c.isParts():
-		return c.file(f)
+		return c.readFile(f)
 	case f.Name == contentField, c.isParts() && slices.Contains(contentAliases, f.Name):
-		return c.content(f)
+		return c.readContent(f)
 	case f.Name == urlField:
-		return c.url(f)
+		return c.readURL(f)
 	case slices.Contains(createFields, f.Name):
 		return c.options.take(f)
 	}
@@ -282,9 +282,9 @@ func (c *create) isParts() bool {
 	return parts
 }
 
-// file handles the multipart field named "file". An empty part without a file name means that the
+// readFile handles the multipart field named "file". An empty part without a file name means that the
 // user chose no file in the browser's form.
-func (c *create) file(f *fields.Field) error {
+func (c *create) readFile(f *fields.Field) error {
 	value, some, err := fields.Filled(f.Value)
 	switch {
 	case err != nil:
@@ -302,7 +302,7 @@ func (c *create) file(f *fields.Field) error {
 	return nil
 }
 
-func (c *create) content(f *fields.Field) error {
+func (c *create) readContent(f *fields.Field) error {
 	if f.Kind != fields.Text {
 		return fields.Invalid(errors.New("content is not a string"))
 	}
@@ -354,7 +354,7 @@ func (t *typedText) isLineFeed(read []byte) bool {
 	return len(next) > 0 && next[0] == '\n'
 }
 
-func (c *create) url(f *fields.Field) error {
+func (c *create) readURL(f *fields.Field) error {
 	if f.Kind != fields.Text {
 		return fields.Invalid(errors.New("url is not a string"))
 	}
@@ -391,8 +391,8 @@ func (c *create) Read(p []byte) (int, error) {
 // URL returns the URL to fetch the content from, or "" if the request has its own content.
 func (c *create) URL() string { return c.sourceURL }
 
-// fetched sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
-func (c *create) fetched(body io.ReadCloser, name string) {
+// useFetched sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
+func (c *create) useFetched(body io.ReadCloser, name string) {
 	c.source, c.value, c.fetch, c.partName = urlField, body, body, name
 }
 

@@ -94,7 +94,7 @@ func takeRequest(r *http.Request, o createOptions) (parsedPaste, error) {
 	}
 	defer c.close()
 	if c.URL() != "" {
-		c.fetched(io.NopCloser(strings.NewReader("fetched")), "dir/from.url")
+		c.useFetched(io.NopCloser(strings.NewReader("fetched")), "dir/from.url")
 	}
 	content, err := io.ReadAll(c)
 	if err != nil {

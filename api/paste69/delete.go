@@ -37,18 +37,18 @@ func (c *call) delete() error {
 
 func (c *call) deletePaste() error {
 	err := c.service().Pastes.DeletePaste(c.r.Context(), c.deleter(), c.pasteID(), c.deleteKey())
-	if err := c.byDeleteKey(c.named(err, noPaste)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noPaste)); err != nil {
 		return err
 	}
-	return c.deleted("Paste deleted successfully", false)
+	return c.respondDeleted("Paste deleted successfully", false)
 }
 
 func (c *call) deleteLink() error {
 	err := c.service().Pastes.DeleteLink(c.r.Context(), c.deleter(), c.pasteID(), c.deleteKey())
-	if err := c.byDeleteKey(c.named(err, noLink)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noLink)); err != nil {
 		return err
 	}
-	return c.deleted("URL deleted successfully", true)
+	return c.respondDeleted("URL deleted successfully", true)
 }
 
 // deleter returns the identity under which a deletion runs. If the URL path has a delete key, that
@@ -60,11 +60,11 @@ func (c *call) deleter() accounts.Caller {
 	return c.caller
 }
 
-func (c *call) deleted(message string, link bool) error {
+func (c *call) respondDeleted(message string, link bool) error {
 	if c.r.Method == http.MethodPost && isBrowser(c.r) {
 		return c.d.pages.Show(c.w, c.r, pages.Deleted{Site: c.site(), ID: c.pasteID(), Link: link})
 	}
-	return c.done(message)
+	return c.respondDone(message)
 }
 
 // confirm shows a page that names the paste or short link behind a delete URL, and asks for confirmation. It never
@@ -78,7 +78,7 @@ func (c *call) confirm() error {
 
 func (c *call) confirmPaste() error {
 	p, err := c.service().Pastes.CheckPasteKey(c.r.Context(), c.pasteID(), c.deleteKey())
-	if err := c.byDeleteKey(c.named(err, noPaste)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noPaste)); err != nil {
 		return err
 	}
 	return c.askToConfirm(pages.Confirm{ID: p.ID, Name: p.Filename, Size: p.CID.Size(), Created: p.Created, Expires: p.Expires})
@@ -86,7 +86,7 @@ func (c *call) confirmPaste() error {
 
 func (c *call) confirmLink() error {
 	l, err := c.service().Pastes.CheckLinkKey(c.r.Context(), c.pasteID(), c.deleteKey())
-	if err := c.byDeleteKey(c.named(err, noLink)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noLink)); err != nil {
 		return err
 	}
 	return c.askToConfirm(pages.Confirm{ID: l.ID, Link: true, Name: l.Target, Created: l.Created, Expires: l.Expires})

@@ -59,13 +59,13 @@ func (c *call) verifyKey() error {
 
 func (c *call) askToRedeem(token string) error {
 	name, email, err := c.service().Accounts.PendingKey(c.r.Context(), token)
-	if err := c.wrongSecret(c.named(err, noToken)); err != nil {
+	if err := c.countWrongSecret(c.withMessage(err, noToken)); err != nil {
 		return err
 	}
 	if isBrowser(c.r) {
 		return c.d.pages.Show(c.w, c.r, pages.Token{Site: c.site(), Token: token, Name: name, Email: email})
 	}
-	c.secretHeaders()
+	c.setSecretHeaders()
 	c.w.Header().Set("Content-Type", "application/json")
 	c.w.WriteHeader(http.StatusOK)
 	return nil
@@ -83,7 +83,7 @@ func (c *call) redeemToken() error {
 
 func (c *call) redeem(token string) error {
 	secret, name, email, err := c.service().Accounts.RedeemToken(c.r.Context(), token)
-	if err := c.wrongSecret(c.named(err, noToken)); err != nil {
+	if err := c.countWrongSecret(c.withMessage(err, noToken)); err != nil {
 		return err
 	}
 	if isBrowser(c.r) {
@@ -104,7 +104,7 @@ func (c *call) describeKey() error {
 		if storage.CodeOf(err) == "auth_missing" {
 			return err
 		}
-		return c.wrongSecret(err)
+		return c.countWrongSecret(err)
 	}
 	k, err := c.service().Pastes.KeyInfo(c.r.Context(), c.caller)
 	if err != nil {

@@ -56,12 +56,12 @@ func (d *Dialect) ShortenFor(r *http.Request, user accounts.Caller, destination,
 	if err := c.admit(limits.RateWrites); err != nil {
 		return l, err
 	}
-	in := shortenForm{Title: naming.Title(title), Ending: customID}
+	in := shortenForm{Title: naming.CleanTitle(title), Ending: customID}
 	if in.URL, err = weburl.Read(destination); err != nil {
 		return l, err
 	}
 	if expiresIn != "" {
-		if in.Expiry, err = expiry.In(expiresIn, c.now()); err != nil {
+		if in.Expiry, err = expiry.ParseDuration(expiresIn, c.now()); err != nil {
 			return l, err
 		}
 	}
@@ -75,7 +75,7 @@ func (c *call) createLink(in shortenForm) (l meta.Link, deleteKey string, err er
 		return l, "", err
 	}
 	if in.Title == "" && c.service().Settings().Paste69.FetchTitles {
-		in.Title = c.d.fetcher.Title(c.r.Context(), in.URL)
+		in.Title = c.d.fetcher.FetchTitle(c.r.Context(), in.URL)
 	}
 	reserved := c.d.IsReserved
 	if in.Ending != "" {
@@ -100,7 +100,7 @@ func (c *call) updateLink() error {
 		return err
 	}
 	l, err := c.service().Pastes.UpdateLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKey(), destination, title)
-	if err := c.byDeleteKey(c.named(err, noLink)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noLink)); err != nil {
 		return err
 	}
 	u := c.union()
@@ -121,7 +121,7 @@ func (d *Dialect) RedirectFor(r *http.Request, user accounts.Caller, id, destina
 	if err != nil {
 		return err
 	}
-	title = naming.Title(title)
+	title = naming.CleanTitle(title)
 	_, err = d.s.Pastes.UpdateLink(r.Context(), user, id, "", &destination, &title)
 	return err
 }
@@ -130,7 +130,7 @@ func (d *Dialect) RedirectFor(r *http.Request, user accounts.Caller, id, destina
 // counter.
 func (c *call) follow() error {
 	l, err := c.service().Pastes.Link(c.r.Context(), c.params.ByName("id"))
-	if err := c.named(err, noLink); err != nil {
+	if err := c.withMessage(err, noLink); err != nil {
 		return err
 	}
 	if c.r.Method == http.MethodGet && !isPreview(c.r) {
@@ -153,7 +153,7 @@ func (c *call) setLinkExpiry() error {
 		return err
 	}
 	l, err := c.service().Pastes.SetLinkExpiry(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKey(), e)
-	if err := c.byDeleteKey(c.named(err, noLink)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noLink)); err != nil {
 		return err
 	}
 	u := c.union()

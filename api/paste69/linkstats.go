@@ -29,7 +29,7 @@ func (c *call) linkStats() error {
 		return err
 	}
 	stats, err := c.service().Pastes.LinkStats(c.r.Context(), c.caller, c.params.ByName("id"), from, to)
-	if err := c.named(err, noLink); err != nil {
+	if err := c.withMessage(err, noLink); err != nil {
 		return err
 	}
 	k := countClicks(stats, from, to)
@@ -53,9 +53,9 @@ func countClicks(stats pastes.LinkStats, from, to int32) clicks {
 		k.views += d.Clicks
 		k.visitors += d.Visitors
 	}
-	k.referrers = top(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })
-	k.countries = top(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Countries })
-	k.browsers = top(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Browsers })
+	k.referrers = rankTop(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })
+	k.countries = rankTop(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Countries })
+	k.browsers = rankTop(stats.Days, func(d meta.LinkDay) map[string]int64 { return d.Browsers })
 	return k
 }
 
@@ -77,8 +77,8 @@ func putClicks(u *union, k clicks) {
 
 func dayTime(day int32) time.Time { return time.Unix(int64(day)*24*60*60, 0).UTC() }
 
-// top ranks referrers, countries or browsers. It sums their daily counts and returns the topMax most frequent.
-func top(days []meta.LinkDay, counts func(meta.LinkDay) map[string]int64) []pages.Tally {
+// rankTop ranks referrers, countries or browsers. It sums their daily counts and returns the topMax most frequent.
+func rankTop(days []meta.LinkDay, counts func(meta.LinkDay) map[string]int64) []pages.Tally {
 	sums := map[string]int64{}
 	for _, d := range days {
 		for name, n := range counts(d) {

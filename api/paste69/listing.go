@@ -33,11 +33,11 @@ func parsePaging(q url.Values) (pastes.ListOrder, error) {
 	if !q.Has(limitName) {
 		limitName = "per_page"
 	}
-	page, err := positive(q, "page", 1, pagesMax)
+	page, err := parsePositive(q, "page", 1, pagesMax)
 	if err != nil {
 		return pastes.ListOrder{}, err
 	}
-	limit, err := positive(q, limitName, pageStandard, pageMax)
+	limit, err := parsePositive(q, limitName, pageStandard, pageMax)
 	if err != nil {
 		return pastes.ListOrder{}, err
 	}
@@ -48,9 +48,9 @@ func parsePaging(q url.Values) (pastes.ListOrder, error) {
 	return o, nil
 }
 
-// positive reads a positive integer from the query. It caps the value at `maximum`, and returns the
+// parsePositive reads a positive integer from the query. It caps the value at `maximum`, and returns the
 // default `standard` if the query does not have the parameter.
-func positive(q url.Values, name string, standard, maximum int) (int, error) {
+func parsePositive(q url.Values, name string, standard, maximum int) (int, error) {
 	if !q.Has(name) {
 		return standard, nil
 	}

@@ -32,7 +32,7 @@ type options struct {
 type readExpires func(text string, now time.Time) (pastes.Expiry, error)
 
 func newOptions(r *http.Request, names []string) *options {
-	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.In}
+	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.ParseDuration}
 	for name, text := range fields.Query(r.URL.RawQuery) { // not url.ParseQuery, which drops malformed pairs
 		if slices.Contains(names, name) {
 			put(w.query, name, option{text: text()})
@@ -134,14 +134,14 @@ func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
 		return pastes.Expiry{}, invalid("expiry_twice", textTwoExpiries, nil)
 	}
 	if len(at) > 0 {
-		return parseOption(at[0], now, expiry.At)
+		return parseOption(at[0], now, expiry.ParseTime)
 	}
 	var said pastes.Expiry
 	for i, list := range [][]option{alias, in} {
 		if len(list) == 0 {
 			continue
 		}
-		e, err := parseOption(list[0], now, []readExpires{w.expires, expiry.In}[i])
+		e, err := parseOption(list[0], now, []readExpires{w.expires, expiry.ParseDuration}[i])
 		if err != nil {
 			return pastes.Expiry{}, err
 		}

@@ -45,7 +45,7 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	}
 	d := &Dialect{s: s, pages: rendered, renderBudget: highlight.NewBudget(), htmlForm: map[string]bool{}}
 	d.fetcher = fetch.New(fetch.Options{Rules: d.fetchRules})
-	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.preflight)
+	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.servePreflight)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true
 	for _, rt := range routes() {
 		d.handle(rt)

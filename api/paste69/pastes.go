@@ -128,7 +128,7 @@ func (c *call) create(respond func(p meta.Paste, deleteKey string) error) error 
 
 // sendLink responds with nothing but the URL of a new paste, for people at a command line.
 func (c *call) sendLink(p meta.Paste, deleteKey string) error {
-	c.secretHeaders()
+	c.setSecretHeaders()
 	h, base := c.w.Header(), c.base()
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("X-Url-Delete", base+deletePath(p.ID, deleteKey))
@@ -171,7 +171,7 @@ func (c *call) fetch(in *create, url string, limit int64) error {
 	if err != nil {
 		return err
 	}
-	in.fetched(body, name)
+	in.useFetched(body, name)
 	return nil
 }
 
@@ -212,7 +212,7 @@ func (c *call) readPaste() error {
 // paste returns the paste whose id is in the path, if the caller may read it.
 func (c *call) paste() (meta.Paste, error) {
 	p, err := c.service().Pastes.Paste(c.r.Context(), c.caller, c.pasteID())
-	return p, c.named(err, noPaste)
+	return p, c.withMessage(err, noPaste)
 }
 
 // countView counts a view for GET, but not for HEAD.
@@ -230,7 +230,7 @@ func (c *call) text(p meta.Paste, limit int64, part bool) ([]byte, error) {
 	}
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {
-		return nil, c.named(err, noPaste)
+		return nil, c.withMessage(err, noPaste)
 	}
 	text, err := io.ReadAll(io.LimitReader(content, limit))
 	if err := errors.Join(err, content.Close()); err != nil {
@@ -246,7 +246,7 @@ func (c *call) text(p meta.Paste, limit int64, part bool) ([]byte, error) {
 // UTF-8 for display; the stored bytes do not change.
 func isOldText(p meta.Paste) bool { return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/") }
 
-func (c *call) rawPaste() error {
+func (c *call) serveRawPaste() error {
 	p, err := c.paste()
 	if err != nil {
 		return err
@@ -285,7 +285,7 @@ const bytesPolicy = "default-src 'none'; img-src data:; style-src 'unsafe-inline
 func (c *call) sendBytes(p meta.Paste) error {
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {
-		return c.named(err, noPaste)
+		return c.withMessage(err, noPaste)
 	}
 	defer func() { _ = content.Close() }() // only read, and Read has already returned all errors that matter
 	h := c.w.Header()
@@ -357,7 +357,7 @@ func (c *call) setPasteExpiry() error {
 		return err
 	}
 	p, err := c.service().Pastes.SetPasteExpiry(c.r.Context(), c.caller, c.pasteID(), c.deleteKey(), e)
-	if err := c.byDeleteKey(c.named(err, noPaste)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withMessage(err, noPaste)); err != nil {
 		return err
 	}
 	u := c.union()

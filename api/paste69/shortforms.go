@@ -55,7 +55,7 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	if form.Title, err = w.text("title"); err != nil {
 		return form, err
 	}
-	form.Title = naming.Title(form.Title)
+	form.Title = naming.CleanTitle(form.Title)
 	if _, err := w.private(); err != nil {
 		return form, err
 	}
@@ -86,7 +86,7 @@ func readLink(r *http.Request) (destination, title *string, err error) {
 		}
 		destination = &wanted
 	}
-	if name = naming.Title(name); name != "" {
+	if name = naming.CleanTitle(name); name != "" {
 		title = &name
 	}
 	if destination == nil && title == nil {

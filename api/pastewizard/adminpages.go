@@ -50,19 +50,19 @@ func (v *visit) changeTokens() error {
 
 // createAnyToken creates a token for any account.
 func (v *visit) createAnyToken(form fields) error {
-	in := form.withoutBlank().input()
+	in := form.dropBlank().input()
 	t := accounts.NewToken{Scopes: form.ticked(adminScopes), Account: v.d.account(v.r.Context(), v.caller, in)}
-	t.RatePerMinute = in.number("rate_limit_per_minute", 0, rateMax)
+	t.RatePerMinute = in.parseNumber("rate_limit_per_minute", 0, rateMax)
 	return v.createToken(t, in, tokensPath)
 }
 
 // editToken changes the name, the rate limit and the scopes of an API token.
 func (v *visit) editToken(form fields, back string) error {
 	in := form.input()
-	number, name, limit := in.tokenID(), in.name(), in.number("rate_limit_per_minute", 0, rateMax)
+	number, name, limit := in.parseTokenID(), in.parseName(), in.parseNumber("rate_limit_per_minute", 0, rateMax)
 	scopes := form.ticked(adminScopes)
 	if len(scopes) == 0 {
-		in.wrong("scopes")
+		in.addFault("scopes")
 	}
 	if in.err != nil {
 		return in.err

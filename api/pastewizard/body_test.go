@@ -192,7 +192,7 @@ func FuzzParseBody(f *testing.F) {
 			}
 			_ = all.input().newNote(1 << 10)
 			_, _ = all.input().noteEdit(1 << 10)
-			_ = all.input().scopes()
+			_ = all.input().parseScopes()
 			_ = all.input().logQuery()
 		}
 	})

@@ -18,8 +18,8 @@ func (d *Dialect) setHeaders(h http.Header) {
 	}
 }
 
-// preflight answers OPTIONS on any path of the API.
-func (d *Dialect) preflight(w http.ResponseWriter, r *http.Request) {
+// servePreflight answers OPTIONS on any path of the API.
+func (d *Dialect) servePreflight(w http.ResponseWriter, r *http.Request) {
 	if h := w.Header(); h.Get("Access-Control-Allow-Origin") != "" {
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, OPTIONS")
 		h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, X-Paste-Password")

@@ -57,22 +57,22 @@ func (f fields) input() *input { return &input{fields: f} }
 // fail records an error, unless there is one already.
 func (in *input) fail(err error) { in.err = cmp.Or(in.err, err) }
 
-// wrong records that a field has an invalid value.
-func (in *input) wrong(name fieldName) { in.fail(invalid(string(name))) }
+// addFault records that a field has an invalid value.
+func (in *input) addFault(name fieldName) { in.fail(invalid(string(name))) }
 
 // text returns a text field; "" if it was not sent.
 func (in *input) text(name fieldName) string {
 	text, ok := in.fields[name].asText()
 	if !ok {
-		in.wrong(name)
+		in.addFault(name)
 		return ""
 	}
 	return text
 }
 
-// flag parses a boolean field: 1, true, on or yes, and 0, false, off or no. If the field was not sent, it
+// parseFlag parses a boolean field: 1, true, on or yes, and 0, false, off or no. If the field was not sent, it
 // returns the argument `absent`.
-func (in *input) flag(name fieldName, absent bool) bool {
+func (in *input) parseFlag(name fieldName, absent bool) bool {
 	if !in.sent(name) {
 		return absent
 	}
@@ -83,19 +83,19 @@ func (in *input) flag(name fieldName, absent bool) bool {
 	case "0", "false", "off", "no":
 		return false
 	}
-	in.wrong(name)
+	in.addFault(name)
 	return absent
 }
 
-// number reads an integer in the range [minimum, maximum]. It returns nil if the field was not sent.
-func (in *input) number(name fieldName, minimum, maximum int64) *int64 {
+// parseNumber reads an integer in the range [minimum, maximum]. It returns nil if the field was not sent.
+func (in *input) parseNumber(name fieldName, minimum, maximum int64) *int64 {
 	if !in.sent(name) {
 		return nil
 	}
 	v := in.fields[name]
 	n, ok := web.ParseUint(v.text+string(v.raw), maximum)
 	if !ok || n < minimum {
-		in.wrong(name)
+		in.addFault(name)
 		return nil
 	}
 	return &n
@@ -114,8 +114,8 @@ func (in *input) hash() string {
 	return v.text
 }
 
-// title reads the title of a note; "" for none.
-func (in *input) title() string {
+// parseTitle reads the title of a note; "" for none.
+func (in *input) parseTitle() string {
 	title := in.text("title")
 	if utf8.RuneCountInString(title) > titleMax {
 		in.fail(badRequest(titleTooLong))
@@ -123,8 +123,8 @@ func (in *input) title() string {
 	return title
 }
 
-// content reads the content of a note, which is required.
-func (in *input) content() []byte {
+// parseContent reads the content of a note, which is required.
+func (in *input) parseContent() []byte {
 	v := in.fields["content"]
 	text, ok := v.asText()
 	switch {
@@ -133,7 +133,7 @@ func (in *input) content() []byte {
 	case v.bad:
 		in.fail(badRequest(contentNotUTF8))
 	case !ok:
-		in.wrong("content")
+		in.addFault("content")
 	}
 	return []byte(text)
 }
@@ -146,11 +146,11 @@ func (in *input) checkSize(contentMax int64) {
 	}
 }
 
-// language reads the name of a language.
-func (in *input) language() string {
+// parseLanguage reads the name of a language.
+func (in *input) parseLanguage() string {
 	language := in.text("language")
 	if !isLanguage(language) {
-		in.wrong("language")
+		in.addFault("language")
 	}
 	return language
 }
@@ -170,11 +170,11 @@ func privacyWord(p meta.Privacy) string {
 	return "private" // not reached: only the three above are stored
 }
 
-// privacy reads who may read a note.
-func (in *input) privacy() meta.Privacy {
+// parsePrivacy reads who may read a note.
+func (in *input) parsePrivacy() meta.Privacy {
 	p, ok := privacies[in.fields["privacy"].text]
 	if !ok {
-		in.wrong("privacy")
+		in.addFault("privacy")
 	}
 	return p
 }
@@ -187,22 +187,22 @@ var expiries = map[string]notes.NoteExpiry{
 	"10m": {Span: 10 * time.Minute}, "1h": {Span: time.Hour}, "1d": {Span: day}, "1w": {Span: 7 * day}, "1m": {Span: 30 * day},
 }
 
-// expiry parses the field "expiry", the lifetime of a paste. The argument `absent` is the default value, such as
+// parseExpiry parses the field "expiry", the lifetime of a paste. The argument `absent` is the default value, such as
 // "never".
-func (in *input) expiry(absent string) notes.NoteExpiry {
+func (in *input) parseExpiry(absent string) notes.NoteExpiry {
 	word := in.fields["expiry"].text
 	if !in.sent("expiry") {
 		word = absent
 	}
 	e, ok := expiries[word]
 	if !ok {
-		in.wrong("expiry")
+		in.addFault("expiry")
 	}
 	return e
 }
 
-// password reads the password of a note; "" for none.
-func (in *input) password() string {
+// parsePassword reads the password of a note; "" for none.
+func (in *input) parsePassword() string {
 	password := in.text("password")
 	if len(password) > passwordMax {
 		in.fail(badRequest(passwordTooLong))
@@ -210,34 +210,34 @@ func (in *input) password() string {
 	return password
 }
 
-// tokenID parses the required field "token_id", the numeric id of an API token.
-func (in *input) tokenID() int64 {
-	number := in.number("token_id", 1, numberMax)
+// parseTokenID parses the required field "token_id", the numeric id of an API token.
+func (in *input) parseTokenID() int64 {
+	number := in.parseNumber("token_id", 1, numberMax)
 	if number == nil {
-		in.wrong("token_id")
+		in.addFault("token_id")
 		return 0
 	}
 	return *number
 }
 
-// name reads the name of a token, which is required.
-func (in *input) name() string {
+// parseName reads the name of a token, which is required.
+func (in *input) parseName() string {
 	name := in.text("name")
 	if name == "" || utf8.RuneCountInString(name) > nameMax {
-		in.wrong("name")
+		in.addFault("name")
 	}
 	return name
 }
 
-// scopes reads the scopes of a token: a JSON list, or text with commas. At least
+// parseScopes reads the scopes of a token: a JSON list, or text with commas. At least
 // one is required. The result has the order of scopeNames and no duplicates.
-func (in *input) scopes() []string {
+func (in *input) parseScopes() []string {
 	v := in.fields["scopes"]
 	list := strings.Split(v.text, ",")
 	if v.kind == valueOther {
 		list = nil
 		if json.Unmarshal(v.raw, &list) != nil {
-			in.wrong("scopes")
+			in.addFault("scopes")
 		}
 	}
 	var scopes []string
@@ -248,7 +248,7 @@ func (in *input) scopes() []string {
 	}
 	unknown := slices.ContainsFunc(list, func(s string) bool { return !slices.Contains(scopes, strings.TrimSpace(s)) })
 	if unknown || len(scopes) == 0 {
-		in.wrong("scopes")
+		in.addFault("scopes")
 	}
 	return scopes
 }
@@ -256,15 +256,15 @@ func (in *input) scopes() []string {
 // scopeNames are all scopes, in the order that answers use.
 var scopeNames = []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}
 
-// paging reads the page size and the cursor of a list request. The cursor of the first page is "".
-func (in *input) paging() (limit int, cursor string) {
+// parsePaging reads the page size and the cursor of a list request. The cursor of the first page is "".
+func (in *input) parsePaging() (limit int, cursor string) {
 	limit = pageDefault
-	if n := in.number("limit", 1, pageMax); n != nil {
+	if n := in.parseNumber("limit", 1, pageMax); n != nil {
 		limit = int(*n)
 	}
 	cursor = in.text("cursor")
 	if len(cursor) > cursorMax {
-		in.wrong("cursor")
+		in.addFault("cursor")
 	}
 	return limit, cursor
 }
@@ -284,26 +284,26 @@ func stampOrNull(ms int64) *string {
 	return &s
 }
 
-// time reads a time and returns Unix milliseconds; 0 if it was not sent.
-func (in *input) time(name fieldName) int64 {
+// parseTime reads a time and returns Unix milliseconds; 0 if it was not sent.
+func (in *input) parseTime(name fieldName) int64 {
 	if !in.sent(name) {
 		return 0
 	}
-	t, err := formfields.Time(in.fields[name].text)
+	t, err := formfields.ParseTime(in.fields[name].text)
 	if err != nil {
-		in.wrong(name)
+		in.addFault(name)
 	}
 	return max(t.UnixMilli(), 1) // 0 would mean that no time was sent
 }
 
-// addr reads an IP address; the zero Addr if it was not sent.
-func (in *input) addr(name fieldName) netip.Addr {
+// parseAddr reads an IP address; the zero Addr if it was not sent.
+func (in *input) parseAddr(name fieldName) netip.Addr {
 	if !in.sent(name) {
 		return netip.Addr{}
 	}
 	a, err := netip.ParseAddr(in.fields[name].text)
 	if err != nil {
-		in.wrong(name)
+		in.addFault(name)
 	}
 	return a.Unmap().WithZone("")
 }

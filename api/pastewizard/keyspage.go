@@ -18,7 +18,7 @@ const tokensPerPage = 50
 func (v *visit) tokenList(path, account string, query fields) (tokensPage, error) {
 	page := tokensPage{DefaultLimit: v.service().Settings().PasteWizard.RateLimitDefault}
 	in := query.input()
-	q := accounts.TokenQuery{Account: account, Limit: tokensPerPage, Revoked: in.flag("revoked", false), Cursor: in.text("cursor")}
+	q := accounts.TokenQuery{Account: account, Limit: tokensPerPage, Revoked: in.parseFlag("revoked", false), Cursor: in.text("cursor")}
 	if in.err != nil {
 		return page, in.err
 	}
@@ -89,7 +89,7 @@ func (v *visit) showKeys() error {
 }
 
 func (v *visit) renderTokens(name, title string, page tokensPage) error {
-	f := v.frame(name, title, page)
+	f := v.buildPage(name, title, page)
 	f.Secret = page.NewSecret != ""
 	return v.d.pages.show(v.w, v.r, f)
 }
@@ -124,8 +124,8 @@ func (f fields) ticked(offered []string) []string {
 // createToken creates an API token and redirects to the path `back`. That page shows the token's secret once.
 // The redirect keeps a reload from resubmitting the form and creating a second token.
 func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
-	if t.Name = in.name(); len(t.Scopes) == 0 {
-		in.wrong("scopes")
+	if t.Name = in.parseName(); len(t.Scopes) == 0 {
+		in.addFault("scopes")
 	}
 	if in.err != nil {
 		return in.err
@@ -142,7 +142,7 @@ func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 // that lists them. If there are none, it redirects to the path `back`.
 func (v *visit) revokeToken(form fields, back string) error {
 	in := form.input()
-	number := in.tokenID()
+	number := in.parseTokenID()
 	if in.err != nil {
 		return in.err
 	}

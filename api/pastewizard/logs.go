@@ -33,17 +33,17 @@ const (
 // logQuery reads the filters and the paging of a search in the request log.
 func (in *input) logQuery() requestlog.Query {
 	q := requestlog.Query{API: accounts.APIPasteWizard}
-	q.Limit, q.Cursor = in.paging()
-	q.From, q.To = in.time("from"), in.time("to")
+	q.Limit, q.Cursor = in.parsePaging()
+	q.From, q.To = in.parseTime("from"), in.parseTime("to")
 	number := func(name fieldName, minimum, maximum int64) int64 {
-		if n := in.number(name, minimum, maximum); n != nil {
+		if n := in.parseNumber(name, minimum, maximum); n != nil {
 			return *n
 		}
 		return 0
 	}
 	q.Token, q.User = number("token_id", 1, numberMax), number("user_id", 1, numberMax)
 	q.Status = int(number("status", statusMin, statusMax))
-	q.Endpoint, q.Addr = in.text("endpoint"), in.addr("ip")
+	q.Endpoint, q.Addr = in.text("endpoint"), in.parseAddr("ip")
 	return q
 }
 

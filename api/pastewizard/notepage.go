@@ -71,22 +71,22 @@ func (v *visit) openNote() error {
 		return err
 	}
 	reader, in := v.noteReader(hash), form.input()
-	reader.Password = in.password()
-	confirmed := in.flag("confirm", false)
+	reader.Password = in.parsePassword()
+	confirmed := in.parseFlag("confirm", false)
 	if in.err != nil {
 		return in.err
 	}
 	unlock := ""
 	if reader.Password != "" {
 		if unlock, err = v.service().Notes.UnlockNote(v.r.Context(), reader, hash); err != nil {
-			return v.refusedBy(err, hash)
+			return v.handleReadError(err, hash)
 		}
 		reader.Password, reader.Unlock = "", unlock // replaces the password, and is faster to check
 	}
 	n, err := v.service().Notes.CheckNote(v.r.Context(), reader, hash)
 	switch {
 	case err != nil:
-		return v.refusedBy(err, hash)
+		return v.handleReadError(err, hash)
 	case n.Burn && confirmed:
 		return v.deliver(reader, n)
 	}
@@ -129,9 +129,9 @@ func needsPassword(err error) bool {
 	return code == codeNeedsPassword || code == codeWrongPassword
 }
 
-// refusedBy handles an error from reading a note. If the password is missing or wrong, it asks
+// handleReadError handles an error from reading a note. If the password is missing or wrong, it asks
 // for the password again. It returns all other errors.
-func (v *visit) refusedBy(err error, hash string) error {
+func (v *visit) handleReadError(err error, hash string) error {
 	if !needsPassword(err) {
 		return err
 	}
@@ -162,7 +162,7 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 	}
 	view, err := v.service().Notes.ReadNote(ctx, reader, n.Hash)
 	if err != nil {
-		return v.refusedBy(err, n.Hash)
+		return v.handleReadError(err, n.Hash)
 	}
 	defer view.Close()
 	if asked := v.r.URL.Query(); !view.Note.Burn && (asked.Has("raw") || asked.Has("download")) {
@@ -182,7 +182,7 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 		page.Owner = view.Owner.Name
 	}
 	title := cmp.Or(view.Note.Title, "Paste "+view.Note.Hash)
-	f := v.frame("note", title, nil)
+	f := v.buildPage("note", title, nil)
 	if !view.Note.Burn && view.Note.Privacy != meta.PrivacyPrivate {
 		f.About = f.URL("/p/" + n.Hash)
 		if view.Note.Password == "" && !encrypted.Is(view.Content) {

@@ -112,9 +112,9 @@ func (c *call) readPaste() error {
 // textType is the Content-Type with which the endpoint raw.php sends a paste.
 const textType = "text/plain; charset=utf-8"
 
-// rawPaste responds with nothing but the content. It ignores Range and conditional headers, because a client
+// serveRawPaste responds with nothing but the content. It ignores Range and conditional headers, because a client
 // that got only part of a burn-after-reading note could not ask for the rest.
-func (c *call) rawPaste() error {
+func (c *call) serveRawPaste() error {
 	v, err := c.view(textType)
 	if v == nil {
 		return err

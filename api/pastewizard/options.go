@@ -8,21 +8,21 @@ import (
 // newNote reads the fields of a new paste.
 func (in *input) newNote(contentMax int64) notes.NewNote {
 	in.checkSize(contentMax)
-	n := notes.NewNote{Title: in.title(), Content: in.content(), Language: notes.LanguageAuto, Privacy: meta.PrivacyPublic}
+	n := notes.NewNote{Title: in.parseTitle(), Content: in.parseContent(), Language: notes.LanguageAuto, Privacy: meta.PrivacyPublic}
 	if in.sent("language") {
-		n.Language = in.language()
+		n.Language = in.parseLanguage()
 	}
 	if in.sent("privacy") {
-		n.Privacy = in.privacy()
+		n.Privacy = in.parsePrivacy()
 	}
-	if n.Expiry = in.expiry("never"); n.Expiry.Keep {
-		in.wrong("expiry") // a new paste has no earlier expiry to keep
+	if n.Expiry = in.parseExpiry("never"); n.Expiry.Keep {
+		in.addFault("expiry") // a new paste has no earlier expiry to keep
 	}
-	n.Password = in.password()
-	if !in.flag("highlight", true) {
+	n.Password = in.parsePassword()
+	if !in.parseFlag("highlight", true) {
 		n.Language = plainText
 	}
-	n.Burn = in.flag("burn_after_read", false)
+	n.Burn = in.parseFlag("burn_after_read", false)
 	return n
 }
 
@@ -31,9 +31,9 @@ func (in *input) newNote(contentMax int64) notes.NewNote {
 func (in *input) noteEdit(contentMax int64) (hash string, e notes.NoteEdit) {
 	in.checkSize(contentMax)
 	return in.hash(), notes.NoteEdit{
-		Title: optional(in, "title", in.title), Content: optional(in, "content", in.content), Language: optional(in, "language", in.language),
-		Privacy: optional(in, "privacy", in.privacy), Expiry: in.expiry("keep"), Password: optional(in, "password", in.password),
-		ClearPassword: in.flag("clear_password", false),
+		Title: optional(in, "title", in.parseTitle), Content: optional(in, "content", in.parseContent), Language: optional(in, "language", in.parseLanguage),
+		Privacy: optional(in, "privacy", in.parsePrivacy), Expiry: in.parseExpiry("keep"), Password: optional(in, "password", in.parsePassword),
+		ClearPassword: in.parseFlag("clear_password", false),
 	}
 }
 

@@ -59,7 +59,7 @@ var (
 func endpoints() []endpoint {
 	return []endpoint{
 		{"paste.php", reads, meta.TokenRead, (*call).readPaste},
-		{"raw.php", reads, meta.TokenRead, (*call).rawPaste},
+		{"raw.php", reads, meta.TokenRead, (*call).serveRawPaste},
 		{"paste_create.php", writes, meta.TokenWrite, (*call).createPaste},
 		{"paste_edit.php", writes, meta.TokenWrite, (*call).editPaste},
 		{"paste_delete.php", writes, meta.TokenWrite, (*call).deletePaste},
@@ -88,7 +88,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec.Dialect, rec.Render = accounts.APIPasteWizard, d.WriteError
 	d.setHeaders(w.Header())
 	if r.Method == http.MethodOptions {
-		d.preflight(w, r)
+		d.servePreflight(w, r)
 		return
 	}
 	c := &call{d: d, w: w, r: r, settings: d.s.Settings().PasteWizard, query: parseForm(r.URL.RawQuery)}

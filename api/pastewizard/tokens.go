@@ -53,7 +53,7 @@ func (c *call) user(account string) *userBody {
 // account looks up the account with the public number in the field user_id, and returns its internal id. It
 // returns "" if the field was not sent, or if any field read so far was invalid.
 func (d *Dialect) account(ctx context.Context, caller accounts.Caller, in *input) string {
-	number := in.number("user_id", 1, numberMax)
+	number := in.parseNumber("user_id", 1, numberMax)
 	if number == nil || in.err != nil {
 		return ""
 	}
@@ -65,8 +65,8 @@ func (d *Dialect) account(ctx context.Context, caller accounts.Caller, in *input
 func (c *call) listTokens() error {
 	in := c.fields.input()
 	var q accounts.TokenQuery
-	q.Limit, q.Cursor = in.paging()
-	q.Revoked = in.flag("revoked", false)
+	q.Limit, q.Cursor = in.parsePaging()
+	q.Revoked = in.parseFlag("revoked", false)
 	if q.Account = c.d.account(c.r.Context(), c.caller, in); in.err != nil {
 		return in.err
 	}
@@ -86,7 +86,7 @@ func (c *call) listTokens() error {
 
 func (c *call) createToken() error {
 	in := c.fields.input()
-	t := accounts.NewToken{Name: in.name(), Scopes: in.scopes(), RatePerMinute: in.number("rate_limit_per_minute", 0, rateMax)}
+	t := accounts.NewToken{Name: in.parseName(), Scopes: in.parseScopes(), RatePerMinute: in.parseNumber("rate_limit_per_minute", 0, rateMax)}
 	if t.Account = c.d.account(c.r.Context(), c.caller, in); in.err != nil {
 		return in.err
 	}
@@ -96,9 +96,9 @@ func (c *call) createToken() error {
 
 func (c *call) editToken() error {
 	in := c.fields.input()
-	number := in.tokenID()
+	number := in.parseTokenID()
 	p := accounts.TokenPatch{
-		Name: optional(in, "name", in.name), Scopes: optional(in, "scopes", in.scopes), RatePerMinute: in.number("rate_limit_per_minute", 0, rateMax),
+		Name: optional(in, "name", in.parseName), Scopes: optional(in, "scopes", in.parseScopes), RatePerMinute: in.parseNumber("rate_limit_per_minute", 0, rateMax),
 	}
 	if in.err != nil {
 		return in.err
@@ -109,7 +109,7 @@ func (c *call) editToken() error {
 
 func (c *call) revokeToken() error {
 	in := c.fields.input()
-	number := in.tokenID()
+	number := in.parseTokenID()
 	if in.err != nil {
 		return in.err
 	}

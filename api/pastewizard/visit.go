@@ -184,8 +184,8 @@ func (v *visit) siteData() site.Site {
 	return shown
 }
 
-// frame builds the site.Page for the template `name`: the page's own data, plus the shared header and navigation.
-func (v *visit) frame(name, title string, body any) site.Page {
+// buildPage builds the site.Page for the template `name`: the page's own data, plus the shared header and navigation.
+func (v *visit) buildPage(name, title string, body any) site.Page {
 	f := site.Page{Site: v.siteData(), Name: name, Title: title, Body: body}
 	switch {
 	case name != "keys" && name != "tokens" && name != "logs" && name != "revoked":
@@ -202,7 +202,7 @@ func (v *visit) render(name, title string, body any) error {
 }
 
 func (v *visit) renderAs(status int, name, title string, body any) error {
-	page := v.frame(name, title, body)
+	page := v.buildPage(name, title, body)
 	page.Status = status
 	return v.d.pages.show(v.w, v.r, page)
 }
@@ -220,11 +220,11 @@ func (v *visit) form() (fields, error) {
 }
 
 // query reads the fields of a form in the URL.
-func (v *visit) query() fields { return parseForm(v.r.URL.RawQuery).withoutBlank() }
+func (v *visit) query() fields { return parseForm(v.r.URL.RawQuery).dropBlank() }
 
-// withoutBlank removes blank fields from f and returns f. Browsers submit every input of a form, even those that
+// dropBlank removes blank fields from f and returns f. Browsers submit every input of a form, even those that
 // the user left empty.
-func (f fields) withoutBlank() fields {
+func (f fields) dropBlank() fields {
 	maps.DeleteFunc(f, func(_ fieldName, v value) bool { return v.kind == valueText && strings.TrimSpace(v.text) == "" })
 	return f
 }

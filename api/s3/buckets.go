@@ -20,7 +20,7 @@ func (c *call) listBuckets() error {
 	if limit == 0 {
 		return invalid("max-buckets", "must be a number from 1")
 	}
-	after, err := c.continuation()
+	after, err := c.parseContinuation()
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (c *call) createBucket() error {
 		return err
 	}
 	c.w.Header().Set("Location", "/"+c.bucket)
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) headBucket() error {
@@ -83,17 +83,17 @@ func (c *call) headBucket() error {
 		return err
 	}
 	c.w.Header().Set("X-Amz-Bucket-Region", Region)
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) deleteBucket() error {
 	if err := c.s.Objects.DeleteBucket(c.r.Context(), c.caller, c.bucket); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
-func (c *call) location() error {
+func (c *call) getLocation() error {
 	return c.respondIfExists(struct {
 		XMLName   xml.Name `xml:"LocationConstraint"`
 		Namespace string   `xml:"xmlns,attr"`

@@ -149,8 +149,8 @@ func (c *call) partSum(o objects.Object) meta.ObjectChecksum {
 	return parts[0].Checksum
 }
 
-// attributes handles GetObjectAttributes. It responds with the attributes listed in X-Amz-Object-Attributes.
-func (c *call) attributes() error {
+// getAttributes handles GetObjectAttributes. It responds with the attributes listed in X-Amz-Object-Attributes.
+func (c *call) getAttributes() error {
 	type part struct {
 		PartNumber int
 		Size       int64

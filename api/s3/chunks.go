@@ -87,7 +87,7 @@ func (c *chunkReader) Read(p []byte) (int, error) {
 // reads the trailer.
 func (c *chunkReader) next() error {
 	if c.begun {
-		line, err := c.line()
+		line, err := c.readLine()
 		if err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func (c *chunkReader) next() error {
 		}
 	}
 	c.begun = true
-	line, err := c.line()
+	line, err := c.readLine()
 	if err != nil {
 		return err
 	}
@@ -122,8 +122,8 @@ func (c *chunkReader) next() error {
 	return nil
 }
 
-// line reads one line and strips its line break.
-func (c *chunkReader) line() (string, error) {
+// readLine reads one line and strips its line break.
+func (c *chunkReader) readLine() (string, error) {
 	line, err := c.from.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
@@ -161,7 +161,7 @@ func (c *chunkReader) readTrailer() error {
 	var signed strings.Builder
 	given := ""
 	for range trailersMax {
-		line, err := c.lastLine()
+		line, err := c.readTrailerLine()
 		if errors.Is(err, io.EOF) {
 			return c.verifyTrailer(signed.String(), given)
 		}
@@ -186,9 +186,9 @@ func (c *chunkReader) readTrailer() error {
 	return malformedChunks("The trailer of the body has too many lines")
 }
 
-// lastLine reads one line of the trailer. Unlike c.line, it allows the body to end without a line break. It
+// readTrailerLine reads one line of the trailer. Unlike c.line, it allows the body to end without a line break. It
 // returns io.EOF when no input is left.
-func (c *chunkReader) lastLine() (string, error) {
+func (c *chunkReader) readTrailerLine() (string, error) {
 	if _, err := c.from.Peek(1); err != nil {
 		if errors.Is(err, io.EOF) {
 			return "", io.EOF

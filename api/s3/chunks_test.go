@@ -15,7 +15,7 @@ func TestTrailerBreaksOff(t *testing.T) {
 	t.Parallel()
 	body := io.MultiReader(strings.NewReader("x-amz-check"), iotest.ErrReader(io.ErrUnexpectedEOF))
 	c := chunkReader{from: bufio.NewReader(body)}
-	if _, err := c.lastLine(); storage.CodeOf(err) != codeIncomplete {
+	if _, err := c.readTrailerLine(); storage.CodeOf(err) != codeIncomplete {
 		t.Error(err)
 	}
 }

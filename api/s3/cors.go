@@ -93,7 +93,7 @@ func (c *call) putCORS() error {
 	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextCORS, text); err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) getCORS() error {
@@ -112,7 +112,7 @@ func (c *call) deleteCORS() error {
 	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextCORS, nil); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
 // findRule returns the first rule that allows a request, or nil. `text` is the bucket's CORS configuration,
@@ -155,8 +155,8 @@ func (r *corsRule) allow(h http.Header, origin string) {
 	}
 }
 
-// preflight answers OPTIONS.
-func (c *call) preflight() error {
+// servePreflight answers OPTIONS.
+func (c *call) servePreflight() error {
 	origin := c.r.Header.Get("Origin")
 	if origin == "" {
 		return invalid("Origin", "must name the site of the page that asks")
@@ -177,7 +177,7 @@ func (c *call) preflight() error {
 			web.AllowHeaders(h, c.r)
 			h["Vary"] = append(vary, h["Vary"]...)
 		}
-		return c.ok(http.StatusNoContent)
+		return c.respondEmpty(http.StatusNoContent)
 	}
 	h.Set("Vary", "Origin, Access-Control-Request-Method, Access-Control-Request-Headers")
 	var headers []string
@@ -198,7 +198,7 @@ func (c *call) preflight() error {
 	if rule.MaxAge != "" {
 		h.Set("Access-Control-Max-Age", rule.MaxAge)
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 // allowListed sets the CORS headers if the request's origin is in the operator's list, and reports whether it is.

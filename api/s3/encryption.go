@@ -82,7 +82,7 @@ func (c *call) putEncryption() error {
 	if err := c.exists(); err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 // deleteEncryption changes nothing: it resets a bucket to the default encryption, which every bucket always has.
@@ -90,5 +90,5 @@ func (c *call) deleteEncryption() error {
 	if err := c.exists(); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }

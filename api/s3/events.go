@@ -124,7 +124,7 @@ func (c *call) putNotification() error {
 	if err := c.s.Objects.SetEvents(c.r.Context(), c.caller, c.bucket, text, rules); err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) getNotification() error {

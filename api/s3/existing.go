@@ -22,7 +22,7 @@ func (c *call) deleteExisting() error {
 		done, err := c.s.Objects.Delete(c.r.Context(), c.caller, c.name(), objects.Condition{ETag: etag, Bypass: bypasses(c.r.Header)})
 		if err == nil {
 			c.setDeleted(done)
-			return c.ok(http.StatusNoContent)
+			return c.respondEmpty(http.StatusNoContent)
 		}
 		if storage.KindOf(err) != storage.KindPrecondition || try == existingTries {
 			return err

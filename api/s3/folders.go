@@ -120,7 +120,7 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 	}
 	for _, at := range p.items(top["Statement"]) {
 		p.grants = nil
-		if err := p.statement(at); err != nil {
+		if err := p.parseStatement(at); err != nil {
 			return nil, nil, err
 		}
 		all = append(all, oneStatement{text: p.text[at.Start:at.End], grants: p.grants})

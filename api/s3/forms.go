@@ -317,7 +317,7 @@ func formHeader(values map[string]string) (http.Header, error) {
 
 // storeFile stores the body of c.r, whose size is not known in advance. It refuses a body of fewer than `minimum` bytes.
 func (c *call) storeFile(minimum int64) (objects.Object, error) {
-	to, err := c.write()
+	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return objects.Object{}, err
 	}
@@ -352,12 +352,12 @@ func (c *call) respondToForm(values map[string]string, at, etag string) error {
 		q.Set("etag", quote(etag))
 		to.RawQuery = q.Encode()
 		h.Set("Location", to.String())
-		return c.ok(http.StatusSeeOther)
+		return c.respondEmpty(http.StatusSeeOther)
 	}
 	h.Set("Location", at)
 	switch values["success_action_status"] {
 	case "200":
-		return c.ok(http.StatusOK)
+		return c.respondEmpty(http.StatusOK)
 	case "201":
 		writeXML(c.w, http.StatusCreated, struct {
 			XMLName  xml.Name `xml:"PostResponse"`
@@ -368,5 +368,5 @@ func (c *call) respondToForm(values map[string]string, at, etag string) error {
 		}{Location: at, Bucket: c.bucket, Key: c.key, ETag: quote(etag)})
 		return nil
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }

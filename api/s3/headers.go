@@ -161,8 +161,8 @@ func setHeader(h http.Header, kept meta.ObjectHeader) {
 	}
 }
 
-// condition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
-func condition(h http.Header) (objects.Condition, error) {
+// parseCondition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
+func parseCondition(h http.Header) (objects.Condition, error) {
 	match, none := h.Get("If-Match"), h.Get("If-None-Match")
 	cond := objects.Condition{Absent: none == "*", ETag: unquote(match)}
 	switch {

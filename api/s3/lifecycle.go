@@ -61,7 +61,7 @@ func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
 	if e.Markers != "" {
 		return nil
 	}
-	out.Days, err = days("Expiration/Days", e.Days)
+	out.Days, err = parseDays("Expiration/Days", e.Days)
 	return err
 }
 
@@ -70,7 +70,7 @@ func (e lifecycleOld) read(out *meta.ExpiryRule) (err error) {
 	if err := known("NoncurrentVersionExpiration", e.Other); err != nil {
 		return err
 	}
-	if out.OldDays, err = days("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == "" {
+	if out.OldDays, err = parseDays("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == "" {
 		return err
 	}
 	out.OldKept, err = strconv.ParseInt(e.Kept, 10, 64)
@@ -114,7 +114,7 @@ func (c *call) putLifecycle() error {
 	if err := c.s.Objects.SetRules(c.r.Context(), c.caller, c.bucket, rules); err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 // known returns an error that names the first unknown XML element in `others`, or nil if there is none. The
@@ -169,13 +169,13 @@ func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
 		if err := known("AbortIncompleteMultipartUpload", a.Other); err != nil {
 			return out, err
 		}
-		out.UploadDays, err = days("AbortIncompleteMultipartUpload/DaysAfterInitiation", a.Days)
+		out.UploadDays, err = parseDays("AbortIncompleteMultipartUpload/DaysAfterInitiation", a.Days)
 	}
 	return out, err
 }
 
-// days parses a number of days in an element of a rule.
-func days(element, text string) (int64, error) {
+// parseDays parses a number of days in an element of a rule.
+func parseDays(element, text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 || n > 36_500 {
 		return 0, invalid(element, "must be a number from 1 to 36500")
@@ -224,5 +224,5 @@ func (c *call) deleteLifecycle() error {
 	if err := c.s.Objects.SetRules(c.r.Context(), c.caller, c.bucket, nil); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }

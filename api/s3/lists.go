@@ -26,9 +26,9 @@ func (c *call) limit(parameter string) (int, error) {
 	return int(min(n, pageMax)), nil
 }
 
-// continuation decodes the request's continuation token. It returns the name after which the page begins, or
+// parseContinuation decodes the request's continuation token. It returns the name after which the page begins, or
 // "" for the first page.
-func (c *call) continuation() (last string, err error) {
+func (c *call) parseContinuation() (last string, err error) {
 	const name = "continuation-token"
 	b, err := base64.RawURLEncoding.DecodeString(c.query.Get(name))
 	if err != nil {
@@ -57,9 +57,9 @@ func (c *call) page(after string) (limit int, page objects.Listing, err error) {
 	if limit, err = c.limit("max-keys"); err != nil {
 		return 0, page, err
 	}
-	prefix, _, err := c.meant(c.query.Get("prefix"))
+	prefix, _, err := c.recoverKey(c.query.Get("prefix"))
 	if err == nil {
-		after, _, err = c.meant(after)
+		after, _, err = c.recoverKey(after)
 	}
 	if err != nil {
 		return 0, page, err
@@ -117,7 +117,7 @@ func (c *call) listObjects() error {
 	second := q.Get("list-type") == "2"
 	after := q.Get("marker")
 	if second {
-		last, err := c.continuation()
+		last, err := c.parseContinuation()
 		if err != nil {
 			return err
 		}

@@ -47,8 +47,8 @@ func holdStatus(on bool) string {
 // bypasses reports whether a request asks to override a lock in governance mode.
 func bypasses(h http.Header) bool { return strings.EqualFold(h.Get(governanceHeader), "true") }
 
-// retention parses a lock mode and its retain-until date. If both are empty, there is no retention.
-func retention(mode, until string) (l meta.ObjectLock, err error) {
+// parseRetention parses a lock mode and its retain-until date. If both are empty, there is no retention.
+func parseRetention(mode, until string) (l meta.ObjectLock, err error) {
 	if mode == "" && until == "" {
 		return l, nil
 	}
@@ -66,7 +66,7 @@ func retention(mode, until string) (l meta.ObjectLock, err error) {
 
 // wantedLock returns the lock that the headers of a write ask for.
 func wantedLock(h http.Header) (meta.ObjectLock, error) {
-	l, err := retention(h.Get(lockModeHeader), h.Get(lockUntilHeader))
+	l, err := parseRetention(h.Get(lockModeHeader), h.Get(lockUntilHeader))
 	if hold := h.Get(lockHoldHeader); err == nil && hold != "" {
 		if l.Hold = isOn(hold); !l.Hold && hold != "OFF" {
 			err = invalid(strings.ToLower(lockHoldHeader), "must be ON or OFF")
@@ -141,7 +141,7 @@ func (c *call) putBucketLock() error {
 	if err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 func (in bucketLock) lock() (l meta.BucketLock, err error) {
@@ -222,7 +222,7 @@ func (c *call) putRetention() error {
 	if err := known("Retention", in.Other); err != nil {
 		return err
 	}
-	l, err := retention(in.Mode, in.Until)
+	l, err := parseRetention(in.Mode, in.Until)
 	if err != nil {
 		return malformedXML("Mode must be GOVERNANCE or COMPLIANCE, with a RetainUntilDate such as 2027-01-31T00:00:00Z")
 	}
@@ -236,7 +236,7 @@ func (c *call) update(change objects.Change) error {
 		return err
 	}
 	c.setVersion(version)
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 // legalHold is the XML of an S3 legal hold, which protects an object version from deletion until the hold is

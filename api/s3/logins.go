@@ -25,7 +25,7 @@ var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "Co
 // amz-sdk-invocation-id, because requests with that header are routed to the S3 API, which demands a signature.
 func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
 	c := d.loggedIn(w, r, caller, bucket, key)
-	op, err := c.operation()
+	op, err := c.findOperation()
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts
 		c.r.Header.Set("Amz-Sdk-Invocation-Id", id)
 	}
 	if op.name == "CreateMultipartUpload" { // refuse an unavailable name now, not after the last part
-		to, err := c.write()
+		to, err := c.parseWriteHeaders()
 		if err == nil {
 			err = c.s.Objects.Check(c.r.Context(), caller, to, -1)
 		}

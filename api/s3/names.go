@@ -34,10 +34,10 @@ func meantBy(name, key string) string {
 	return key[:at]
 }
 
-// meant recovers the real key or prefix from a name whose control characters an XML listing replaced with
+// recoverKey recovers the real key or prefix from a name whose control characters an XML listing replaced with
 // U+FFFD. It returns the first stored match, or `name` itself if there is none. The result `only` is false if
 // several match. It searches just one page of keys, because control characters sort before all other characters.
-func (c *call) meant(name string) (key string, only bool, err error) {
+func (c *call) recoverKey(name string) (key string, only bool, err error) {
 	before, _, replaced := strings.Cut(name, string(utf8.RuneError))
 	if !replaced || c.query.Get("encoding-type") != "" {
 		return name, true, nil
@@ -71,7 +71,7 @@ func (c *call) readMeant() error {
 	if c.sign == nil { // anonymous clients see no listings
 		return nil
 	}
-	key, only, err := c.meant(c.key)
+	key, only, err := c.recoverKey(c.key)
 	if err == nil && only {
 		c.key = key
 	}

@@ -20,8 +20,8 @@ import (
 // deletionsMax is the largest number of keys in one DeleteObjects.
 const deletionsMax = 1000
 
-// write parses the headers of a write request: the object's ACL, metadata, lock and tags, and the precondition.
-func (c *call) write() (objects.Write, error) {
+// parseWriteHeaders parses the headers of a write request: the object's ACL, metadata, lock and tags, and the precondition.
+func (c *call) parseWriteHeaders() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key}
 	if public := publicACL(c.r.Header); public != nil && *public {
 		w.Traits.Access = meta.AccessPublic
@@ -38,12 +38,12 @@ func (c *call) write() (objects.Write, error) {
 	if w.Traits.Tags, err = wantedTags(c.r.Header); err != nil {
 		return w, err
 	}
-	w.Condition, err = condition(c.r.Header)
+	w.Condition, err = parseCondition(c.r.Header)
 	return w, err
 }
 
 func (c *call) putObject() error {
-	to, err := c.write()
+	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (c *call) putObject() error {
 	c.setSums(o.ETag, o.Checksum)
 	c.setVersion(o.Version)
 	c.setExpiry(o)
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 // sizedBody returns the body of an upload, whose size must be known.
@@ -260,7 +260,7 @@ func (c *call) copyObject() error {
 	if err != nil {
 		return err
 	}
-	to, err := c.write()
+	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return err
 	}
@@ -297,7 +297,7 @@ func (c *call) deleteObject() error {
 	if c.r.Header.Get("If-Match") == "*" {
 		return c.deleteExisting()
 	}
-	cond, err := condition(c.r.Header)
+	cond, err := parseCondition(c.r.Header)
 	if err != nil {
 		return err
 	}
@@ -310,7 +310,7 @@ func (c *call) deleteObject() error {
 		return err
 	}
 	c.setDeleted(done)
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
 // deletion is an entry of DeleteObjects.
@@ -381,7 +381,7 @@ func (c *call) deleteObjects() error {
 	out := deletionResult{Namespace: namespace}
 	var wanted []meta.ObjectDeletion
 	for _, one := range in.Object {
-		d, err := c.wantedDeletion(one)
+		d, err := c.parseDeletion(one)
 		if err != nil {
 			out.fail(one.Key, one.VersionID, err)
 			continue
@@ -405,8 +405,8 @@ func (c *call) deleteObjects() error {
 	return c.respond(out)
 }
 
-// wantedDeletion validates one entry of a DeleteObjects request and converts it to an meta.ObjectDeletion.
-func (c *call) wantedDeletion(one deletion) (d meta.ObjectDeletion, err error) {
+// parseDeletion validates one entry of a DeleteObjects request and converts it to an meta.ObjectDeletion.
+func (c *call) parseDeletion(one deletion) (d meta.ObjectDeletion, err error) {
 	d = meta.ObjectDeletion{Key: one.Key, ETag: unquote(one.ETag), Version: one.VersionID}
 	switch {
 	case one.VersionID != "" && !meta.IsVersionID(one.VersionID):

@@ -55,7 +55,7 @@ func operations() []operation {
 		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", do: (*call).listUploads},
 		{name: "DeleteObjects", method: post, level: bucket, subresource: "delete", do: (*call).deleteObjects},
 		{name: "PutBucketAcl", method: put, level: bucket, subresource: "acl", do: (*call).putACL},
-		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", do: (*call).acl},
+		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", do: (*call).getACL},
 		{name: "GetBucketLifecycleConfiguration", method: get, level: bucket, subresource: "lifecycle", do: (*call).getLifecycle},
 		{name: "PutBucketLifecycleConfiguration", method: put, level: bucket, subresource: "lifecycle", do: (*call).putLifecycle},
 		{name: "DeleteBucketLifecycle", method: del, level: bucket, subresource: "lifecycle", do: (*call).deleteLifecycle},
@@ -74,12 +74,12 @@ func operations() []operation {
 		{name: "DeleteBucketEncryption", method: del, level: bucket, subresource: "encryption", do: (*call).deleteEncryption},
 		{name: "GetBucketNotificationConfiguration", method: get, level: bucket, subresource: "notification", do: (*call).getNotification},
 		{name: "PutBucketNotificationConfiguration", method: put, level: bucket, subresource: "notification", do: (*call).putNotification},
-		{name: "GetBucketLocation", method: get, level: bucket, subresource: "location", do: (*call).location},
+		{name: "GetBucketLocation", method: get, level: bucket, subresource: "location", do: (*call).getLocation},
 
 		{name: "PutBucketPolicy", method: put, level: bucket, subresource: "policy", do: (*call).putPolicy},
 		{name: "GetBucketPolicy", method: get, level: bucket, subresource: "policy", do: (*call).getPolicy},
 		{name: "DeleteBucketPolicy", method: del, level: bucket, subresource: "policy", do: (*call).deletePolicy},
-		{name: "GetBucketPolicyStatus", method: get, level: bucket, subresource: "policyStatus", do: (*call).policyStatus},
+		{name: "GetBucketPolicyStatus", method: get, level: bucket, subresource: "policyStatus", do: (*call).getPolicyStatus},
 		{name: "PutPublicAccessBlock", method: put, level: bucket, subresource: "publicAccessBlock", do: (*call).putPublicBlock},
 		{name: "GetPublicAccessBlock", method: get, level: bucket, subresource: "publicAccessBlock", do: (*call).getPublicBlock},
 		{name: "DeletePublicAccessBlock", method: del, level: bucket, subresource: "publicAccessBlock", do: (*call).deletePublicBlock},
@@ -97,7 +97,7 @@ func operations() []operation {
 		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", do: (*call).getTags},
 		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", do: (*call).putTags},
 		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", do: (*call).deleteTags},
-		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", do: (*call).attributes},
+		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", do: (*call).getAttributes},
 
 		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", do: (*call).createUpload},
 		{name: "UploadPart", method: put, level: object, subresource: "uploadId", do: (*call).uploadPart},
@@ -114,7 +114,7 @@ func operations() []operation {
 		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", do: missing("ReplicationConfigurationNotFoundError")},
 		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", do: (*call).requestPayment},
 		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", do: missing("NoSuchWebsiteConfiguration")},
-		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", do: (*call).acl},
+		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", do: (*call).getACL},
 	}
 }
 
@@ -131,9 +131,9 @@ var plainParameters = []string{
 	"max-uploads", "part-number-marker", "prefix", "start-after", "upload-id-marker", "version-id-marker", "versionId", "x-id",
 }
 
-// operation finds the S3 operation that a request asks for. If none matches, it returns an error for the client,
+// findOperation finds the S3 operation that a request asks for. If none matches, it returns an error for the client,
 // and a placeholder operation named "Unsupported".
-func (c *call) operation() (operation, error) {
+func (c *call) findOperation() (operation, error) {
 	at := service
 	switch {
 	case c.key != "":
@@ -261,9 +261,9 @@ func (c *call) owner() owner { return owner{c.caller.Account, c.caller.Account} 
 // everybody is the URI of the S3 group that includes all users, even anonymous ones.
 const everybody = "http://acs.amazonaws.com/groups/global/AllUsers"
 
-// acl handles GetBucketAcl and GetObjectAcl. The owner always has FULL_CONTROL. If the bucket or object is
+// getACL handles GetBucketAcl and GetObjectAcl. The owner always has FULL_CONTROL. If the bucket or object is
 // public, all users also have READ.
-func (c *call) acl() error {
+func (c *call) getACL() error {
 	type grantee struct {
 		Namespace string `xml:"xmlns:xsi,attr"`
 		Type      string `xml:"xsi:type,attr"`

@@ -84,7 +84,7 @@ func newGrants(text []byte, bucket string) ([]meta.Grant, error) {
 		return nil, malformed("Statement", "is missing")
 	}
 	for _, at := range statements {
-		if err := p.statement(at); err != nil {
+		if err := p.parseStatement(at); err != nil {
 			return nil, err
 		}
 	}
@@ -151,8 +151,8 @@ func (p *policyText) only(at rawjson.Span) (m rawjson.Child, ok bool) {
 	return m, n == 1 && m.Name != nil
 }
 
-// statement parses one statement of the policy, and adds the permissions that it gives to p.grants.
-func (p *policyText) statement(at rawjson.Span) error {
+// parseStatement parses one statement of the policy, and adds the permissions that it gives to p.grants.
+func (p *policyText) parseStatement(at rawjson.Span) error {
 	m, err := p.members("Statement", at, "Sid", "Effect", "Principal", "Action", "Resource", "Condition")
 	if err != nil {
 		return err
@@ -166,11 +166,11 @@ func (p *policyText) statement(at rawjson.Span) error {
 	case effect[0] != "Allow" || len(effect) > 1:
 		return malformed("Effect", "must be Allow")
 	}
-	who, err := p.principals(m["Principal"])
+	who, err := p.parsePrincipals(m["Principal"])
 	if err != nil {
 		return err
 	}
-	prefixes, ofBucket, err := p.resources(m["Resource"])
+	prefixes, ofBucket, err := p.parseResources(m["Resource"])
 	if err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func (p *policyText) statement(at rawjson.Span) error {
 	if err != nil {
 		return err
 	}
-	lists, err := p.condition(m["Condition"])
+	lists, err := p.parseCondition(m["Condition"])
 	if err != nil {
 		return err
 	}
@@ -212,8 +212,8 @@ func (p *policyText) add(g meta.Grant) {
 	p.grants = append(p.grants, g)
 }
 
-// principals parses a statement's Principal element into account ids. The wildcard "*" (everybody) becomes "".
-func (p *policyText) principals(at rawjson.Span) ([]string, error) {
+// parsePrincipals parses a statement's Principal element into account ids. The wildcard "*" (everybody) becomes "".
+func (p *policyText) parsePrincipals(at rawjson.Span) ([]string, error) {
 	const want = `must be "*", or AWS with accounts, as in {"AWS": "arn:aws:iam::user_...:root"}`
 	if at.End > 0 && p.text[at.Start] == '{' {
 		m, one := p.only(at)
@@ -243,9 +243,9 @@ func (p *policyText) principals(at rawjson.Span) ([]string, error) {
 	return all, nil
 }
 
-// resources parses a statement's Resource element. It returns the key prefixes that the element names, and
+// parseResources parses a statement's Resource element. It returns the key prefixes that the element names, and
 // whether it also names the bucket itself.
-func (p *policyText) resources(at rawjson.Span) (prefixes []string, ofBucket bool, err error) {
+func (p *policyText) parseResources(at rawjson.Span) (prefixes []string, ofBucket bool, err error) {
 	all, err := p.texts("Resource", at)
 	for _, name := range all {
 		path, arn := strings.CutPrefix(name, "arn:aws:s3:::")
@@ -296,9 +296,9 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 	return actions, err
 }
 
-// condition parses a statement's Condition element, which may only restrict the key prefixes that can be listed.
+// parseCondition parses a statement's Condition element, which may only restrict the key prefixes that can be listed.
 // It returns one grant for each allowed prefix, or nil if there is no Condition.
-func (p *policyText) condition(at rawjson.Span) (lists []meta.Grant, err error) {
+func (p *policyText) parseCondition(at rawjson.Span) (lists []meta.Grant, err error) {
 	if at.End == 0 {
 		return nil, nil
 	}
@@ -348,14 +348,14 @@ func (c *call) putPolicy() error {
 	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, grants); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
 func (c *call) deletePolicy() error {
 	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, nil, nil); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
 func (c *call) getPolicy() error {
@@ -371,8 +371,8 @@ func (c *call) getPolicy() error {
 	return nil
 }
 
-// policyStatus handles GetBucketPolicyStatus. It reports whether the policy grants any public access.
-func (c *call) policyStatus() error {
+// getPolicyStatus handles GetBucketPolicyStatus. It reports whether the policy grants any public access.
+func (c *call) getPolicyStatus() error {
 	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
 	if err != nil {
 		return err
@@ -425,7 +425,7 @@ func (c *call) setPublicBlock(block meta.PublicBlock, status int) error {
 	if err := c.s.Objects.SetPublicBlock(c.r.Context(), c.caller, c.bucket, block); err != nil {
 		return err
 	}
-	return c.ok(status)
+	return c.respondEmpty(status)
 }
 
 func (c *call) getPublicBlock() error {

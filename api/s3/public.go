@@ -42,7 +42,7 @@ func (c *call) visit() error {
 		return unsigned
 	}
 	if c.bucket != "" && c.key == "" && (!c.ownHost || c.query.Has("list-type")) {
-		op, err := c.operation()
+		op, err := c.findOperation()
 		if err != nil || !slices.Contains(visitBucket, op.name) {
 			return unsigned
 		}
@@ -63,15 +63,15 @@ func (c *call) visit() error {
 		c.key += objects.IndexName
 	}
 	if err := c.getObject(); err != nil {
-		return c.orFolder(err)
+		return c.redirectToFolder(err)
 	}
 	web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	return nil
 }
 
-// orFolder redirects an anonymous request for a missing key, such as /2026, to /2026/ if that folder has an
+// redirectToFolder redirects an anonymous request for a missing key, such as /2026, to /2026/ if that folder has an
 // index page. Otherwise it returns err.
-func (c *call) orFolder(err error) error {
+func (c *call) redirectToFolder(err error) error {
 	if storage.CodeOf(err) != "no_such_key" || strings.HasSuffix(c.key, "/"+objects.IndexName) {
 		return err
 	}
@@ -84,7 +84,7 @@ func (c *call) orFolder(err error) error {
 		to += "?" + c.r.URL.RawQuery
 	}
 	c.w.Header().Set("Location", to)
-	return c.ok(http.StatusFound)
+	return c.respondEmpty(http.StatusFound)
 }
 
 // publicACL returns true if x-amz-acl is public-read, false if it is private, and nil otherwise.
@@ -100,7 +100,7 @@ func publicACL(h http.Header) *bool {
 
 // putACL makes a bucket, or a version of an object, public or private.
 func (c *call) putACL() error {
-	public, err := c.wantedACL()
+	public, err := c.parseACL()
 	if err != nil {
 		return err
 	}
@@ -114,12 +114,12 @@ func (c *call) putACL() error {
 	if err := c.s.Objects.SetPublic(c.r.Context(), c.caller, c.bucket, public); err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
-// wantedACL parses a request to change an ACL, and reports whether it asks for public read access. The ACL may
+// parseACL parses a request to change an ACL, and reports whether it asks for public read access. The ACL may
 // be in the header x-amz-acl, or in an XML body of the form that GET ?acl returns.
-func (c *call) wantedACL() (public bool, err error) {
+func (c *call) parseACL() (public bool, err error) {
 	if public := publicACL(c.r.Header); public != nil {
 		return *public, c.readXML(nil, true)
 	}

@@ -158,7 +158,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	if r.Method == http.MethodOptions {
 		rec.Route = "Preflight"
-		err = c.preflight()
+		err = c.servePreflight()
 	} else {
 		c.w = &pageWriter{ResponseWriter: w, s: d.s, r: r, bucket: c.bucket}
 		err = d.serve(c, rec)
@@ -183,7 +183,7 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 		rec.Route = "PublicObject"
 		return c.visit()
 	}
-	op, unknown := c.operation()
+	op, unknown := c.findOperation()
 	rec.Route = op.name
 	if err := c.authenticate(r.Context(), d.now()); err != nil {
 		return c.countRefused(err)

@@ -107,7 +107,7 @@ func (c *call) deleteTags() error {
 		return err
 	}
 	c.setVersion(version)
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
 func (c *call) getBucketTags() error {
@@ -146,12 +146,12 @@ func (c *call) putBucketTags() error {
 	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextTags, text); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }
 
 func (c *call) deleteBucketTags() error {
 	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextTags, nil); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }

@@ -10,5 +10,5 @@ func (c *call) deleteUnset() error {
 	if err := c.exists(); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }

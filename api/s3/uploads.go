@@ -18,7 +18,7 @@ const partNumber = "partNumber"
 const partNumberMax = 10_000
 
 func (c *call) createUpload() error {
-	to, err := c.write()
+	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (c *call) uploadPart() error {
 		return b.cause(err)
 	}
 	c.setSums(p.ETag, p.Checksum)
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) copyPart() error {
@@ -133,7 +133,7 @@ func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error 
 }
 
 func (c *call) completeUpload() error {
-	cond, err := condition(c.r.Header)
+	cond, err := parseCondition(c.r.Header)
 	if err != nil {
 		return err
 	}
@@ -185,5 +185,5 @@ func (c *call) abortUpload() error {
 	if err := c.s.Objects.Abort(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId")); err != nil {
 		return err
 	}
-	return c.ok(http.StatusNoContent)
+	return c.respondEmpty(http.StatusNoContent)
 }

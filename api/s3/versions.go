@@ -111,7 +111,7 @@ func (c *call) putVersioning() error {
 	if err := c.s.Objects.SetVersioning(c.r.Context(), c.caller, c.bucket, in.Status == enabled); err != nil {
 		return err
 	}
-	return c.ok(http.StatusOK)
+	return c.respondEmpty(http.StatusOK)
 }
 
 // listedVersion is a Version or a DeleteMarker in a list. Only a Version has a size.

@@ -45,8 +45,8 @@ func (c *call) respond(v any) error {
 	return nil
 }
 
-// ok responds with a status and no body.
-func (c *call) ok(status int) error {
+// respondEmpty responds with a status and no body.
+func (c *call) respondEmpty(status int) error {
 	c.w.WriteHeader(status)
 	return nil
 }

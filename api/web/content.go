@@ -172,8 +172,8 @@ func saneRange(header string, size int64) string {
 	dropped := false
 	for spec := range strings.SplitSeq(specs, ",") {
 		first, last, found := strings.Cut(spec, "-")
-		first, from := bound(first)
-		last, to := bound(last)
+		first, from := parseBound(first)
+		last, to := parseBound(last)
 		switch {
 		case strings.TrimSpace(spec) == "": // an empty element of a list is ignored
 		case !found || !isOf(first+last, digits) || first != "" && last != "" && from > to:
@@ -195,8 +195,8 @@ func saneRange(header string, size int64) string {
 	return "bytes=" + strings.Join(kept, ",")
 }
 
-// bound parses one end of a byte range. A number that overflows becomes math.MaxInt64.
-func bound(text string) (clean string, n int64) {
+// parseBound parses one end of a byte range. A number that overflows becomes math.MaxInt64.
+func parseBound(text string) (clean string, n int64) {
 	text = strings.TrimSpace(text)
 	if !isOf(text, digits) {
 		return text, 0

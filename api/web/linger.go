@@ -35,9 +35,9 @@ func NewLinger(closing context.Context) *Linger {
 	return &Linger{closing: closing, slots: make(chan struct{}, lingersMax)}
 }
 
-// After must be called when the handler has returned. If the response began before the client had sent its whole
+// DrainAfterResponse must be called when the handler has returned. If the response began before the client had sent its whole
 // request, it flushes the response, then reads and discards the rest of the request.
-func (l *Linger) After(w *Response) {
+func (l *Linger) DrainAfterResponse(w *Response) {
 	if !w.early {
 		return
 	}

@@ -24,7 +24,7 @@ func lingering(l *Linger, h http.HandlerFunc) http.Handler {
 		sent := Track(w, r)
 		h(sent, r)
 		sent.Finish()
-		l.After(sent)
+		l.DrainAfterResponse(sent)
 	})
 }
 

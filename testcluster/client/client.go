@@ -162,7 +162,7 @@ func (cl *Client) Put(content []byte, days int) (Upload, Answer, error) {
 // PutAs is Put with the caller's Idempotency-Key.
 func (cl *Client) PutAs(idem string, content []byte, days int) (Upload, Answer, error) {
 	cid := storage.SumCID(content)
-	cl.f.Journal.tried(cl.Key, idem, cid, days)
+	cl.f.Journal.recordAttempt(cl.Key, idem, cid, days)
 	a, err := cl.Do(http.MethodPost, "/api/content", map[string]string{
 		"X-Content-Hash": cid.String(), "X-Retention-Days": strconv.Itoa(days),
 		"Content-Type": "application/octet-stream", "Idempotency-Key": idem,
@@ -180,7 +180,7 @@ func (cl *Client) PutAs(idem string, content []byte, days int) (Upload, Answer, 
 	if u.CID != cid {
 		return Upload{}, a, fmt.Errorf("upload answered %s for %s", u.CID, cid)
 	}
-	cl.f.Journal.acknowledged(cl.Key, idem, u)
+	cl.f.Journal.recordAcknowledged(cl.Key, idem, u)
 	return u, a, nil
 }
 

@@ -47,7 +47,7 @@ func (j *Journal) open(id, key string, opening int64) {
 	j.accounts[key] = &journalAccount{id: id, opening: opening, uploads: map[string]*journalUpload{}}
 }
 
-func (j *Journal) tried(key, idem string, cid storage.CID, days int) {
+func (j *Journal) recordAttempt(key, idem string, cid storage.CID, days int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if a := j.accounts[key]; a != nil && a.uploads[idem] == nil {
@@ -55,7 +55,7 @@ func (j *Journal) tried(key, idem string, cid storage.CID, days int) {
 	}
 }
 
-func (j *Journal) acknowledged(key, idem string, u Upload) {
+func (j *Journal) recordAcknowledged(key, idem string, u Upload) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if a := j.accounts[key]; a != nil && a.uploads[idem] != nil {

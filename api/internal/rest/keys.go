@@ -55,7 +55,7 @@ func MakeKey(s *node.Service, r *http.Request, c accounts.Caller, account string
 // original HashBin service send such a time, at most five years ahead.
 func daysUntil(text string) (int64, error) {
 	const leapDays = 2 // the most leap days in five years
-	at, err := fields.Time(text)
+	at, err := fields.ParseTime(text)
 	days := int64(time.Until(at) / (24 * time.Hour))
 	if err != nil || days < 1 || days > accounts.KeyDaysMax+leapDays {
 		return 0, storage.Invalid("rest.daysUntil", web.CodeInvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z, from one day to five years ahead")

@@ -38,13 +38,13 @@ func (p *pathParser) skip(token string) bool {
 	return ok
 }
 
-func (p *pathParser) blanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
+func (p *pathParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
 
 func (p *pathParser) step() (step, error) {
 	s := step{isDeep: p.skip("..")}
 	afterDot := s.isDeep || p.skip(".")
 	if (s.isDeep || !afterDot) && p.skip("[") {
-		err := p.brackets(&s)
+		err := p.parseBrackets(&s)
 		return s, err
 	}
 	if afterDot && p.skip("*") {
@@ -70,16 +70,16 @@ func named(name string, isDeep bool) selector {
 	return property(name)
 }
 
-// brackets reads the selectors of a step up to the closing bracket.
-func (p *pathParser) brackets(s *step) error {
+// parseBrackets reads the selectors of a step up to the closing bracket.
+func (p *pathParser) parseBrackets(s *step) error {
 	for {
-		p.blanks()
+		p.skipBlanks()
 		one, err := p.selector()
 		if err != nil {
 			return err
 		}
 		s.selectors = append(s.selectors, one)
-		p.blanks()
+		p.skipBlanks()
 		if p.skip("]") {
 			break
 		}
@@ -98,10 +98,10 @@ func (p *pathParser) selector() (selector, error) {
 	case p.skip("*"):
 		return wildcard{}, nil
 	case p.skip("?("):
-		s, err := p.script()
+		s, err := p.parseScript()
 		return filter{s}, err
 	case p.skip("("):
-		s, err := p.script()
+		s, err := p.parseScript()
 		return computed{s}, err
 	}
 	if text := quoted.FindString(p.rest); text != "" {
@@ -126,8 +126,8 @@ func (p *pathParser) selector() (selector, error) {
 	return property(text), nil
 }
 
-// script parses the JavaScript expression inside [(...)] or [?(...)]. The expression ends at the first ")]".
-func (p *pathParser) script() (script, error) {
+// parseScript parses the JavaScript expression inside [(...)] or [?(...)]. The expression ends at the first ")]".
+func (p *pathParser) parseScript() (script, error) {
 	source, rest, ok := strings.Cut(p.rest, ")]")
 	if !ok {
 		return script{}, ErrPath

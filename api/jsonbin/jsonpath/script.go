@@ -74,13 +74,13 @@ func (c compiler) compile(e js.IExpr) (expression, error) {
 		if strings.Contains(name, c.at) {
 			return nil, ErrPath
 		}
-		return c.member(e.X, e.Optional, func(*walk, []byte) (any, bool) { return name, true })
+		return c.compileMember(e.X, e.Optional, func(*walk, []byte) (any, bool) { return name, true })
 	case *js.IndexExpr:
 		name, err := c.compile(e.Y)
 		if err != nil {
 			return nil, err
 		}
-		return c.member(e.X, e.Optional, name)
+		return c.compileMember(e.X, e.Optional, name)
 	case *js.UnaryExpr:
 		return c.unary(e)
 	case *js.BinaryExpr:
@@ -114,8 +114,8 @@ func (c compiler) variable(name string) (expression, error) {
 	return nil, ErrPath
 }
 
-// member compiles a.name and a[name].
-func (c compiler) member(of js.IExpr, isOptional bool, name expression) (expression, error) {
+// compileMember compiles a.name and a[name].
+func (c compiler) compileMember(of js.IExpr, isOptional bool, name expression) (expression, error) {
 	owner, err := c.compile(of)
 	if err != nil || isOptional {
 		return nil, ErrPath

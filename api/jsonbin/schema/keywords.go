@@ -68,11 +68,11 @@ func (r *rule) read(s *jsonschema.Schema, object map[string]any) {
 	r.patterns = slices.SortedFunc(maps.Keys(s.PatternProperties), func(a, b jsonschema.Regexp) int {
 		return cmp.Compare(a.String(), b.String())
 	})
-	r.forAnything(s, object)
-	r.forNumbers(object)
-	r.forStrings(s)
-	r.forArrays(s)
-	r.forObjects(s)
+	r.compileForAnything(s, object)
+	r.compileForNumbers(object)
+	r.compileForStrings(s)
+	r.compileForArrays(s)
+	r.compileForObjects(s)
 	slices.SortFunc(r.keywords, func(a, b keyword) int {
 		if a.before(b) {
 			return -1
@@ -96,7 +96,7 @@ func (r *rule) addFor(kind, name string, holds func(c *checker, v rawjson.Span) 
 	})
 }
 
-func (r *rule) forAnything(s *jsonschema.Schema, object map[string]any) {
+func (r *rule) compileForAnything(s *jsonschema.Schema, object map[string]any) {
 	if s.Types != nil {
 		types := namesOf(object["type"])
 		r.add("type", func(c *checker, v rawjson.Span) string {
@@ -170,7 +170,7 @@ func namesOf(v any) []string {
 	return nil
 }
 
-func (r *rule) forNumbers(object map[string]any) {
+func (r *rule) compileForNumbers(object map[string]any) {
 	for _, k := range []struct {
 		name, text string
 		holds      func(value, limit rawjson.Decimal) bool
@@ -192,10 +192,10 @@ func (r *rule) forNumbers(object map[string]any) {
 	}
 }
 
-func (r *rule) forStrings(s *jsonschema.Schema) {
+func (r *rule) compileForStrings(s *jsonschema.Schema) {
 	length := func(c *checker, v rawjson.Span) int { return utf8.RuneCountInString(rawjson.Unquote(c.value(v))) }
-	r.bound(rawjson.TypeString, "minLength", s.MinLength, length, "should NOT be shorter than %d characters")
-	r.bound(rawjson.TypeString, "maxLength", s.MaxLength, length, "should NOT be longer than %d characters")
+	r.addBound(rawjson.TypeString, "minLength", s.MinLength, length, "should NOT be shorter than %d characters")
+	r.addBound(rawjson.TypeString, "maxLength", s.MaxLength, length, "should NOT be longer than %d characters")
 	if s.Pattern != nil {
 		r.addFor(rawjson.TypeString, "pattern", func(c *checker, v rawjson.Span) bool { return c.matches(s.Pattern, rawjson.Unquote(c.value(v))) },
 			`should match pattern "`+s.Pattern.String()+`"`)
@@ -219,9 +219,9 @@ func (c *checker) isPattern(v rawjson.Span) bool {
 	return err == nil && size <= patternsMax
 }
 
-// bound adds a keyword such as minLength or maxItems, which limits a size that the function
+// addBound adds a keyword such as minLength or maxItems, which limits a size that the function
 // `measure` computes. It does nothing if limit is nil.
-func (r *rule) bound(kind, name string, limit *int, measure func(c *checker, v rawjson.Span) int, text string) {
+func (r *rule) addBound(kind, name string, limit *int, measure func(c *checker, v rawjson.Span) int, text string) {
 	if limit == nil {
 		return
 	}
@@ -232,12 +232,12 @@ func (r *rule) bound(kind, name string, limit *int, measure func(c *checker, v r
 	r.addFor(kind, name, holds, fmt.Sprintf(text, *limit))
 }
 
-func (r *rule) forArrays(s *jsonschema.Schema) {
-	r.bound(rawjson.TypeArray, "minItems", s.MinItems, (*checker).count, "should NOT have fewer than %d items")
-	r.bound(rawjson.TypeArray, "maxItems", s.MaxItems, (*checker).count, "should NOT have more than %d items")
+func (r *rule) compileForArrays(s *jsonschema.Schema) {
+	r.addBound(rawjson.TypeArray, "minItems", s.MinItems, (*checker).count, "should NOT have fewer than %d items")
+	r.addBound(rawjson.TypeArray, "maxItems", s.MaxItems, (*checker).count, "should NOT have more than %d items")
 	if items, ok := s.Items.([]*jsonschema.Schema); ok && s.AdditionalItems == false {
 		maximum := len(items)
-		r.bound(rawjson.TypeArray, "maxItems", &maximum, (*checker).count, "should NOT have more than %d items")
+		r.addBound(rawjson.TypeArray, "maxItems", &maximum, (*checker).count, "should NOT have more than %d items")
 		r.keywords[len(r.keywords)-1].name = "additionalItems"
 	}
 	if s.UniqueItems {
@@ -274,9 +274,9 @@ func (c *checker) duplicates(v rawjson.Span) string {
 	return ""
 }
 
-func (r *rule) forObjects(s *jsonschema.Schema) {
-	r.bound(rawjson.TypeObject, "minProperties", s.MinProperties, (*checker).count, "should NOT have fewer than %d properties")
-	r.bound(rawjson.TypeObject, "maxProperties", s.MaxProperties, (*checker).count, "should NOT have more than %d properties")
+func (r *rule) compileForObjects(s *jsonschema.Schema) {
+	r.addBound(rawjson.TypeObject, "minProperties", s.MinProperties, (*checker).count, "should NOT have fewer than %d properties")
+	r.addBound(rawjson.TypeObject, "maxProperties", s.MaxProperties, (*checker).count, "should NOT have more than %d properties")
 	if len(s.Required) > 0 {
 		r.add("required", func(c *checker, v rawjson.Span) string {
 			if name, ok := c.missing(v, s.Required); ok {

@@ -72,7 +72,7 @@ func build(text []byte, lengthMax int) (*Schema, error) {
 		return nil, ErrInvalid
 	}
 	s := &survey{resources: map[string]bool{baseURL: true}}
-	s.schema(doc, mustParse(baseURL), "")
+	s.walkSchema(doc, mustParse(baseURL), "")
 	switch {
 	case s.wrong:
 		return nil, ErrInvalid
@@ -141,16 +141,16 @@ var (
 	holdsData    = map[string]bool{"enum": true, "const": true, "default": true, "examples": true}
 )
 
-// schema walks a schema, or a list of them, and records the ids, references and definitions in it.
-func (s *survey) schema(v any, base *url.URL, pointer string) {
+// walkSchema walks a schema, or a list of them, and records the ids, references and definitions in it.
+func (s *survey) walkSchema(v any, base *url.URL, pointer string) {
 	switch v := v.(type) {
 	case []any:
 		for i, item := range v {
-			s.schema(item, base, pointer+"/"+strconv.Itoa(i))
+			s.walkSchema(item, base, pointer+"/"+strconv.Itoa(i))
 		}
 	case map[string]any:
-		s.draft(v)
-		base = s.names(v, base)
+		s.checkDraft(v)
+		base = s.recordNames(v, base)
 		for name, member := range v {
 			at := pointer + "/" + pointerToken(name)
 			under, isObject := member.(map[string]any)
@@ -162,17 +162,17 @@ func (s *survey) schema(v any, base *url.URL, pointer string) {
 					if name == "definitions" {
 						s.definitions = append(s.definitions, below)
 					}
-					s.schema(one, base, below)
+					s.walkSchema(one, base, below)
 				}
 			default:
-				s.schema(member, base, at)
+				s.walkSchema(member, base, at)
 			}
 		}
 	}
 }
 
-// draft deletes $schema if it names draft-06 or draft-07. Any other value makes the schema invalid.
-func (s *survey) draft(v map[string]any) {
+// checkDraft deletes $schema if it names draft-06 or draft-07. Any other value makes the schema invalid.
+func (s *survey) checkDraft(v map[string]any) {
 	named, ok := v["$schema"]
 	if !ok {
 		return
@@ -188,9 +188,9 @@ func (s *survey) draft(v map[string]any) {
 	s.wrong = true
 }
 
-// names records the $id and the $ref of a schema. It returns the base URL for references inside
+// recordNames records the $id and the $ref of a schema. It returns the base URL for references inside
 // the schema. If the schema has a $ref, its $id is ignored.
-func (s *survey) names(v map[string]any, base *url.URL) *url.URL {
+func (s *survey) recordNames(v map[string]any, base *url.URL) *url.URL {
 	if ref, ok := v["$ref"].(string); ok {
 		u, err := base.Parse(ref)
 		if err != nil {

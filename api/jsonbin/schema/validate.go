@@ -93,11 +93,11 @@ func (c *checker) check(v rawjson.Span, schemas []*jsonschema.Schema) *Mismatch 
 	c.depth++
 	defer func() { c.depth-- }()
 	all := c.expand(v, schemas)
-	if m := c.own(v, all); m != nil {
+	if m := c.validateValue(v, all); m != nil {
 		return m
 	}
 	for one := range c.children(v) {
-		below := c.below(all, one)
+		below := c.childSchemas(all, one)
 		if len(below) == 0 {
 			continue
 		}
@@ -144,8 +144,8 @@ func (c *checker) expand(v rawjson.Span, schemas []*jsonschema.Schema) []*jsonsc
 	return all
 }
 
-// own validates a value, but not its children, against the schemas in `all`. It returns the first mismatch, or nil.
-func (c *checker) own(v rawjson.Span, all []*jsonschema.Schema) *Mismatch {
+// validateValue validates a value, but not its children, against the schemas in `all`. It returns the first mismatch, or nil.
+func (c *checker) validateValue(v rawjson.Span, all []*jsonschema.Schema) *Mismatch {
 	var first *keyword
 	text := ""
 	cost := stepCost
@@ -172,8 +172,8 @@ func (c *checker) own(v rawjson.Span, all []*jsonschema.Schema) *Mismatch {
 	return &Mismatch{text: text}
 }
 
-// below lists the schemas that apply to a given member or item of a value.
-func (c *checker) below(all []*jsonschema.Schema, one rawjson.Child) []*jsonschema.Schema {
+// childSchemas lists the schemas that apply to a given member or item of a value.
+func (c *checker) childSchemas(all []*jsonschema.Schema, one rawjson.Child) []*jsonschema.Schema {
 	var below []*jsonschema.Schema
 	for _, s := range all {
 		if one.Name == nil {

@@ -189,7 +189,7 @@ func TestFetchRefuses(t *testing.T) {
 		if content, _ := got(t, f, url, 100); content != "failed" {
 			t.Errorf("%.60q: %q", url, content)
 		}
-		if title := f.Title(t.Context(), url); title != "" {
+		if title := f.FetchTitle(t.Context(), url); title != "" {
 			t.Errorf("%.60q is called %q", url, title)
 		}
 	}
@@ -406,7 +406,7 @@ func TestFetchTimes(t *testing.T) {
 				t.Errorf("%s took %v", name, took)
 			}
 			start = time.Now()
-			if title := f.Title(t.Context(), "http://e.example/"); title != "" {
+			if title := f.FetchTitle(t.Context(), "http://e.example/"); title != "" {
 				t.Errorf("%s: the title %q", name, title)
 			}
 			if took := time.Since(start); took > tt.titleOnly {
@@ -463,7 +463,7 @@ func TestTitle(t *testing.T) {
 		_, _ = io.WriteString(w, p.page)
 	})
 	for path, p := range pages {
-		if title := f.Title(t.Context(), "http://e.example"+path); title != p.want {
+		if title := f.FetchTitle(t.Context(), "http://e.example"+path); title != p.want {
 			t.Errorf("%s: %q, want %q", path, title, p.want)
 		}
 		if !f.slots.Idle() {

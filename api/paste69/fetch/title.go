@@ -14,15 +14,15 @@ import (
 	"ringbin/api/web/naming"
 )
 
-// Limits of Title.
+// Limits of FetchTitle.
 const (
 	titleTotalMax = 5 * time.Second
 	titleBodyMax  = 256 << 10
 )
 
-// Title fetches an HTML page and returns its title. It returns "" if the page has no title or the
+// FetchTitle fetches an HTML page and returns its title. It returns "" if the page has no title or the
 // fetch fails.
-func (f *Fetcher) Title(ctx context.Context, rawURL string) string {
+func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 	u, err := url.Parse(rawURL)
 	if err != nil {
 		return ""
@@ -40,7 +40,7 @@ func (f *Fetcher) Title(ctx context.Context, rawURL string) string {
 	if err != nil {
 		return ""
 	}
-	return naming.Title(titleOf(text))
+	return naming.CleanTitle(titleOf(text))
 }
 
 // titleOf returns the text of the first title element, with white space collapsed as

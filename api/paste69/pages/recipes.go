@@ -17,8 +17,8 @@ var recipes = map[string]func(Site) string{
 	"ringbin.sxcu": shareXUploader, "ringbin-links.sxcu": shareXShortener, "flameshot.sh": flameshotScript,
 }
 
-// Recipe answers GET /docs/:name with the named config file or script for an upload tool, such as ShareX.
-func Recipe(w http.ResponseWriter, s Site, name string) error {
+// ServeRecipe answers GET /docs/:name with the named config file or script for an upload tool, such as ShareX.
+func ServeRecipe(w http.ResponseWriter, s Site, name string) error {
 	write, found := recipes[name]
 	if !found {
 		return &storage.Error{Op: "paste69.recipe", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}

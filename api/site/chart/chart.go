@@ -119,8 +119,8 @@ func Lifetimes(r Retention) template.HTML {
 	c.begin("retention", "", "How long a paste stays, by its size", fmt.Sprintf(
 		"With an API key from %d days for the smallest down to %d days from %s on; without one from %d down to %d days.",
 		r.KeyMaxDays, r.KeyMinDays, site.Size(r.Reference), r.AnonymousMaxDays, r.AnonymousMinDays), scale)
-	c.curve(r, false)
-	c.curve(r, true)
+	c.drawCurve(r, false)
+	c.drawCurve(r, true)
 	below := []string{"0"}
 	for i := range int64(4) {
 		below = append(below, site.Size(r.Reference*(i+1)/4))
@@ -130,7 +130,7 @@ func Lifetimes(r Retention) template.HTML {
 		r.KeyMaxDays, r.KeyMinDays, r.AnonymousMaxDays, r.AnonymousMinDays))
 }
 
-func (c *canvas) curve(r Retention, withKey bool) {
+func (c *canvas) drawCurve(r Retention, withKey bool) {
 	class := "anonymous"
 	if withKey {
 		class = "keyed"

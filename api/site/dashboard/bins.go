@@ -52,7 +52,7 @@ func (d *Dashboard) allBins(v *forms.Visit) (all []item, err error) {
 	return all, err
 }
 
-func (d *Dashboard) bins(v *forms.Visit) error {
+func (d *Dashboard) showBins(v *forms.Visit) error {
 	shelves, err := d.shelves(v)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ type binPage struct {
 	Lost  bool
 }
 
-func (d *Dashboard) bin(v *forms.Visit) error {
+func (d *Dashboard) showBin(v *forms.Visit) error {
 	ctx := v.R.Context()
 	version, err := d.s.Bins.BinVersion(ctx, v.Params.ByName("id"), bins.BinLatest)
 	if err == nil && !v.Caller.OwnsBin(version.Bin) {

@@ -41,7 +41,7 @@ type filePreview struct {
 	Life   string // how long Signed is valid
 }
 
-func (d *Dashboard) bucketFile(v *forms.Visit) error { return d.showFile(v, "", "") }
+func (d *Dashboard) showBucketFile(v *forms.Visit) error { return d.showFile(v, "", "") }
 
 func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 	ctx := v.R.Context()
@@ -135,10 +135,10 @@ func (d *Dashboard) linkFile(v *forms.Visit) error {
 	return d.showFile(v, link, v.Field("life"))
 }
 
-// object sends the bytes of an object, or of one of its versions. It sends them as an attachment,
+// sendObject sends the bytes of an object, or of one of its versions. It sends them as an attachment,
 // unless the file's page embeds them as a preview. Scripts in the content are blocked, because they
 // would run with the origin of this site.
-func (d *Dashboard) object(v *forms.Visit) error {
+func (d *Dashboard) sendObject(v *forms.Visit) error {
 	o, content, err := d.s.Objects.Open(v.R.Context(), v.Caller, objects.Name{Bucket: v.Params.ByName("name"), Key: v.Field("key"), Version: v.Field("version")})
 	if err != nil {
 		return err

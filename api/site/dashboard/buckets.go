@@ -19,7 +19,7 @@ type bucketsPage struct {
 	Site    string // URL that S3 clients are given
 }
 
-func (d *Dashboard) buckets(v *forms.Visit) error {
+func (d *Dashboard) showBuckets(v *forms.Visit) error {
 	if err := accounts.Require("dashboard.buckets", v.Caller, accounts.UseBuckets); err != nil {
 		return err
 	}

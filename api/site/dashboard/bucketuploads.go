@@ -20,7 +20,7 @@ func (d *Dashboard) upload(v *forms.Visit) error {
 		return d.uploadForm(v)
 	}
 	v.Next = ""
-	return explained(d.s.Upload(v.W, v.R, v.Caller, v.Params.ByName("name"), v.Field("key")))
+	return explainNameError(d.s.Upload(v.W, v.R, v.Caller, v.Params.ByName("name"), v.Field("key")))
 }
 
 // uploadForm stores the files of a form in the folder that the page shows. If it can't store one of them, it
@@ -50,7 +50,7 @@ func (d *Dashboard) uploadForm(v *forms.Visit) error {
 			continue
 		}
 		if refused++; first == nil {
-			first = about(f.Filename, explained(err))
+			first = about(f.Filename, explainNameError(err))
 		}
 	}
 	switch {
@@ -68,8 +68,8 @@ func about(name string, err error) error {
 	return &storage.Error{Op: "dashboard.about", Kind: storage.KindOf(err), Text: name + ": " + message, Err: err}
 }
 
-// explained adds a message for users to an error about a file's name. It returns other errors unchanged.
-func explained(err error) error {
+// explainNameError adds a message for users to an error about a file's name. It returns other errors unchanged.
+func explainNameError(err error) error {
 	text := map[string]string{
 		"precondition_failed": "There is a file of this name. Tick “Replace files of the same name” to replace it",
 		"key_too_long":        "The name is too long: with its folders it can have 1,024 bytes",

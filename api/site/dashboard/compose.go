@@ -147,7 +147,7 @@ func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
 	case "burn":
 		n.Burn = true
 	case "expires_in":
-		e, err := expiry.In(text, time.UnixMilli(d.s.Now()).UTC())
+		e, err := expiry.ParseDuration(text, time.UnixMilli(d.s.Now()).UTC())
 		n.Expiry = noteExpiry(e)
 		return err
 	}

@@ -86,30 +86,30 @@ func New(s *node.Service, apis APIs) *Dashboard {
 			return s.Content.ReserveRecordMemory(r.Context(), size)
 		},
 	}, []forms.Page{
-		{Pattern: site.DashboardPath, Show: d.overview},
-		{Pattern: site.DashboardPath + "/files", Show: d.files},
-		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.file, Do: map[string]func(*forms.Visit) error{"keep": d.keepFile, "delete": d.deleteFile}},
+		{Pattern: site.DashboardPath, Show: d.showOverview},
+		{Pattern: site.DashboardPath + "/files", Show: d.showFiles},
+		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.showItem, Do: map[string]func(*forms.Visit) error{"keep": d.keepFile, "delete": d.deleteFile}},
 		{Pattern: site.DashboardPath + "/upload", Show: d.newUpload, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload},
-		{Pattern: site.DashboardPath + "/links", Show: d.links, Do: map[string]func(*forms.Visit) error{"shorten": d.shorten}},
-		{Pattern: site.DashboardPath + "/links/:id", Show: d.link, Do: map[string]func(*forms.Visit) error{"keep": d.keepLink, "lead": d.leadLink, "delete": d.deleteLink}},
-		{Pattern: site.DashboardPath + "/bins", Show: d.bins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},
-		{Pattern: site.DashboardPath + "/bins/:id", Show: d.bin, Max: record, Do: map[string]func(*forms.Visit) error{
+		{Pattern: site.DashboardPath + "/links", Show: d.showLinks, Do: map[string]func(*forms.Visit) error{"shorten": d.shorten}},
+		{Pattern: site.DashboardPath + "/links/:id", Show: d.link, Do: map[string]func(*forms.Visit) error{"keep": d.keepLink, "lead": d.changeDestination, "delete": d.deleteLink}},
+		{Pattern: site.DashboardPath + "/bins", Show: d.showBins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},
+		{Pattern: site.DashboardPath + "/bins/:id", Show: d.showBin, Max: record, Do: map[string]func(*forms.Visit) error{
 			"save": d.saveBin, "change": d.changeBin, "clear": d.clearVersions, "delete": d.deleteBin,
 		}},
-		{Pattern: site.DashboardPath + "/buckets", Show: d.buckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
-		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.bucket, Files: d.upload, Max: ticks, Do: map[string]func(*forms.Visit) error{
+		{Pattern: site.DashboardPath + "/buckets", Show: d.showBuckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
+		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.upload, Max: ticks, Do: map[string]func(*forms.Visit) error{
 			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.openBucket, "close": d.closeBucket,
 			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.keepVersions, "replace": d.dropVersions, "locks": d.allowLocks,
 		}},
-		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.versions, Do: map[string]func(*forms.Visit) error{
+		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
 			"restore": d.restoreVersion, "undelete": d.undelete, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
-		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.bucketFile, Do: map[string]func(*forms.Visit) error{"link": d.linkFile}},
-		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.object},
-		{Pattern: site.DashboardPath + "/keys", Show: d.keys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
-		{Pattern: site.DashboardPath + "/keys/:id", Show: d.key, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.replaceKey, "revoke": d.revokeKey}},
-		{Pattern: site.DashboardPath + "/money", Show: d.money},
-		{Pattern: site.DashboardPath + "/account", Show: d.account, Do: map[string]func(*forms.Visit) error{"end": d.revokeLogins}},
+		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{"link": d.linkFile}},
+		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.sendObject},
+		{Pattern: site.DashboardPath + "/keys", Show: d.showKeys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
+		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.replaceKey, "revoke": d.revokeKey}},
+		{Pattern: site.DashboardPath + "/money", Show: d.showMoney},
+		{Pattern: site.DashboardPath + "/account", Show: d.showAccount, Do: map[string]func(*forms.Visit) error{"end": d.revokeLogins}},
 	})
 	return d
 }

@@ -30,7 +30,7 @@ type extension struct {
 // paid by months of 30 days.
 var extensionDays = []int{30, 90, 360}
 
-func (d *Dashboard) file(v *forms.Visit) error {
+func (d *Dashboard) showItem(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	switch v.Params.ByName("kind") {
 	case kindPaste:
@@ -121,7 +121,7 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	if chosen == "" {
 		return nil, nil
 	}
-	e, err := expiry.In(chosen, time.UnixMilli(v.Now).UTC())
+	e, err := expiry.ParseDuration(chosen, time.UnixMilli(v.Now).UTC())
 	if err != nil || e.Never || v.Field("sooner") == chosen {
 		return &e, err
 	}

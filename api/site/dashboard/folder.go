@@ -103,13 +103,13 @@ func folderOf(v *forms.Visit) string {
 	return folder
 }
 
-func (d *Dashboard) bucket(v *forms.Visit) error {
+func (d *Dashboard) showBucket(v *forms.Visit) error {
 	ctx := v.R.Context()
 	b, err := d.s.Objects.Bucket(ctx, v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return err
 	}
-	prefix, o := folderOf(v), order(v)
+	prefix, o := folderOf(v), parseOrder(v)
 	o.Limit = filesPerPage
 	if o.Sort != "size" && o.Sort != "modified" {
 		o.Sort = ""

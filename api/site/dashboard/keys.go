@@ -18,8 +18,8 @@ import (
 // credentialsMax is how many keys and logins the pages list.
 const credentialsMax = 1000
 
-// credentials lists the caller's keys of all APIs, each followed by the web logins that were opened with it.
-func (d *Dashboard) credentials(v *forms.Visit) (all []accounts.Credential, err error) {
+// listCredentials lists the caller's keys of all APIs, each followed by the web logins that were opened with it.
+func (d *Dashboard) listCredentials(v *forms.Visit) (all []accounts.Credential, err error) {
 	for cursor := ""; len(all) < credentialsMax; {
 		page, err := d.s.Accounts.Credentials(v.R.Context(), v.Caller, v.Caller.Account, state.PageMax, cursor)
 		if err != nil {
@@ -105,10 +105,10 @@ func (k keyRow) Badge() string {
 // For returns what the key is for.
 func (k keyRow) For() string { return keyWords(k.Credential) }
 
-func (d *Dashboard) keys(v *forms.Visit) error {
+func (d *Dashboard) showKeys(v *forms.Visit) error {
 	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account), API: v.Field("api"), Choices: keyChoices}
 	if page.Manages {
-		all, err := d.credentials(v)
+		all, err := d.listCredentials(v)
 		if err != nil {
 			return err
 		}
@@ -182,7 +182,7 @@ func (d *Dashboard) createMasterKey(v *forms.Visit) (secret string, err error) {
 
 // findKey returns a key or login of the caller's account.
 func (d *Dashboard) findKey(v *forms.Visit) (accounts.Credential, error) {
-	all, err := d.credentials(v)
+	all, err := d.listCredentials(v)
 	if err != nil {
 		return accounts.Credential{}, err
 	}
@@ -193,8 +193,8 @@ func (d *Dashboard) findKey(v *forms.Visit) (accounts.Credential, error) {
 	return all[i], nil
 }
 
-// key shows the page of one key, where the user can rename or revoke it.
-func (d *Dashboard) key(v *forms.Visit) error {
+// showKey shows the page of one key, where the user can rename or revoke it.
+func (d *Dashboard) showKey(v *forms.Visit) error {
 	c, err := d.findKey(v)
 	if err != nil {
 		return err

@@ -9,14 +9,14 @@ import (
 	"ringbin/storage/meta"
 )
 
-func (d *Dashboard) links(v *forms.Visit) error {
-	o := order(v)
+func (d *Dashboard) showLinks(v *forms.Visit) error {
+	o := parseOrder(v)
 	found, total, err := d.s.Pastes.Links(v.R.Context(), v.Caller, o)
 	if err != nil {
 		return err
 	}
 	page := linksPage{filesPage: filesPage{Kind: kindLink, Sort: o.Sort}}
-	page.paged(o, total)
+	page.setPaging(o, total)
 	recent := chart.Range{To: int32(v.Now / dayMillis)}
 	recent.From = recent.To - sparkDays + 1
 	for _, l := range found {
@@ -91,8 +91,8 @@ func (d *Dashboard) link(v *forms.Visit) error {
 	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card})
 }
 
-// leadLink changes the target of a short link.
-func (d *Dashboard) leadLink(v *forms.Visit) error {
+// changeDestination changes the target of a short link.
+func (d *Dashboard) changeDestination(v *forms.Visit) error {
 	return d.s.Redirect(v.R, v.Caller, v.Params.ByName("id"), v.Field("target"), v.Field("title"))
 }
 

@@ -31,8 +31,8 @@ type filesPage struct {
 	UploadsCut int64  // if only the newest uploads were searched and sorted, their number; else 0
 }
 
-// order reads a list's page number, sort order and search text from the URL.
-func order(v *forms.Visit) lists.Order {
+// parseOrder reads a list's page number, sort order and search text from the URL.
+func parseOrder(v *forms.Visit) lists.Order {
 	page, err := strconv.Atoi(v.Field("page"))
 	if err != nil {
 		page = 1
@@ -42,8 +42,8 @@ func order(v *forms.Visit) lists.Order {
 	return o
 }
 
-// paged sets the pagination fields: the total number of items, and the current, previous and next page numbers.
-func (p *filesPage) paged(o lists.Order, total int) {
+// setPaging sets the pagination fields: the total number of items, and the current, previous and next page numbers.
+func (p *filesPage) setPaging(o lists.Order, total int) {
 	p.Total, p.Page = total, o.Page
 	if o.Page*o.Limit < total {
 		p.Next = o.Page + 1
@@ -51,9 +51,9 @@ func (p *filesPage) paged(o lists.Order, total int) {
 	p.Last = o.Page - 1
 }
 
-// files lists pastes, notes and uploads, together or by kind.
-func (d *Dashboard) files(v *forms.Visit) error {
-	ctx, o := v.R.Context(), order(v)
+// showFiles lists pastes, notes and uploads, together or by kind.
+func (d *Dashboard) showFiles(v *forms.Visit) error {
+	ctx, o := v.R.Context(), parseOrder(v)
 	if lists.Pastes[o.Sort] == nil {
 		o.Sort, o.Reverse = "", false
 	}
@@ -65,14 +65,14 @@ func (d *Dashboard) files(v *forms.Visit) error {
 			return err
 		}
 		page.Items = toItems(v, found, ofPaste)
-		page.paged(o, total)
+		page.setPaging(o, total)
 	case page.Kind == kindNote:
 		found, total, err := d.s.Notes.List(ctx, v.Caller, o)
 		if err != nil {
 			return err
 		}
 		page.Items = toItems(v, found, ofNote)
-		page.paged(o, total)
+		page.setPaging(o, total)
 	case page.Kind == kindUpload && o.Sort == "" && o.Search == "":
 		found, err := d.s.Content.References(ctx, v.Caller, perPage, v.Field("cursor"))
 		if err != nil {
@@ -80,16 +80,16 @@ func (d *Dashboard) files(v *forms.Visit) error {
 		}
 		page.Items, page.Cursor = toItems(v, found.Items, ofUpload), found.Next
 	default:
-		if err := d.mixed(v, o, &page); err != nil {
+		if err := d.fillMixedPage(v, o, &page); err != nil {
 			return err
 		}
 	}
 	return v.Show("files", "Files and pastes", page)
 }
 
-// mixed fills one page of a list that must be sorted in memory, because no index provides its order. That
+// fillMixedPage fills one page of a list that must be sorted in memory, because no index provides its order. That
 // applies to the combined list of pastes, notes and uploads, and to searched or sorted lists of uploads.
-func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error {
+func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
 	uploads, more, err := d.uploads(v)
 	if err != nil {
@@ -113,7 +113,7 @@ func (d *Dashboard) mixed(v *forms.Visit, o lists.Order, page *filesPage) error 
 	}
 	all := merge(kinds, before(o.Sort), o.Page*o.Limit)
 	page.Items = all[min(len(all), (o.Page-1)*o.Limit):]
-	if page.paged(o, total); page.Next > mixedPagesMax {
+	if page.setPaging(o, total); page.Next > mixedPagesMax {
 		page.Next, page.Deeper = 0, true
 	}
 	return nil

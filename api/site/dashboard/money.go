@@ -36,7 +36,7 @@ func (moneyPage) Words(kind string) string {
 	return map[string]string{"deposit": "Deposit", "upload_payment": "Upload", "cid_extension": "Kept longer"}[kind]
 }
 
-func (d *Dashboard) money(v *forms.Visit) error {
+func (d *Dashboard) showMoney(v *forms.Visit) error {
 	ctx := v.R.Context()
 	balance, err := d.s.Accounts.Balance(ctx, v.Caller)
 	if err != nil {
@@ -80,14 +80,14 @@ type accountPage struct {
 	Manages bool
 }
 
-func (d *Dashboard) account(v *forms.Visit) error {
+func (d *Dashboard) showAccount(v *forms.Visit) error {
 	a, err := d.s.Accounts.Account(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
 	page := accountPage{Account: a, Own: accounts.LoginID(site.LoginCookie(v.R)), Manages: v.Caller.ManagesKeys(a.ID)}
 	if page.Manages {
-		all, err := d.credentials(v)
+		all, err := d.listCredentials(v)
 		if err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func (d *Dashboard) account(v *forms.Visit) error {
 func (d *Dashboard) revokeLogins(v *forms.Visit) error {
 	revoked := v.Fields("login")
 	if v.Field("all") != "" {
-		all, err := d.credentials(v)
+		all, err := d.listCredentials(v)
 		if err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ type overviewPage struct {
 	ManagesKeys   bool
 }
 
-func (d *Dashboard) overview(v *forms.Visit) error {
+func (d *Dashboard) showOverview(v *forms.Visit) error {
 	ctx := v.R.Context()
 	a, err := d.s.Accounts.Account(ctx, v.Caller)
 	if err != nil {
@@ -98,12 +98,12 @@ func (d *Dashboard) overview(v *forms.Visit) error {
 		}
 	}
 	if page.Links > 0 {
-		if page.Clicks, page.ClickSum, err = d.clicks(v); err != nil {
+		if page.Clicks, page.ClickSum, err = d.sumClicks(v); err != nil {
 			return err
 		}
 	}
 	if page.ManagesKeys {
-		keys, err := d.credentials(v)
+		keys, err := d.listCredentials(v)
 		if err != nil {
 			return err
 		}
@@ -150,8 +150,8 @@ func counted(totals map[string]int) (all int64, words string, links int) {
 	return all, strings.Join(parts, ", "), totals[kindLink]
 }
 
-// clicks adds up the clicks on the caller's short links by day.
-func (d *Dashboard) clicks(v *forms.Visit) (r chart.Range, sum int64, err error) {
+// sumClicks adds up the clicks on the caller's short links by day.
+func (d *Dashboard) sumClicks(v *forms.Visit) (r chart.Range, sum int64, err error) {
 	r.To = int32(v.Now / dayMillis)
 	r.From = r.To - clickDays + 1
 	links, _, err := d.s.Pastes.Links(v.R.Context(), v.Caller, lists.Order{Limit: clickedMax, Sort: "clicks", Reverse: true})

@@ -27,7 +27,7 @@ func (d *Dashboard) createFolder(v *forms.Visit) error {
 	bucket, key := v.Params.ByName("name"), folderOf(v)+name+"/"
 	err := d.s.StoreFile(v.R, v.Caller, bucket, key, &fields.Field{ContentType: "application/x-directory", Value: strings.NewReader("")}, true)
 	v.Next = folderPath(bucketPath(bucket), key)
-	return explained(err)
+	return explainNameError(err)
 }
 
 // encodedName percent-encodes a file name for a form, because browsers change line breaks in form values.
@@ -127,7 +127,7 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		}
 		return key
 	})
-	return explained(err)
+	return explainNameError(err)
 }
 
 // lastName returns the name of a file or folder without the folders that contain it. The name of a folder keeps

@@ -49,7 +49,7 @@ func (v version) Day() string {
 
 func versionsPath(bucket string) string { return bucketPath(bucket) + "/versions" }
 
-func (d *Dashboard) versions(v *forms.Visit) error {
+func (d *Dashboard) showVersions(v *forms.Visit) error {
 	ctx := v.R.Context()
 	b, err := d.s.Objects.Bucket(ctx, v.Caller, v.Params.ByName("name"))
 	if err != nil {

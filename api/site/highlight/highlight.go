@@ -42,10 +42,10 @@ func New(budget time.Duration) *Highlighter {
 	return &Highlighter{slots: make(chan struct{}, slots), budget: budget}
 }
 
-// Within calls the function `work` with a context that ends when the time budget is used up. It
+// RunWithBudget calls the function `work` with a context that ends when the time budget is used up. It
 // first waits until fewer than the allowed number of calls are running. If this wait takes the
-// whole time budget, Within returns without calling work.
-func (h *Highlighter) Within(ctx context.Context, work func(context.Context)) {
+// whole time budget, RunWithBudget returns without calling work.
+func (h *Highlighter) RunWithBudget(ctx context.Context, work func(context.Context)) {
 	ctx, cancel := context.WithTimeout(ctx, h.budget)
 	defer cancel()
 	select {
@@ -77,13 +77,13 @@ func (h *Highlighter) List(ctx context.Context, text string, hint Hint) Listing 
 		if lexer := lexerOf(hint, text); lexer != nil {
 			l.Language = lexer.Config().Name
 			coloured := colourable(text)
-			tokens = h.tokens(ctx, lexer, coloured)
+			tokens = h.tokenize(ctx, lexer, coloured)
 			if rest := text[len(coloured):]; rest != "" {
 				tokens = append(tokens, plainTokens(rest)...)
 			}
 		}
 	}
-	l.Code = rows(tokens, l.Numbered)
+	l.Code = renderRows(tokens, l.Numbered)
 	return l
 }
 
@@ -100,7 +100,7 @@ func colourable(text string) string {
 }
 
 // Block renders a code block inside a document (such as Markdown), without line numbers. It colours
-// at most `limit` tokens. It must be called inside [Highlighter.Within]. The result `coloured` is
+// at most `limit` tokens. It must be called inside [Highlighter.RunWithBudget]. The result `coloured` is
 // the number of coloured tokens, which is 0 if there is no lexer for the language.
 func Block(ctx context.Context, language, code string, limit int) (block template.HTML, coloured int) {
 	tokens := plainTokens(code)
@@ -108,7 +108,7 @@ func Block(ctx context.Context, language, code string, limit int) (block templat
 		tokens = lex(ctx, lexer, code, limit)
 		coloured = len(tokens)
 	}
-	return rows(tokens, false), coloured
+	return renderRows(tokens, false), coloured
 }
 
 // Text normalizes raw bytes for display. It removes a byte order mark, and turns all line ends into \n, as browsers
@@ -124,11 +124,11 @@ func Text(raw []byte) string {
 	return strings.ReplaceAll(text, "\x00", "\uFFFD")
 }
 
-// tokens splits text with a lexer. If the server is too busy or no time is left, it returns the
+// tokenize splits text with a lexer. If the server is too busy or no time is left, it returns the
 // text as one plain token.
-func (h *Highlighter) tokens(ctx context.Context, lexer chroma.Lexer, text string) []chroma.Token {
+func (h *Highlighter) tokenize(ctx context.Context, lexer chroma.Lexer, text string) []chroma.Token {
 	tokens := plainTokens(text)
-	h.Within(ctx, func(ctx context.Context) { tokens = lex(ctx, lexer, text, tokensMax) })
+	h.RunWithBudget(ctx, func(ctx context.Context) { tokens = lex(ctx, lexer, text, tokensMax) })
 	return tokens
 }
 

@@ -69,7 +69,7 @@ func TestHighlighterIsBusy(t *testing.T) {
 	for range cap(h.slots) {
 		h.slots <- struct{}{}
 	}
-	if got := h.tokens(t.Context(), lexers.Get("go"), "package x"); len(got) != 1 || got[0].Value != "package x" {
+	if got := h.tokenize(t.Context(), lexers.Get("go"), "package x"); len(got) != 1 || got[0].Value != "package x" {
 		t.Errorf("%v", got)
 	}
 }
@@ -120,7 +120,7 @@ func TestDirectionsAreVisible(t *testing.T) {
 			t.Errorf("%s lacks %s", l.Code, want)
 		}
 	}
-	many := string(rows(plainTokens(strings.Repeat("\u202d", directionsMax+5)), false))
+	many := string(renderRows(plainTokens(strings.Repeat("\u202d", directionsMax+5)), false))
 	if n := strings.Count(many, "turn"); n != directionsMax || !strings.HasSuffix(many, strings.Repeat("\uFFFD", 5)) {
 		t.Errorf("%d of a crafted text are marked", n)
 	}

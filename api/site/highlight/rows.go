@@ -28,9 +28,9 @@ func classOf(t chroma.TokenType) string {
 	return ""
 }
 
-// rows renders tokens as lines of HTML. If numbered is true, each line is a span with the id L<n>, and begins with its
+// renderRows renders tokens as lines of HTML. If numbered is true, each line is a span with the id L<n>, and begins with its
 // line number as a link to that id. Lines keep their newline, so that text copied from the page equals the source.
-func rows(tokens []chroma.Token, numbered bool) template.HTML {
+func renderRows(tokens []chroma.Token, numbered bool) template.HTML {
 	var b strings.Builder
 	line := 0
 	open := func() {

@@ -61,7 +61,7 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 	p.Handle(http.MethodGet, userPath, p.login(accounts.AsUser))
 	p.Handle(http.MethodGet, operatorPath, p.login(accounts.AsOperator))
 	p.Handle(http.MethodPost, connectPath, p.connect)
-	p.Handle(http.MethodGet, callbackPath, p.callback)
+	p.Handle(http.MethodGet, callbackPath, p.finishLogin)
 	return p
 }
 
@@ -110,7 +110,7 @@ func (p *Pages) connect(w http.ResponseWriter, r *http.Request, _ httprouter.Par
 	if err != nil {
 		return p.refuse(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
 	}
-	return p.onward(w, r, p.logins.Visitor(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
+	return p.redirectByPage(w, r, p.logins.Visitor(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
 }
 
 // begin stores the state of a new login (its ticket) in a cookie, and returns the provider's login URL.
@@ -126,10 +126,10 @@ func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller,
 	return location, err
 }
 
-// callback finishes a login when the provider redirects the browser back. If the request does not
+// finishLogin finishes a login when the provider redirects the browser back. If the request does not
 // match the cookie of the pending login, callback fails but keeps the cookie. That login may be
 // running in another tab, and a third party must not be able to cancel it with a link.
-func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	ctx, query := r.Context(), r.URL.Query()
 	t, err := p.s.Accounts.OpenTicket(site.TicketCookie(r), query)
 	if err != nil {
@@ -154,7 +154,7 @@ func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	case accounts.AsOperator:
 		p.s.RecordLogin(ctx, who)
 		site.SetOperatorLogin(w, cookie, accounts.OperatorLife)
-		return p.onward(w, r, site.OperatorVisitor(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
+		return p.redirectByPage(w, r, site.OperatorVisitor(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
 	case accounts.AsUser:
 		site.SetLogin(w, cookie)
 	case accounts.ToConnect: // the user keeps the current session
@@ -162,10 +162,10 @@ func (p *Pages) callback(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	return site.Redirect(w, http.StatusSeeOther, next)
 }
 
-// onward sends the browser to a URL by a page with a Refresh header instead of a redirect. The
+// redirectByPage sends the browser to a URL by a page with a Refresh header instead of a redirect. The
 // browser treats that as a new navigation that starts on this site. So the CSP directive
 // form-action does not block it, and the browser sends the operator's SameSite=Strict cookie.
-func (p *Pages) onward(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
+func (p *Pages) redirectByPage(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
 	w.Header().Set("Refresh", "0; url="+location)
 	return p.pages.Show(w, r, site.Page{Site: p.site(r, visitor), Name: "onward", Title: title, Body: struct{ Title, Location string }{title, location}})
 }

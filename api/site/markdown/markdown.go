@@ -101,7 +101,7 @@ func tokenClasses() *regexp.Regexp {
 // Render returns the document as HTML that is safe in a page. rendered is false if
 // the document is above the limits, or if the server is too busy.
 func (m *Renderer) Render(ctx context.Context, source string) (prose template.HTML, rendered bool) {
-	m.code.Within(ctx, func(ctx context.Context) {
+	m.code.RunWithBudget(ctx, func(ctx context.Context) {
 		if !affordable(source) {
 			return
 		}
@@ -258,11 +258,11 @@ func (b *blocks) RegisterFuncs(r renderer.NodeRendererFuncRegisterer) {
 	r.Register(ast.KindFencedCodeBlock, b.fenced)
 	r.Register(ast.KindCodeBlock, b.fenced)
 	r.Register(ast.KindImage, b.image)
-	r.Register(extast.KindTaskCheckBox, task)
+	r.Register(extast.KindTaskCheckBox, renderCheckbox)
 }
 
-// task renders the checkbox of a task list item, with a label for screen readers.
-func task(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
+// renderCheckbox renders the checkbox of a task list item, with a label for screen readers.
+func renderCheckbox(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
 	if !entering {
 		return ast.WalkContinue, nil
 	}

@@ -27,7 +27,7 @@ type accountsPage struct {
 	Search   string
 }
 
-func (p *Pages) accounts(v *forms.Visit) error {
+func (p *Pages) showAccounts(v *forms.Visit) error {
 	page := accountsPage{Search: strings.ToLower(strings.TrimSpace(v.Field("q"))), Cursor: v.Field("cursor")}
 	for scanned := 0; scanned < accountsMax; {
 		found, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, "", state.PageMax, page.Cursor)
@@ -65,7 +65,7 @@ type accountPage struct {
 // QuotaText returns the account's own quota in MiB.
 func (a accountPage) QuotaText() string { return strconv.FormatInt(a.QuotaBytes>>20, 10) }
 
-func (p *Pages) account(v *forms.Visit) error {
+func (p *Pages) showAccount(v *forms.Visit) error {
 	id := v.Params.ByName("id")
 	found, err := p.s.Accounts.Credentials(v.R.Context(), v.Caller, id, state.PageMax, "")
 	if err != nil {

@@ -181,7 +181,7 @@ func downOf(page clusterPage, there int, now int64) verdict {
 	return v
 }
 
-func (p *Pages) cluster(v *forms.Visit) error {
+func (p *Pages) showCluster(v *forms.Visit) error {
 	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
@@ -214,7 +214,7 @@ type activityPage struct {
 	Cursor string // of the next page; "": there is none
 }
 
-func (p *Pages) activity(v *forms.Visit) error {
+func (p *Pages) showActivity(v *forms.Visit) error {
 	all, err := p.s.Events(v.R.Context(), v.Caller, state.PageMax, v.Field("cursor"))
 	if err != nil {
 		return err
@@ -254,7 +254,7 @@ type memberPage struct {
 	Cluster clusterPage
 }
 
-func (p *Pages) member(v *forms.Visit) error {
+func (p *Pages) showMember(v *forms.Visit) error {
 	m, page, err := p.find(v)
 	if err != nil {
 		return err

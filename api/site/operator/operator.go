@@ -43,15 +43,15 @@ func New(s *node.Service) *Pages {
 		Name: "operator", Pages: parsed, Now: s.Now, Enter: p.enter,
 		Address: func(r *http.Request) site.Address { return site.AddressOf(r, s.Config(), s.Config().PasteBaseURL) },
 	}, []forms.Page{
-		{Pattern: site.OperatorPath, Show: p.cluster, Do: do{"hold": p.hold, "release": p.release}},
-		{Pattern: site.OperatorPath + "/nodes/:name", Show: p.member, Do: do{"drain": p.drain, "stay": p.stay, "remove": p.remove}},
+		{Pattern: site.OperatorPath, Show: p.showCluster, Do: do{"hold": p.hold, "release": p.release}},
+		{Pattern: site.OperatorPath + "/nodes/:name", Show: p.showMember, Do: do{"drain": p.drain, "stay": p.stay, "remove": p.remove}},
 		{Pattern: loginPath, Show: p.showLogin, Do: do{"": p.login}},
-		{Pattern: site.OperatorPath + "/logout", Show: p.cluster, Do: do{"": p.logout}},
-		{Pattern: site.OperatorPath + "/accounts", Show: p.accounts, Do: do{"create": p.createAccount}},
-		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.account, Do: do{"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey}},
-		{Pattern: site.OperatorPath + "/activity", Show: p.activity},
-		{Pattern: site.OperatorPath + "/settings", Show: p.settings, Do: do{"review": p.reviewSettings, "apply": p.applySettings}},
-		{Pattern: site.OperatorPath + "/takedowns", Show: p.takedowns, Do: do{"block": p.block, "allow": p.allow, "dismiss": p.dismiss}},
+		{Pattern: site.OperatorPath + "/logout", Show: p.showCluster, Do: do{"": p.logout}},
+		{Pattern: site.OperatorPath + "/accounts", Show: p.showAccounts, Do: do{"create": p.createAccount}},
+		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey}},
+		{Pattern: site.OperatorPath + "/activity", Show: p.showActivity},
+		{Pattern: site.OperatorPath + "/settings", Show: p.showSettings, Do: do{"review": p.reviewSettings, "apply": p.applySettings}},
+		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.block, "allow": p.allow, "dismiss": p.dismiss}},
 	})
 	return p
 }

@@ -241,7 +241,7 @@ func typed(v *forms.Visit) func(name, value string) string {
 	}
 }
 
-func (p *Pages) settings(v *forms.Visit) error {
+func (p *Pages) showSettings(v *forms.Visit) error {
 	all, err := allSettings(p.s.Settings(), typed(v))
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ type report struct {
 	Link string
 }
 
-func (p *Pages) takedowns(v *forms.Visit) error {
+func (p *Pages) showTakedowns(v *forms.Visit) error {
 	waiting, err := p.s.Abuse.Reports(v.R.Context(), v.Caller, state.PageMax, "")
 	if err != nil {
 		return err

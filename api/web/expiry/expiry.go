@@ -69,9 +69,9 @@ func Invalid(err error) error {
 	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_invalid", Text: "Invalid expiration format", Err: err}
 }
 
-// In reads a duration, such as "1h30m", or "never". It uses now only to check that the duration
+// ParseDuration reads a duration, such as "1h30m", or "never". It uses now only to check that the duration
 // ends before the year 10000. Package node decides when the duration starts.
-func In(text string, now time.Time) (pastes.Expiry, error) {
+func ParseDuration(text string, now time.Time) (pastes.Expiry, error) {
 	p := durationParser{rest: lower(text)}
 	e, err := p.parse()
 	if err == nil && !e.Never {
@@ -96,19 +96,19 @@ type durationParser struct {
 }
 
 func (p *durationParser) parse() (pastes.Expiry, error) {
-	p.space()
+	p.skipSpace()
 	if strings.TrimRight(p.rest, spaces) == "never" {
 		return pastes.Expiry{Never: true}, nil
 	}
 	for {
-		if err := p.term(); err != nil {
+		if err := p.readTerm(); err != nil {
 			return pastes.Expiry{}, err
 		}
-		p.space()
+		p.skipSpace()
 		if p.rest == "" {
 			break
 		}
-		p.separator()
+		p.skipSeparator()
 	}
 	if p.picos > 0 {
 		p.seconds++ // rounded up
@@ -121,22 +121,22 @@ func (p *durationParser) parse() (pastes.Expiry, error) {
 
 const spaces = " \t\r\n\v\f"
 
-func (p *durationParser) space() { p.rest = strings.TrimLeft(p.rest, spaces) }
+func (p *durationParser) skipSpace() { p.rest = strings.TrimLeft(p.rest, spaces) }
 
-// separator skips the comma and the "and" between two terms. White space before
+// skipSeparator skips the comma and the "and" between two terms. White space before
 // them is skipped already.
-func (p *durationParser) separator() {
+func (p *durationParser) skipSeparator() {
 	for _, word := range []string{",", "and"} {
 		if after, found := strings.CutPrefix(p.rest, word); found {
 			p.rest = after
-			p.space()
+			p.skipSpace()
 		}
 	}
 }
 
-// term reads a number with its unit and adds it to the duration.
-func (p *durationParser) term() error {
-	whole, err := p.digits(wholeDigitsMax)
+// readTerm reads a number with its unit and adds it to the duration.
+func (p *durationParser) readTerm() error {
+	whole, err := p.readDigits(wholeDigitsMax)
 	if err != nil {
 		return err
 	}
@@ -144,15 +144,15 @@ func (p *durationParser) term() error {
 	if fraction {
 		p.rest = p.rest[1:]
 		before := len(p.rest)
-		if thousandths, err = p.digits(fractionDigitsMax); err != nil {
+		if thousandths, err = p.readDigits(fractionDigitsMax); err != nil {
 			return err
 		}
 		for n := before - len(p.rest); n < fractionDigitsMax; n++ {
 			thousandths *= 10
 		}
 	}
-	p.space()
-	u, known := units[p.word()]
+	p.skipSpace()
+	u, known := units[p.readWord()]
 	if !known || fraction && u.months > 0 {
 		return errExpiry
 	}
@@ -173,8 +173,8 @@ func (p *durationParser) add(u unit, whole, thousandths int64) error {
 	return nil
 }
 
-// digits reads a decimal number that has at least one digit, and no more digits than `maximum`.
-func (p *durationParser) digits(maximum int) (int64, error) {
+// readDigits reads a decimal number that has at least one digit, and no more digits than `maximum`.
+func (p *durationParser) readDigits(maximum int) (int64, error) {
 	n, i := int64(0), 0
 	for ; i < len(p.rest) && p.rest[i] >= '0' && p.rest[i] <= '9'; i++ {
 		if i == maximum {
@@ -189,8 +189,8 @@ func (p *durationParser) digits(maximum int) (int64, error) {
 	return n, nil
 }
 
-// word consumes and returns the next run of letters. So in "1hand30m" it reads "hand", not the unit "h" and then "and".
-func (p *durationParser) word() string {
+// readWord consumes and returns the next run of letters. So in "1hand30m" it reads "hand", not the unit "h" and then "and".
+func (p *durationParser) readWord() string {
 	i := 0
 	for i < len(p.rest) && p.rest[i] >= 'a' && p.rest[i] <= 'z' {
 		i++
@@ -211,23 +211,23 @@ func lower(s string) string {
 	}, s)
 }
 
-// Hours parses a lifetime as scripts for 0x0.st send it. A number below 10^12 is a count of hours. Any larger
-// number is the expiry time in Unix milliseconds. Other text is parsed by [In].
-func Hours(text string, now time.Time) (pastes.Expiry, error) {
+// ParseHours parses a lifetime as scripts for 0x0.st send it. A number below 10^12 is a count of hours. Any larger
+// number is the expiry time in Unix milliseconds. Other text is parsed by [ParseDuration].
+func ParseHours(text string, now time.Time) (pastes.Expiry, error) {
 	const millisMin = 1_000_000_000_000
 	n, err := strconv.ParseUint(text, 10, 63)
 	switch {
 	case err != nil:
-		return In(text, now)
+		return ParseDuration(text, now)
 	case n < millisMin:
-		return In(text+"h", now)
+		return ParseDuration(text+"h", now)
 	}
 	return until(time.UnixMilli(int64(n)).Add(time.Second-time.Millisecond).UTC(), now)
 }
 
-// At reads a point in time after now, in the forms of [fields.Time].
-func At(text string, now time.Time) (pastes.Expiry, error) {
-	at, err := fields.Time(text)
+// ParseTime reads a point in time after now, in the forms of [fields.ParseTime].
+func ParseTime(text string, now time.Time) (pastes.Expiry, error) {
+	at, err := fields.ParseTime(text)
 	if err != nil {
 		return pastes.Expiry{}, Invalid(err)
 	}

@@ -60,7 +60,7 @@ func TestExpiresIn(t *testing.T) {
 		{"0mo 1s", pastes.Expiry{Seconds: 1}},
 	}
 	for _, tt := range tests {
-		if got, err := In(tt.in, noon); err != nil || got != tt.want {
+		if got, err := ParseDuration(tt.in, noon); err != nil || got != tt.want {
 			t.Errorf("parseExpiresIn(%q) = %+v, %v, want %+v", tt.in, got, err, tt.want)
 		}
 	}
@@ -71,11 +71,11 @@ func TestExpiresIn(t *testing.T) {
 		"1\u00a0h", "1\u212a", "١h", "1µs", "1e3s", "1h\x00", "infinity", "0x1h", "7974y", "1h 95688mo",
 		strings.Repeat("999999999y", 1000), strings.Repeat("999999999fortnights", 6000),
 	} {
-		if got, err := In(in, noon); textOf(err) != "Invalid expiration format" || storage.KindOf(err) != storage.KindInvalid {
+		if got, err := ParseDuration(in, noon); textOf(err) != "Invalid expiration format" || storage.KindOf(err) != storage.KindInvalid {
 			t.Errorf("parseExpiresIn(%.40q) = %+v, %v", in, got, err)
 		}
 	}
-	if _, err := In("7973y", noon); err != nil {
+	if _, err := ParseDuration("7973y", noon); err != nil {
 		t.Error("the year 9999 is none too late:", err)
 	}
 }
@@ -98,7 +98,7 @@ func TestEndOf(t *testing.T) {
 		{"2026-01-31T23:00:00-05:00", "1mo", "2026-03-01T04:00:00Z"},
 		{"2026-01-01T00:00:00Z", "2912000d", "9998-10-15T00:00:00Z"},
 	} {
-		e, err := In(tt.in, at(tt.now))
+		e, err := ParseDuration(tt.in, at(tt.now))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -125,7 +125,7 @@ func TestExpiresAt(t *testing.T) {
 		"2026-03-04T14:30:00 02:00":        noon.Add(30 * time.Minute), // a plus in a query
 		"2026-03-04T12:30":                 noon.Add(30 * time.Minute),
 	} {
-		got, err := At(in, noon)
+		got, err := ParseTime(in, noon)
 		if err != nil || got != (pastes.Expiry{At: want.Unix()}) {
 			t.Errorf("parseExpiresAt(%q) = %+v, %v, want %v", in, got, err, want)
 		}
@@ -135,12 +135,12 @@ func TestExpiresAt(t *testing.T) {
 		"2026-03-04T24:00:00Z", "2026-03-04T12:30:00,5Z", "2026-03-04T1:30:00Z", "1767225600", "never", "24h", " 2026-03-05",
 		"9999-12-31T23:59:59.5Z", "9999-12-31T23:59:59-00:01", "2026-03-05Z", "12026-01-01", "2026-03-04T12:30:00+25:00",
 	} {
-		if got, err := At(in, noon); textOf(err) != "Invalid expiration format" {
+		if got, err := ParseTime(in, noon); textOf(err) != "Invalid expiration format" {
 			t.Errorf("parseExpiresAt(%q) = %+v, %v", in, got, err)
 		}
 	}
 	for _, in := range []string{"2026-03-04", "2026-03-04T12:00:00Z", "1970-01-01", "0001-01-01", "0000-01-01T00:00:00Z", "1969-12-31T23:59:59Z"} {
-		if got, err := At(in, noon); textOf(err) != "Expiration time must be in the future" {
+		if got, err := ParseTime(in, noon); textOf(err) != "Expiration time must be in the future" {
 			t.Errorf("parseExpiresAt(%q) = %+v, %v", in, got, err)
 		}
 	}
@@ -152,7 +152,7 @@ func TestHours(t *testing.T) {
 		"1": {Seconds: 3600}, "720": {Seconds: 720 * 3600}, "2 days": {Seconds: 48 * 3600}, "never": {Never: true},
 		"1772632800000": {At: 1772632800}, "1772632800001": {At: 1772632801},
 	} {
-		if got, err := Hours(in, noon); err != nil || got != want {
+		if got, err := ParseHours(in, noon); err != nil || got != want {
 			t.Errorf("%q is %+v, %v, want %+v", in, got, err, want)
 		}
 	}
@@ -160,7 +160,7 @@ func TestHours(t *testing.T) {
 		"0": "Invalid expiration format", "-1": "Invalid expiration format", "1.5": "Invalid expiration format", "999999999999": "Invalid expiration format",
 		"1000000000000": "Expiration time must be in the future", "9223372036854775807": "Invalid expiration format", "": "Invalid expiration format",
 	} {
-		if got, err := Hours(in, noon); textOf(err) != want {
+		if got, err := ParseHours(in, noon); textOf(err) != want {
 			t.Errorf("%q is %+v, %v, want %s", in, got, err, want)
 		}
 	}
@@ -244,7 +244,7 @@ func FuzzExpiresIn(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, err := In(text, noon)
+		got, err := ParseDuration(text, noon)
 		want, ok := slowExpiresIn(text, noon)
 		if (err == nil) != ok || ok && got != want {
 			t.Fatalf("parseExpiresIn(%q) = %+v, %v; slowly: %+v, %v", text, got, err, want, ok)
@@ -260,7 +260,7 @@ func FuzzExpiresAt(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		e, err := At(text, noon)
+		e, err := ParseTime(text, noon)
 		if err != nil {
 			return
 		}
@@ -268,7 +268,7 @@ func FuzzExpiresAt(f *testing.F) {
 		if !at.After(noon) || at.Year() > 9999 {
 			t.Fatalf("%q is %v", text, at)
 		}
-		again, err := At(at.Format(time.RFC3339), noon)
+		again, err := ParseTime(at.Format(time.RFC3339), noon)
 		if err != nil || again != e {
 			t.Fatalf("%q is %v, and that is %+v, %v", text, at, again, err)
 		}

@@ -32,7 +32,7 @@ func (f *formFields) Next() (*Field, error) {
 	}
 	name := make([]byte, 0, nameMax)
 	for {
-		c, end, err := f.char('=')
+		c, end, err := f.readChar('=')
 		switch {
 		case errors.Is(err, io.EOF), err == nil && !end && c == '&':
 			return nil, errForm
@@ -61,9 +61,9 @@ func (f *formFields) skipEmpty() error {
 	}
 }
 
-// char reads one byte of a URL-encoded form, decoding + and %XX. The result `end` is true if it read the
+// readChar reads one byte of a URL-encoded form, decoding + and %XX. The result `end` is true if it read the
 // delimiter `sign` and that was not percent-encoded.
-func (f *formFields) char(sign byte) (c byte, end bool, err error) {
+func (f *formFields) readChar(sign byte) (c byte, end bool, err error) {
 	c, err = f.r.ReadByte()
 	switch {
 	case err != nil:
@@ -96,7 +96,7 @@ func (f *formFields) text() *textReader {
 		if n, err := f.run(p, "&+%"); n > 0 || err != nil {
 			return n, err
 		}
-		c, end, err := f.char('&')
+		c, end, err := f.readChar('&')
 		switch {
 		case err != nil:
 			return 0, err

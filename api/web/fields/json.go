@@ -42,16 +42,16 @@ func (j *jsonFields) Next() (*Field, error) {
 		case c != '"':
 			continue // a brace, or the comma between two members
 		}
-		if f, err := j.member(); f != nil || err != nil {
+		if f, err := j.readMember(); f != nil || err != nil {
 			return f, err
 		}
 	}
 }
 
-// member reads one object member, starting after the opening quote of its name. A string value is
+// readMember reads one object member, starting after the opening quote of its name. A string value is
 // left for the caller to read. It returns nil if the value is null.
-func (j *jsonFields) member() (*Field, error) {
-	name, err := j.name()
+func (j *jsonFields) readMember() (*Field, error) {
+	name, err := j.readName()
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +80,9 @@ func (j *jsonFields) member() (*Field, error) {
 	return &Field{Name: name, Kind: Other, Value: strings.NewReader("")}, nil
 }
 
-// name reads the rest of a member's name. It returns "" for a name that is too long, because no
+// readName reads the rest of a member's name. It returns "" for a name that is too long, because no
 // field has a name of that length.
-func (j *jsonFields) name() (string, error) {
+func (j *jsonFields) readName() (string, error) {
 	text := j.text()
 	b, err := io.ReadAll(io.LimitReader(text, nameMax+1))
 	if err != nil {

@@ -16,7 +16,7 @@ func TestTime(t *testing.T) {
 		"2027-01-20": "2027-01-20T00:00:00Z", "2028-02-29": "2028-02-29T00:00:00Z", "0000-01-01": "0000-01-01T00:00:00Z",
 		"2026-12-31T23:59:59.5Z": "2027-01-01T00:00:00Z",
 	} {
-		if got, err := Time(text); err != nil || got.Format(time.RFC3339) != want {
+		if got, err := ParseTime(text); err != nil || got.Format(time.RFC3339) != want {
 			t.Errorf("%q is %v, %v, want %s", text, got, err, want)
 		}
 	}
@@ -24,7 +24,7 @@ func TestTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := Time(q.Get("expires_at")); err != nil || got.Format(time.RFC3339) != noon {
+	if got, err := ParseTime(q.Get("expires_at")); err != nil || got.Format(time.RFC3339) != noon {
 		t.Errorf("%q is %v, %v", q.Get("expires_at"), got, err)
 	}
 	for _, text := range []string{
@@ -32,7 +32,7 @@ func TestTime(t *testing.T) {
 		"2026-03-04T1:30:00Z", "1767225600", "never", "24h", " 2026-03-05", "2026-03-05Z", "2026-03-05 +02:00", "12026-01-01",
 		"2026-03-04T12:30:00+25:00", "2026-03-04T12:30:00  02:00", "2026-03-04T12:30.5", "2026-03-04T", "2026-03-04T12:30:00+02",
 	} {
-		if got, err := Time(text); err == nil {
+		if got, err := ParseTime(text); err == nil {
 			t.Errorf("%q is %v", text, got)
 		}
 	}

@@ -92,7 +92,7 @@ func (x *xmlFields) Next() (*Field, error) {
 		return nil, err
 	}
 	for {
-		token, err := x.token()
+		token, err := x.readToken()
 		if err == io.EOF && !x.ended { //nolint:errorlint // never wrapped
 			return nil, malformed("XML", "ends too early")
 		}
@@ -128,7 +128,7 @@ func (x *xmlFields) Read(p []byte) (int, error) {
 		if x.child == "" {
 			return 0, io.EOF
 		}
-		token, err := x.token()
+		token, err := x.readToken()
 		if err == io.EOF { //nolint:errorlint // never wrapped
 			err = malformed("XML", "ends too early")
 		}
@@ -158,9 +158,9 @@ const (
 	attributeMax  = 4 << 10 // bytes of a value
 )
 
-// token reads the next XML token. It rejects a DOCTYPE, a misplaced XML declaration, and tags that have a
+// readToken reads the next XML token. It rejects a DOCTYPE, a misplaced XML declaration, and tags that have a
 // namespace prefix or exceed the limits. At the end of the body it returns io.EOF, unwrapped.
-func (x *xmlFields) token() (xml.Token, error) {
+func (x *xmlFields) readToken() (xml.Token, error) {
 	x.source.begin()
 	token, err := x.decoder.RawToken()
 	if err != nil {

@@ -124,8 +124,8 @@ func cleanExtension(extension string) string {
 	return string(kept) // a leading dot is dropped, too
 }
 
-// Title removes control characters from the title of a short link, and truncates it to titleMax bytes.
-func Title(title string) string { return CutText(CleanText(title), titleMax) }
+// CleanTitle removes control characters from the title of a short link, and truncates it to titleMax bytes.
+func CleanTitle(title string) string { return CutText(CleanText(title), titleMax) }
 
 // CleanText drops control characters, for titles and people's names. Text that is not UTF-8 is taken
 // for Windows-1252.

@@ -119,7 +119,7 @@ func isHex(b byte) bool { return isDigit(b) || b >= 'a' && b <= 'f' || b >= 'A' 
 // step reads one byte. significant is false for white space between tokens.
 func (c *Reader) step(b byte) (significant bool, err error) {
 	if c.next >= afterMinus {
-		if c.number(b) {
+		if c.scanNumber(b) {
 			return true, nil
 		}
 		if c.next >= afterZero {
@@ -129,7 +129,7 @@ func (c *Reader) step(b byte) (significant bool, err error) {
 	var ok bool
 	switch c.next {
 	case inString:
-		ok = c.character(b)
+		ok = c.scanCharacter(b)
 	case inEscape:
 		ok = c.escape(b)
 	case inHex:
@@ -146,7 +146,7 @@ func (c *Reader) step(b byte) (significant bool, err error) {
 		if isSpace(b) && c.next < afterMinus {
 			return false, nil
 		}
-		ok = c.token(b)
+		ok = c.scanToken(b)
 	}
 	switch {
 	case !ok:
@@ -157,17 +157,17 @@ func (c *Reader) step(b byte) (significant bool, err error) {
 	return true, nil
 }
 
-// token handles the first byte of a JSON token. It returns false if the grammar does not allow that token here.
-func (c *Reader) token(b byte) bool {
+// scanToken handles the first byte of a JSON token. It returns false if the grammar does not allow that token here.
+func (c *Reader) scanToken(b byte) bool {
 	switch c.next {
 	case beforeText:
-		return IsContainer(b) && c.value(b)
+		return IsContainer(b) && c.scanValue(b)
 	case beforeItem:
-		return b == ']' && c.closes(b) || c.value(b)
+		return b == ']' && c.scanClose(b) || c.scanValue(b)
 	case beforeValue:
-		return c.value(b)
+		return c.scanValue(b)
 	case beforeMember:
-		return b == '}' && c.closes(b) || c.name(b)
+		return b == '}' && c.scanClose(b) || c.name(b)
 	case beforeName:
 		return c.name(b)
 	case beforeColon:
@@ -175,7 +175,7 @@ func (c *Reader) token(b byte) bool {
 		return b == ':'
 	case afterValue:
 		if b != ',' {
-			return c.closes(b)
+			return c.scanClose(b)
 		}
 		c.next = beforeValue
 		if c.open[len(c.open)-1] == '{' {
@@ -191,8 +191,8 @@ func (c *Reader) name(b byte) bool {
 	return b == '"'
 }
 
-// closes reads the end of the innermost container.
-func (c *Reader) closes(b byte) bool {
+// scanClose reads the end of the innermost container.
+func (c *Reader) scanClose(b byte) bool {
 	last := len(c.open) - 1
 	closing := byte('}')
 	if c.open[last] == '[' {
@@ -204,8 +204,8 @@ func (c *Reader) closes(b byte) bool {
 	return b == closing
 }
 
-// value reads the first byte of a value.
-func (c *Reader) value(b byte) bool {
+// scanValue reads the first byte of a value.
+func (c *Reader) scanValue(b byte) bool {
 	switch {
 	case b == '{':
 		c.open, c.next = append(c.open, b), beforeMember
@@ -231,8 +231,8 @@ func (c *Reader) value(b byte) bool {
 	return true
 }
 
-// number reads a further byte of a number. It returns false if b does not belong to the number.
-func (c *Reader) number(b byte) bool {
+// scanNumber reads a further byte of a number. It returns false if b does not belong to the number.
+func (c *Reader) scanNumber(b byte) bool {
 	at := c.next
 	switch {
 	case at == afterMinus && b == '0':
@@ -255,8 +255,8 @@ func (c *Reader) number(b byte) bool {
 	return true
 }
 
-// character reads a byte of a string.
-func (c *Reader) character(b byte) bool {
+// scanCharacter reads a byte of a string.
+func (c *Reader) scanCharacter(b byte) bool {
 	switch {
 	case b == '\\':
 		c.next = inEscape

@@ -41,7 +41,7 @@ func Time(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	e, err := expiry.In(text, time.Now())
+	e, err := expiry.ParseDuration(text, time.Now())
 	if err != nil || e.Never || e.Months != 0 || e.Seconds > math.MaxInt64/int64(time.Second) {
 		return 0, fmt.Errorf("%q is not a time such as 90s, 12h or 7d", text)
 	}
@@ -54,7 +54,7 @@ func Days(text string) (int, error) {
 	if n, err := strconv.Atoi(text); err == nil {
 		return n, nil
 	}
-	e, err := expiry.In(text, time.Now())
+	e, err := expiry.ParseDuration(text, time.Now())
 	perDay := int64(day / time.Second)
 	if err != nil || e.Never || e.Seconds%perDay != 0 {
 		return 0, fmt.Errorf("%q is not a number of days such as 30, 90d or 6mo", text)
