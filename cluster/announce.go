@@ -18,7 +18,7 @@ type announcements struct {
 }
 
 // begin reports whether req can be sent to the follower now. If another request is in flight, it queues req
-// instead, replacing any request that was queued before. [announcements.next] returns the queued request.
+// instead, replacing any request that was queued before. [announcements.dequeue] returns the queued request.
 func (p *announcements) begin(id storage.NodeID, req *raft.AppendEntriesRequest) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -33,9 +33,9 @@ func (p *announcements) begin(id storage.NodeID, req *raft.AppendEntriesRequest)
 	return !busy
 }
 
-// next dequeues and returns the request that is queued for a follower. If there is none, it returns nil and
+// dequeue dequeues and returns the request that is queued for a follower. If there is none, it returns nil and
 // records that no request to this follower is in flight any more.
-func (p *announcements) next(id storage.NodeID) *raft.AppendEntriesRequest {
+func (p *announcements) dequeue(id storage.NodeID) *raft.AppendEntriesRequest {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	req := p.newer[id]
@@ -71,7 +71,7 @@ func (r *Raft) AnnounceCommit(index uint64) {
 			continue
 		}
 		r.wg.Go(func() {
-			for req := req; req != nil; req = r.announcements.next(s.ID) {
+			for req := req; req != nil; req = r.announcements.dequeue(s.ID) {
 				r.announce(s.ID, req)
 			}
 		})

@@ -28,10 +28,10 @@ func TestAnnouncementsAreNotLost(t *testing.T) {
 	if !p.replaced("a") || p.replaced("b") {
 		t.Error("replaced is wrong: a newer announcement waits for follower a, and none for b")
 	}
-	if req := p.next("a"); req == nil || req.LeaderCommitIndex != 4 {
+	if req := p.dequeue("a"); req == nil || req.LeaderCommitIndex != 4 {
 		t.Errorf("after the first one goes %+v, want that of index 4", req)
 	}
-	if req := p.next("a"); req != nil {
+	if req := p.dequeue("a"); req != nil {
 		t.Errorf("%+v goes twice", req)
 	}
 	if !p.begin("a", request(5)) {

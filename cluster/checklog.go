@@ -44,9 +44,9 @@ func CheckLog(dir string, check func(command []byte) error, problem func(string)
 		c.report("%v", err)
 		return c.sum
 	}
-	checkStore := c.bolt
+	checkStore := c.checkBolt
 	if kind == LogPebble {
-		checkStore = c.pebble
+		checkStore = c.checkPebble
 	}
 	if err := checkStore(); err != nil && !errors.Is(err, errTooMany) {
 		c.report("%v", err)
@@ -75,8 +75,8 @@ func (c *logCheck) report(format string, args ...any) {
 	c.problem("raft log: " + fmt.Sprintf(format, args...))
 }
 
-// guarded calls check and turns a panic into an error, because bbolt panics on corrupt pages.
-func (c *logCheck) guarded(check func() error) (err error) {
+// runGuarded calls check and turns a panic into an error, because bbolt panics on corrupt pages.
+func (c *logCheck) runGuarded(check func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s: %v", raftFile, p)
@@ -85,15 +85,15 @@ func (c *logCheck) guarded(check func() error) (err error) {
 	return check()
 }
 
-// bolt checks a directory with a bbolt log.
-func (c *logCheck) bolt() error {
-	c.snapshots()
+// checkBolt checks a directory with a bbolt log.
+func (c *logCheck) checkBolt() error {
+	c.checkSnapshots()
 	path := filepath.Join(c.dir, raftFile)
 	preload(path)
-	if err := c.guarded(func() error { return c.pages(path) }); err != nil {
+	if err := c.runGuarded(func() error { return c.checkPages(path) }); err != nil {
 		return err // entries on corrupt pages can't be read
 	}
-	return c.guarded(func() (err error) {
+	return c.runGuarded(func() (err error) {
 		bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnlyBolt(), MsgpackUseNewTimeFormat: true})
 		if err != nil {
 			return fmt.Errorf("open: %w", err)
@@ -103,9 +103,9 @@ func (c *logCheck) bolt() error {
 	})
 }
 
-// pebble checks a directory with a Pebble log. Pebble verifies the checksum of
+// checkPebble checks a directory with a Pebble log. Pebble verifies the checksum of
 // each block that it reads.
-func (c *logCheck) pebble() error {
+func (c *logCheck) checkPebble() error {
 	snaps := &snapshotFiles{fs: vfs.Default, dir: filepath.Join(c.dir, snapshotsDir)}
 	list, err := snaps.List()
 	if err != nil {
@@ -129,7 +129,7 @@ func (c *logCheck) pebble() error {
 
 func readOnlyBolt() *bbolt.Options { return &bbolt.Options{ReadOnly: true, Timeout: time.Second} }
 
-func (c *logCheck) pages(path string) error {
+func (c *logCheck) checkPages(path string) error {
 	db, err := bbolt.Open(path, 0o600, readOnlyBolt())
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
@@ -183,9 +183,9 @@ func (c *logCheck) entries(disk raftDisk) (err error) {
 	return nil
 }
 
-// snapshots checks all complete snapshots of a bbolt log. It does not use
+// checkSnapshots checks all complete snapshots of a bbolt log. It does not use
 // Raft's own store, which writes to the directory when it is opened.
-func (c *logCheck) snapshots() {
+func (c *logCheck) checkSnapshots() {
 	dirs, err := filepath.Glob(filepath.Join(c.dir, "snapshots", "*", "meta.json"))
 	if err != nil {
 		c.report("%v", err)

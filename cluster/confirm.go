@@ -32,8 +32,8 @@ type confirmations struct {
 // confirmPatience is how long ConfirmTerm waits for a bare majority before it asks all other voters, too.
 const confirmPatience = 5 * time.Millisecond
 
-// quickestFirst moves the voters that completed the last majority to the front.
-func (c *confirmations) quickestFirst(voters []storage.NodeID) {
+// sortQuickestFirst moves the voters that completed the last majority to the front.
+func (c *confirmations) sortQuickestFirst(voters []storage.NodeID) {
 	quickest := c.quickest.Load()
 	if quickest == nil {
 		return
@@ -96,7 +96,7 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 		err  error
 	}
 	results, asked := make(chan result, len(voters)), 0
-	r.confirmations.quickestFirst(voters)
+	r.confirmations.sortQuickestFirst(voters)
 	askUpTo := func(n int) {
 		for ; asked < n; asked++ {
 			id := voters[asked]

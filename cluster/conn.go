@@ -33,9 +33,9 @@ type Conn struct {
 	raw *rawConn
 }
 
-// Client finishes the TLS handshake on raw, a connection that this node dialed. peer is the id of
+// HandshakeAsClient finishes the TLS handshake on raw, a connection that this node dialed. peer is the id of
 // the node that must answer; "" accepts any member. Client closes raw when it fails.
-func (i *Identity) Client(ctx context.Context, raw net.Conn, peer storage.NodeID, alpn string) (*Conn, error) {
+func (i *Identity) HandshakeAsClient(ctx context.Context, raw net.Conn, peer storage.NodeID, alpn string) (*Conn, error) {
 	below := &rawConn{Conn: raw}
 	c := &Conn{Conn: tls.Client(below, i.ClientTLS(peer, alpn)), raw: below}
 	if err := c.HandshakeContext(ctx); err != nil {

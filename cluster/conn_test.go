@@ -38,7 +38,7 @@ func connPair(t *testing.T, below, other net.Conn) (ours, theirs *Conn, counted 
 	theirs = server(other, mustIssue(t, trust, "node-a").ServerTLS(ALPNPeer))
 	shaken := make(chan error, 1)
 	go func() { shaken <- theirs.HandshakeContext(t.Context()) }()
-	ours, err := mustIssue(t, trust, "node-b").Client(t.Context(), counted, "node-a", ALPNPeer)
+	ours, err := mustIssue(t, trust, "node-b").HandshakeAsClient(t.Context(), counted, "node-a", ALPNPeer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func TestConnCloseAbortsWrite(t *testing.T) {
 		below, other := net.Pipe()
 		theirs := server(other, mustIssue(t, trust, "node-a").ServerTLS(ALPNPeer))
 		go func() { _ = theirs.HandshakeContext(context.Background()) }()
-		ours, err := mustIssue(t, trust, "node-b").Client(t.Context(), below, "node-a", ALPNPeer)
+		ours, err := mustIssue(t, trust, "node-b").HandshakeAsClient(t.Context(), below, "node-a", ALPNPeer)
 		if err != nil {
 			t.Fatal(err)
 		}

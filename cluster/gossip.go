@@ -194,7 +194,7 @@ func hostPort(addr string) (string, int, error) {
 // second until it finds another member, then every 30 s.
 func (g *Gossip) rejoin(ctx context.Context) {
 	for {
-		missing := g.addresses(ctx, g.missing())
+		missing := g.resolveAddresses(ctx, g.missing())
 		if len(missing) > 0 {
 			if n, err := g.list.Join(missing); err != nil && n == 0 {
 				g.o.Logger.Debug("no other node answered gossip", "tried", len(missing), "err", err)
@@ -218,9 +218,9 @@ func (g *Gossip) missing() []GossipPeer {
 	return slices.DeleteFunc(slices.Clone(g.o.Known()), func(p GossipPeer) bool { return g.Alive(p.ID) })
 }
 
-// addresses resolves the host names of peers on every call. This is not left to memberlist, which
+// resolveAddresses resolves the host names of peers on every call. This is not left to memberlist, which
 // would ask a DNS server first and bypass /etc/hosts.
-func (g *Gossip) addresses(ctx context.Context, peers []GossipPeer) []string {
+func (g *Gossip) resolveAddresses(ctx context.Context, peers []GossipPeer) []string {
 	lookup := g.o.Lookup
 	if lookup == nil {
 		lookup = net.DefaultResolver.LookupHost

@@ -91,7 +91,7 @@ func (r *Raft) RemoveServer(ctx context.Context, id storage.NodeID) error {
 
 func (r *Raft) change(ctx context.Context, op string, ask func() raft.Future) error {
 	if err := r.futures.wait(ctx, ask); err != nil {
-		return outcome(op, err)
+		return classifyError(op, err)
 	}
 	return nil
 }

@@ -182,11 +182,11 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 	})
 	r.transferWatch.observe(r.Term(), err)
 	if err != nil {
-		return 0, outcome("cluster.Apply", err)
+		return 0, classifyError("cluster.Apply", err)
 	}
 	// The FSM returns an error when the node has halted.
 	if err, ok := f.Response().(error); ok && err != nil {
-		return 0, outcome("cluster.Apply", err)
+		return 0, classifyError("cluster.Apply", err)
 	}
 	return f.Index(), nil
 }
@@ -221,9 +221,9 @@ func applyTimeout(ctx context.Context) time.Duration {
 	return rpcTimeout
 }
 
-// outcome classifies an error from Raft: not_leader if the entry was certainly not applied,
+// classifyError classifies an error from Raft: not_leader if the entry was certainly not applied,
 // otherwise outcome_unknown.
-func outcome(op string, err error) error {
+func classifyError(op string, err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrNotVoter),
 		errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, errClosing):

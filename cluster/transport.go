@@ -127,7 +127,7 @@ func (s *streamLayer) connect(life context.Context, id storage.NodeID, addr stri
 		return nil, fmt.Errorf("%w: dial node %s: %w", errNotConnected, id, err)
 	}
 	giveUpUnacknowledged(raw, s.o.stretch(heartbeatRPCTimeout))
-	conn, err := s.o.Identity.Client(ctx, raw, id, ALPNRaft)
+	conn, err := s.o.Identity.HandshakeAsClient(ctx, raw, id, ALPNRaft)
 	if err != nil {
 		return nil, fmt.Errorf("%w: tls with node %s: %w", errNotConnected, id, err)
 	}

@@ -50,7 +50,7 @@ func (n *Node) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	conn, err := n.identity.Client(ctx, raw, id, cluster.ALPNPeer)
+	conn, err := n.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
 	if err != nil {
 		return nil, fmt.Errorf("tls with %s: %w", addr, err)
 	}

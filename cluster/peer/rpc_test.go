@@ -180,7 +180,7 @@ func (r *rpcTest) client(t *testing.T, id storage.NodeID) *Client {
 		if err != nil {
 			return nil, err
 		}
-		return identity.Client(ctx, raw, want, cluster.ALPNPeer)
+		return identity.HandshakeAsClient(ctx, raw, want, cluster.ALPNPeer)
 	}
 	c := NewClient(ClientOptions{
 		Dial:     func(ctx context.Context, want storage.NodeID) (net.Conn, error) { return dial(ctx, r.addr, want) },
