@@ -75,7 +75,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 			continue
 		}
 		first = cmp.Or(first, err)
-		b.progress.above(func() { warn(b.cmd, "%s", oneLine(err)) })
+		b.progress.printAbove(func() { warn(b.cmd, "%s", oneLine(err)) })
 	}
 	left := len(files) - succeeded
 	switch {

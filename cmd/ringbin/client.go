@@ -68,7 +68,7 @@ func (o *clientOptions) bindKey() {
 // bindPasteKey adds the options for a key of Paste69's API.
 func (o *clientOptions) bindPasteKey() {
 	f := o.cmd.Flags()
-	secretVar(f, &o.pasteKey, "paste-key", "paste-key-file", "API key for pastes")
+	addSecretVar(f, &o.pasteKey, "paste-key", "paste-key-file", "API key for pastes")
 	f.StringVar(&o.pasteKeyFile, "paste-key-file", "", "file with an API key for pastes; RINGBIN_PASTE_KEY can hold the key itself")
 }
 
@@ -85,7 +85,7 @@ func bindOperator(cmd *cobra.Command) *clientOptions {
 	f := cmd.Flags()
 	f.StringVar(&o.adminToken, "admin-token", "", "the operator's token")
 	f.StringVar(&o.adminTokenFile, "admin-token-file", "", "file with the operator's token")
-	secretVar(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	addSecretVar(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, of which the token follows; RINGBIN_CLUSTER_SECRET can hold the secret itself")
 	return o
 }
@@ -135,12 +135,12 @@ func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 	p := o.progress()
 	if !isSet(o.cmd, "quiet") {
 		c.Waiting = func(last error, left time.Duration) {
-			o.once.Do(func() { p.above(func() { tellWaiting(o.cmd.ErrOrStderr(), urls, last, left) }) })
+			o.once.Do(func() { p.printAbove(func() { tellWaiting(o.cmd.ErrOrStderr(), urls, last, left) }) })
 		}
 	}
 	if isSet(o.cmd, "verbose") {
 		c.Tried = func(method, at, outcome string, took time.Duration) {
-			p.above(func() { warn(o.cmd, "%s %s: %s after %s", method, at, outcome, took.Round(time.Millisecond)) })
+			p.printAbove(func() { warn(o.cmd, "%s %s: %s after %s", method, at, outcome, took.Round(time.Millisecond)) })
 		}
 	}
 	return c, nil
@@ -217,15 +217,15 @@ func (o *clientOptions) operatorToken() (string, error) {
 	case o.secret+o.secretFile == "":
 		return "", errNoSecret
 	}
-	t, err := o.trust()
+	t, err := o.loadTrust()
 	if err != nil {
 		return "", err
 	}
 	return t.AdminToken(), nil
 }
 
-// trust loads the cluster secret from the options or from its file, and parses it.
-func (o *clientOptions) trust() (*cluster.Trust, error) {
+// loadTrust loads the cluster secret from the options or from its file, and parses it.
+func (o *clientOptions) loadTrust() (*cluster.Trust, error) {
 	secret := []byte(o.secret)
 	if o.secret == "" {
 		var err error

@@ -32,7 +32,7 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 			if o.secret+o.secretFile == "" {
 				return exitcode.Usagef("cluster-secret-file: required")
 			}
-			trust, err := o.trust()
+			trust, err := o.loadTrust()
 			if err != nil {
 				return err
 			}
@@ -40,7 +40,7 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 			return show(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
 		},
 	}
-	secretVar(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	addSecretVar(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
 	return cmd
 }
@@ -74,7 +74,7 @@ func accountCreate() *cobra.Command {
 	o := bindOperator(cmd)
 	cmd.Flags().StringVar(&in.Email, "email", "", "mail address that identifies the account (required); it need not exist")
 	cmd.Flags().StringVar(&in.Name, "name", "", "name; default: the address up to its @")
-	onlyGiven(cmd.Flags(), "name")
+	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if in.Email == "" {
@@ -92,7 +92,7 @@ func accountList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List accounts", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := pages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
+		all, err := fetchPages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
 		if err != nil {
 			return err
 		}
@@ -217,7 +217,7 @@ func keyCreate() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&accountID, "account", "", "the account's id, with the operator's token")
 	f.StringVar(&in.Name, "name", "", "name (required for hashbin, paste69 and s3)")
-	onlyGiven(f, "name")
+	ignoreEnvironment(f, "name")
 	quantity.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
 	f.StringVar(&in.API, "api", "hashbin", "API that it is for, with the operator's token: hashbin, paste69, jsonbin, where it replaces the account's master key, pastewizard, or s3")
 	f.StringSliceVar(&in.Scopes, "scopes", nil, "what the key may do, for pastewizard: read, write, admin; for s3: read, write, or append, which adds objects but does not replace or delete any, or get, list, put, delete, bypass; when left out, read and write")

@@ -48,7 +48,7 @@ func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
 	}
 	printed := show(cmd, r, func(w io.Writer) {
 		if len(r.Kinds) > 0 {
-			table(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
+			printTable(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
 		}
 		for _, l := range r.LeftOut[:min(len(r.LeftOut), leftOutShown)] {
 			_, _ = fmt.Fprintln(w, printable(fmt.Sprintf("left out: %s %s: %s", l.Kind, l.ID, l.Reason)))
@@ -96,7 +96,7 @@ func accountImport() *cobra.Command {
 	}
 	o, options := bindEither(cmd), bindTransfer(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the quota and the balance, and print what the import would add and cost")
-	onlyGiven(cmd.Flags(), "dry-run")
+	ignoreEnvironment(cmd.Flags(), "dry-run")
 	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
 			return err
@@ -119,13 +119,13 @@ func accountFetch() *cobra.Command {
 	// keys must not be sent to a third-party service.
 	o, options, f := &clientOptions{cmd: cmd}, bindTransfer(cmd, fetchPerMinute), cmd.Flags()
 	f.StringVar(&from, "from", "", "URL of the service (required)")
-	secretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
+	addSecretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
 	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), or the XL bins of jsonbin")
 	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) to trust besides the system's")
 	quantity.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to go on trying one request")
-	onlyGiven(f, "from")
-	onlyGiven(f, "ids")
+	ignoreEnvironment(f, "from")
+	ignoreEnvironment(f, "ids")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		base, err := sourceURL(from)
 		if err != nil {
@@ -195,7 +195,7 @@ func accountQuota() *cobra.Command {
 	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins of a move, to check whether they fit")
 	quantity.SizeVar(f, &own, "set", 0, "quota of the ACCOUNT, in place of those in the settings; 0: those again")
 	for _, option := range []string{"bytes", "items", "set"} {
-		onlyGiven(f, option)
+		ignoreEnvironment(f, option)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.Changed("set") != (len(args) == 1) {
@@ -222,7 +222,7 @@ func printQuotas(w io.Writer, all []transfer.Quota) {
 		_, _ = fmt.Fprintln(w, "the account has no quota")
 		return
 	}
-	table(w, "QUOTA\tSIZE\tUSED\tITEMS\tUSED", all, func(q transfer.Quota) []any {
+	printTable(w, "QUOTA\tSIZE\tUSED\tITEMS\tUSED", all, func(q transfer.Quota) []any {
 		return []any{q.Name(), humanize.IBytes(uint64(q.Bytes)), humanize.IBytes(uint64(q.UsedBytes)), q.Items, q.UsedItems}
 	})
 }

@@ -44,7 +44,7 @@ also goes when its thing is deleted, expires or is taken down.`,
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := pages[reported](cmd.Context(), c, reportsPath, "reported")
+		all, err := fetchPages[reported](cmd.Context(), c, reportsPath, "reported")
 		if err != nil {
 			return err
 		}

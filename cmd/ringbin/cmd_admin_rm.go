@@ -105,7 +105,7 @@ time. Both are written into a record that --list prints.`,
 }
 
 func listTakedowns(cmd *cobra.Command, c *client.Client) error {
-	all, err := pages[takedown](cmd.Context(), c, "/api/admin/takedowns", "takedowns")
+	all, err := fetchPages[takedown](cmd.Context(), c, "/api/admin/takedowns", "takedowns")
 	if err != nil {
 		return err
 	}

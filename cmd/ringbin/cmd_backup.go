@@ -30,9 +30,9 @@ func backupCommand() *cobra.Command {
 	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupList(), backupVerify(), backupRestore(), backupKey(), token)
 }
 
-// accessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
+// addAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
 // server and the backup commands share these options, so a node's configuration file works for both.
-func accessFlags(f *pflag.FlagSet, a *backup.Access) {
+func addAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: the store is asked")
@@ -44,7 +44,7 @@ func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	f.StringVar(&s.To, "backup-to", "", "while this node leads, it makes backups to this directory or s3:https://HOST/BUCKET/PREFIX")
 	quantity.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
 	quantity.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
-	accessFlags(f, &s.Access)
+	addAccessFlags(f, &s.Access)
 }
 
 // aboutLocations is the last paragraph in the help of commands that take a backup location.
@@ -163,7 +163,7 @@ run that was interrupted goes on with the content that it lacks.` + aboutLocatio
 	o := bindOperator(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token of \"ringbin backup token\", or with the operator's"
 	var b backup.CreateOptions
-	accessFlags(cmd.Flags(), &b.Access)
+	addAccessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "hash the content that is there already, and fetch bad files again")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots, and content that nothing refers to any more")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -242,7 +242,7 @@ func backupList() *cobra.Command {
 that is marked as the default, unless --backup-name or --index selects another.` + aboutLocations,
 	}
 	var access backup.Access
-	accessFlags(cmd.Flags(), &access)
+	addAccessFlags(cmd.Flags(), &access)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		backups, err := backup.List(cmd.Context(), args[0], access)
 		if err != nil {
@@ -273,7 +273,7 @@ func backupVerify() *cobra.Command {
 		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutLocations,
 	}
 	var o backup.VerifyOptions
-	accessFlags(cmd.Flags(), &o.Access)
+	addAccessFlags(cmd.Flags(), &o.Access)
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().IntVar(&o.Sample, "sample", 0, "read only so many blobs, chosen at random; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -313,7 +313,7 @@ file for it, if there is one, and clients' keys, balances and content are as
 they were.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
-	accessFlags(cmd.Flags(), &o.Access)
+	addAccessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "directory to make (required)")
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore what there is when content of the backup is missing or bad")

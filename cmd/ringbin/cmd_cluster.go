@@ -43,7 +43,7 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	case s.Move.Held:
 		_, _ = fmt.Fprintln(w, "ring changes are held: ringbin cluster resume-move lets them go on")
 	}
-	table(w, "NAME\tID\tROLE\tSTATE\tRPC\tPARTITIONS\tBLOBS\tBYTES\tMISSING\tAPPLIED\tFREE", s.Nodes, func(n node.MemberStatus) []any {
+	printTable(w, "NAME\tID\tROLE\tSTATE\tRPC\tPARTITIONS\tBLOBS\tBYTES\tMISSING\tAPPLIED\tFREE", s.Nodes, func(n node.MemberStatus) []any {
 		role, state, free := "non-voter", "down", "-"
 		switch {
 		case n.Leader:
@@ -93,7 +93,7 @@ to 1000 events of each kind.`,
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := pages[event](cmd.Context(), c, "/api/admin/cluster/events", "events")
+		all, err := fetchPages[event](cmd.Context(), c, "/api/admin/cluster/events", "events")
 		if err != nil {
 			return err
 		}

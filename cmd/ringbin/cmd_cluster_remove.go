@@ -43,8 +43,8 @@ the command asks before it removes a member that answers.`,
 		if m.Alive && !yes && interactive(cmd) {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (%s, %s) answers. Removed, it never comes back with this disk;\n\"ringbin cluster leave %s\" lets it hand over its content first.\nRemove it all the same? [y/N] ",
 				m.Name, m.ID, m.RPC, m.ID)
-			err := interruptible(cmd.Context(), func() error {
-				if !confirmed(cmd.InOrStdin()) {
+			err := readInterruptibly(cmd.Context(), func() error {
+				if !readConfirmation(cmd.InOrStdin()) {
 					return errors.New("nothing was removed")
 				}
 				return nil
@@ -123,8 +123,8 @@ func interactive(cmd *cobra.Command) bool {
 	return true
 }
 
-// confirmed reads one line and reports whether it is y or yes.
-func confirmed(in io.Reader) bool {
+// readConfirmation reads one line and reports whether it is y or yes.
+func readConfirmation(in io.Reader) bool {
 	line, _ := bufio.NewReader(in).ReadString('\n') // an end of input means no
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"

@@ -79,7 +79,7 @@ type devState struct {
 	OpenKeys bool `json:"open_keys,omitempty"`
 }
 
-// keys maps each API's name to the field that holds the account's key for it. [devCluster.ready] fills the empty ones.
+// keys maps each API's name to the field that holds the account's key for it. [devCluster.waitReady] fills the empty ones.
 func (s *devState) keys() map[string]*string {
 	return map[string]*string{
 		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
@@ -97,7 +97,7 @@ type devOptions struct {
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Run a whole cluster on loopback, to try things", Args: noSuchCommand,
+		Use: "dev", Short: "Run a whole cluster on loopback, to try things", Args: rejectUnknownCommand,
 		Long: `Run N nodes, each in a process of its own, with an account and keys. It prints export
 lines for the shell in which you try things. There "ringbin dev stop n2" kills a node,
 and "ringbin dev start n2" brings it back.
@@ -173,7 +173,7 @@ func (d *devCluster) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	return d.ready(ctx)
+	return d.waitReady(ctx)
 }
 
 // isMember reports whether the data directory of node i belongs to a cluster. The node must not be running.
@@ -420,8 +420,8 @@ func (d *devCluster) addr(i, offset int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.o.httpPort+portsPerNode*i+offset))
 }
 
-// allReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.
-func (d *devCluster) allReady(ctx context.Context) error {
+// waitAllReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.
+func (d *devCluster) waitAllReady(ctx context.Context) error {
 	err := d.await(ctx, stageReady, d.running())
 	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
 		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may be no majority: delete %s to begin anew", err, blank, d.o.dir)
@@ -434,13 +434,13 @@ func (d *devCluster) allReady(ctx context.Context) error {
 	return err
 }
 
-// ready waits until all nodes are ready, and creates the account and its keys if they are missing.
+// waitReady waits until all nodes are ready, and creates the account and its keys if they are missing.
 // It lets anybody request a Paste69 key, because a development cluster has no mail server to email
 // keys.
-func (d *devCluster) ready(ctx context.Context) error {
+func (d *devCluster) waitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, devReady)
 	defer cancel()
-	if err := d.allReady(ctx); err != nil {
+	if err := d.waitAllReady(ctx); err != nil {
 		return err
 	}
 	missing := d.state.keys()

@@ -46,7 +46,7 @@ func getFolder(o *clientOptions, t operand, dir string, parallel int) error {
 		},
 	}.run(t.client, t.files)
 	if err == nil {
-		notice(o.cmd, "%s, %s, in %s; %d were there already", countFiles(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
+		printNotice(o.cmd, "%s, %s, in %s; %d were there already", countFiles(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
 	}
 	return err
 }

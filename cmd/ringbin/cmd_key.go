@@ -65,7 +65,7 @@ func keyList() *cobra.Command {
 		if !all && len(args) == 0 {
 			return listHashBinKeys(cmd, c)
 		}
-		found, err := pages[credential](cmd.Context(), c, path, "credentials")
+		found, err := fetchPages[credential](cmd.Context(), c, path, "credentials")
 		if err != nil {
 			return err
 		}

@@ -209,7 +209,7 @@ func askKey(cmd *cobra.Command, optional bool) (string, error) {
 			return err
 		}
 	}
-	if err := interruptible(cmd.Context(), read); err != nil {
+	if err := readInterruptibly(cmd.Context(), read); err != nil {
 		return "", err
 	}
 	return strings.TrimSpace(text), nil

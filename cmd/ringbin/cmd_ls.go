@@ -52,9 +52,9 @@ one line for each upload, without its name. --names adds the names there, too.`,
 	o.bindPasteKey()
 	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
 	cmd.Flags().BoolVar(&pastes, "pastes", false, "list the pastes that were made with a key for pastes of your account")
-	onlyGiven(cmd.Flags(), "pastes")
+	ignoreEnvironment(cmd.Flags(), "pastes")
 	cmd.Flags().BoolVar(&names, "names", false, "print a line for each name, also in a pipe")
-	onlyGiven(cmd.Flags(), "names")
+	ignoreEnvironment(cmd.Flags(), "names")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if pastes && len(args) > 0 {
 			return exitcode.Usagef("pastes: they are in no folder, so leave out %q", args[0])
@@ -87,14 +87,14 @@ one line for each upload, without its name. --names adds the names there, too.`,
 // appears once for each of its names.
 func uploadsOf(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
 	if len(args) > 0 {
-		t, err := named(ctx, c, args[0])
+		t, err := resolveName(ctx, c, args[0])
 		return t.files, err
 	}
-	uploads, err := pages[metadata](ctx, c, "/api/content", "items")
+	uploads, err := fetchPages[metadata](ctx, c, "/api/content", "items")
 	if err != nil || !eachName || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
 		return uploads, err
 	}
-	files, err := pages[metadata](ctx, c, filesPath(""), "items")
+	files, err := fetchPages[metadata](ctx, c, filesPath(""), "items")
 	if err != nil {
 		return nil, err
 	}

@@ -53,8 +53,8 @@ func readPasted(resp *http.Response, node string) (pasted, error) {
 var errNoPasteKey = exitcode.With(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
 	"The operator makes one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
 
-// pasteRefused adds advice for the user to the error of a paste that lacks a key or is too large.
-func pasteRefused(err error, key string) error {
+// explainPasteError adds advice for the user to the error of a paste that lacks a key or is too large.
+func explainPasteError(err error, key string) error {
 	e, _ := errors.AsType[*client.Error](err)
 	switch {
 	case e != nil && e.Status == http.StatusUnauthorized && key == "":
@@ -96,7 +96,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 	o.bindPasteKey()
 	f := cmd.Flags()
 	f.StringVar(&name, "name", "", "name of the paste, whose extension chooses the colours; default: the file's")
-	onlyGiven(f, "name")
+	ignoreEnvironment(f, "name")
 	f.StringVar(&expires, "expires", "", "how long to keep it, such as 1h, 7d or never; default: by its size")
 	f.BoolVar(&encrypt, "encrypt", false, "encrypt name and content; only the whole link opens the paste")
 	f.BoolVar(&private, "private", false, "only your account can read it; needs a key")
@@ -119,7 +119,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 		defer in.remove()
 		name, key := cmp.Or(name, in.base()), ""
 		if encrypt {
-			if in, key, err = in.encrypted(cmd.Context(), name); err != nil {
+			if in, key, err = in.encrypt(cmd.Context(), name); err != nil {
 				return err
 			}
 			defer in.remove()
@@ -131,7 +131,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 		}, bars.task(inputLabel(in.name), in.cid.Size()))
 		bars.hide()
 		if err != nil {
-			return pasteRefused(err, apiKey)
+			return explainPasteError(err, apiKey)
 		}
 		defer func() { _ = resp.Body.Close() }()
 		p, err := readPasted(resp, c.URL())

@@ -52,7 +52,7 @@ terminal the command also prints a URL for each file, and only a total for folde
 	parallel := bindParallel(cmd)
 	quantity.DaysVar(cmd.Flags(), &days, "days", 30, "how long to keep them: a multiple of 30 days, such as 90 or 3mo")
 	cmd.Flags().StringVar(&name, "name", "", "another name for the one file or folder, or a name for standard input")
-	onlyGiven(cmd.Flags(), "name")
+	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case days < 1 || days%30 != 0:
@@ -70,7 +70,7 @@ terminal the command also prints a URL for each file, and only a total for folde
 		u := &uploader{cmd: cmd, days: days, progress: o.progress()}
 		u.sending = u.progress.task(found.label(), found.bytes)
 		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.print}.run(c, found.files)
-		return errors.Join(err, u.summary(found.folders))
+		return errors.Join(err, u.printSummary(found.folders))
 	}
 	return cmd
 }
@@ -153,19 +153,19 @@ func (u *uploader) print(f localFile, s stored) (err error) {
 	case !terminal:
 		write()
 	case !f.inFolder || wantsJSON(u.cmd):
-		u.progress.above(write)
+		u.progress.printAbove(write)
 	}
 	return err
 }
 
-// summary prints the totals of the uploads. If a folder was uploaded and the cluster did not keep
+// printSummary prints the totals of the uploads. If a folder was uploaded and the cluster did not keep
 // the file names, it returns an error, because nobody can download the files as a folder.
-func (u *uploader) summary(folders bool) error {
+func (u *uploader) printSummary(folders bool) error {
 	if folders && u.files > 0 {
-		notice(u.cmd, "stored %s, %s, for %s", countFiles(u.files), humanize.IBytes(uint64(u.bytes)), dollars(u.cents))
+		printNotice(u.cmd, "stored %s, %s, for %s", countFiles(u.files), humanize.IBytes(uint64(u.bytes)), dollars(u.cents))
 	}
 	if u.renamed > 0 {
-		notice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", countFiles(u.renamed))
+		printNotice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", countFiles(u.renamed))
 	}
 	if u.nameless == 0 {
 		return nil
@@ -174,7 +174,7 @@ func (u *uploader) summary(folders bool) error {
 	if folders {
 		return err
 	}
-	notice(u.cmd, "%v", err)
+	printNotice(u.cmd, "%v", err)
 	return nil
 }
 

@@ -54,7 +54,7 @@ or the link that deletes it.`,
 	parallel := bindParallel(cmd)
 	cmd.ValidArgsFunction = o.complete(o.account, true, contentNames)
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "remove folders with all their files")
-	onlyGiven(cmd.Flags(), "recursive")
+	ignoreEnvironment(cmd.Flags(), "recursive")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		jobs, err := o.removals(args, recursive)
 		if err != nil {

@@ -58,31 +58,31 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	inGroup(f, "This node", func(f *pflag.FlagSet) { nodeFlags(f, &cfg) })
-	inGroup(f, "Cluster", func(f *pflag.FlagSet) { clusterFlags(f, &cfg, &secret) })
-	inGroup(f, "Addresses", func(f *pflag.FlagSet) { addressFlags(f, &cfg) })
-	inGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
-		certificateFlags(f, &cfg)
+	addFlagGroup(f, "This node", func(f *pflag.FlagSet) { addNodeFlags(f, &cfg) })
+	addFlagGroup(f, "Cluster", func(f *pflag.FlagSet) { addClusterFlags(f, &cfg, &secret) })
+	addFlagGroup(f, "Addresses", func(f *pflag.FlagSet) { addAddressFlags(f, &cfg) })
+	addFlagGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
+		addCertificateFlags(f, &cfg)
 		f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "a TLS terminator stands in front: serve plain HTTP on any address, and trust proxies on private networks")
 		f.StringSliceVar(&proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For counts; default: none, or with behind-tls loopback and private networks")
 	})
-	inGroup(f, "S3", func(f *pflag.FlagSet) {
+	addFlagGroup(f, "S3", func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain of buckets: BUCKET.DOMAIN/KEY, and public buckets; it must differ from the host of the pages")
 	})
-	inGroup(f, "Links, countries and mail", func(f *pflag.FlagSet) {
+	addFlagGroup(f, "Links, countries and mail", func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "URL under which content is served, on a host of its own")
 		f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "URL that pastes and short links are handed out under; default: the request's")
 		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) that tells the countries of clicks")
-		mailFlags(f, &cfg.SMTP)
+		addMailFlags(f, &cfg.SMTP)
 	})
-	inGroup(f, "Logins through OpenID Connect", func(f *pflag.FlagSet) { providerFlags(f, &cfg.OIDC) })
-	inGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
-	inGroup(f, "Backups", func(f *pflag.FlagSet) { scheduleFlags(f, &cfg.Backup) })
-	inGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
+	addFlagGroup(f, "Logins through OpenID Connect", func(f *pflag.FlagSet) { addProviderFlags(f, &cfg.OIDC) })
+	addFlagGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
+	addFlagGroup(f, "Backups", func(f *pflag.FlagSet) { scheduleFlags(f, &cfg.Backup) })
+	addFlagGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
 		memory.bind(f)
 		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "stretch Raft's timeouts on slow machines")
 	})
-	inGroup(f, "Logs", func(f *pflag.FlagSet) {
+	addFlagGroup(f, "Logs", func(f *pflag.FlagSet) {
 		f.StringVar(&format, "log-format", "text", "text or json")
 		f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
 		f.BoolVar(&waits, "profile-waits", false, "note where goroutines wait, for pprof's mutex and block on the admin port; it costs a little")
@@ -92,7 +92,7 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
 		}
 		cfg.Secret = []byte(secret)
-		defaultPeerPorts(&cfg)
+		setDefaultPeerPorts(&cfg)
 		if isTrial(cmd, cfg.DataDir) {
 			cfg.BallastBytes = trialBallastBytes
 		}
@@ -101,7 +101,7 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 			return err
 		}
 		if cfg.SMTP.Password == "" {
-			if cfg.SMTP.Password, err = password(cfg.SMTP.PasswordFile); err != nil {
+			if cfg.SMTP.Password, err = readPassword(cfg.SMTP.PasswordFile); err != nil {
 				return err
 			}
 		}
@@ -126,24 +126,24 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 	return cmd
 }
 
-// nodeFlags adds the options that describe the node itself.
-func nodeFlags(f *pflag.FlagSet, c *node.Config) {
+// addNodeFlags adds the options that describe the node itself.
+func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.DataDir, "data-dir", "", "directory of the node's data (required)")
 	f.StringVar(&c.Name, "name", "", "stable name; default: host and RPC port")
 	f.StringVar(&c.Zone, "zone", "", "failure domain: copies go to distinct ones")
 	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the bytes, relative to other nodes")
 }
 
-// clusterFlags adds the options that make a node a member of a cluster.
-func clusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
+// addClusterFlags adds the options that make a node a member of a cluster.
+func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 	f.StringVar(&c.SecretFile, "cluster-secret-file", "", "file with the cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself; without one a node that runs alone makes its own")
-	secretVar(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	addSecretVar(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes")
 	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "make a new cluster of exactly so many blank nodes")
 	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member whose place this new node takes when it joins")
 }
 
-func certificateFlags(f *pflag.FlagSet, cfg *node.Config) {
+func addCertificateFlags(f *pflag.FlagSet, cfg *node.Config) {
 	f.StringVar(&cfg.TLSCert, "tls-cert", "", "certificate of the public API; read again on SIGHUP")
 	f.StringVar(&cfg.TLSKey, "tls-key", "", "its key")
 	quantity.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert: browsers use only HTTPS for this host for so long after a visit; 0: a day (1d), -1s: don't ask them to")
@@ -172,9 +172,9 @@ func prefixes(list []string) ([]netip.Prefix, error) {
 	return nets, nil
 }
 
-// addressFlags adds the addresses on which a node listens and under which others
+// addAddressFlags adds the addresses on which a node listens and under which others
 // reach it.
-func addressFlags(f *pflag.FlagSet, c *node.Config) {
+func addAddressFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.HTTP, "http", defaultHTTP, "address of the public API")
 	f.StringVar(&c.RPC, "rpc", "", "address of node-to-node RPC (mTLS); default: 0.0.0.0:8081, or 127.0.0.1:8081 for a node that runs alone")
 	f.StringVar(&c.Gossip, "gossip", "", "address of gossip, TCP and UDP (encrypted); default: 0.0.0.0:8082, or 127.0.0.1:8082 for a node that runs alone")
@@ -190,12 +190,12 @@ const (
 	defaultAdmin = "127.0.0.1:8083"
 )
 
-// defaultPeerPorts fills in the RPC and gossip listen addresses if they were not given. A new node
+// setDefaultPeerPorts fills in the RPC and gossip listen addresses if they were not given. A new node
 // listens on loopback, unless it has an option that implies a cluster: --rpc, --join or a cluster secret.
 //
 // A node that has already run with peers on other machines listens on all interfaces even without
 // these options. Earlier versions always did so, and its peers must still reach it after an upgrade.
-func defaultPeerPorts(c *node.Config) {
+func setDefaultPeerPorts(c *node.Config) {
 	host := "127.0.0.1"
 	if c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0 || datadir.RanWithOthers(c.DataDir) {
 		host = "0.0.0.0"
@@ -229,20 +229,20 @@ func isTrial(cmd *cobra.Command, dataDir string) bool {
 	return trial && (errors.Is(err, fs.ErrNotExist) || err == nil && ballast.Size() <= trialBallastBytes)
 }
 
-// mailFlags adds the options of the mail server.
-func mailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
+// addMailFlags adds the options of the mail server.
+func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
 	f.StringVar(&c.Host, "smtp-host", "", "mail server that links to new keys are sent through; without one no mail is sent")
 	f.IntVar(&c.Port, "smtp-port", 0, "its port; 0: 587, 465 or 25, as smtp-tls is")
 	f.StringVar(&c.User, "smtp-user", "", "user name at the mail server; empty: none is told")
 	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the user's password; RINGBIN_SMTP_PASSWORD can hold the password itself")
-	secretVar(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
+	addSecretVar(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
 	f.StringVar(&c.From, "smtp-from", "", "sender's address of mails")
 	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
 }
 
-// password reads a password from a file, without the line ending. No file means
+// readPassword reads a password from a file, without the line ending. No file means
 // no password.
-func password(file string) (string, error) {
+func readPassword(file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
@@ -264,7 +264,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	if err != nil {
 		return err
 	}
-	banner(w, n, cfg)
+	printBanner(w, n, cfg)
 	debug.FreeOSMemory() // returns memory used during the start, which an idle node would otherwise keep for minutes
 	for {
 		select {
@@ -322,9 +322,9 @@ func closeNode(n *node.Node, drain time.Duration) error {
 	}
 }
 
-// banner prints the addresses on which the node listens, and what protects each
+// printBanner prints the addresses on which the node listens, and what protects each
 // of them.
-func banner(w io.Writer, n *node.Node, cfg node.Config) {
+func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	a := n.Addresses()
 	public := "plain HTTP, on loopback only"
 	switch {

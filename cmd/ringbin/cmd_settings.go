@@ -28,7 +28,7 @@ is printed.`,
 	}
 	o := bindOperator(get)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return settings(cmd, c, args)
+		return printSettings(cmd, c, args)
 	})
 	set := &cobra.Command{
 		Use: "set NAME=VALUE...", Short: "Change settings for all nodes", Args: cobra.MinimumNArgs(1),
@@ -48,7 +48,7 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 			changed = append(changed, name)
 			v, err := settingValue(name, value)
 			if err == nil {
-				err = nest(in, name, v)
+				err = setNested(in, name, v)
 			}
 			if err != nil {
 				return err
@@ -65,9 +65,9 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 	return group("settings", "The cluster's settings (operator)", get, set)
 }
 
-// nest sets a member of a nested object by its dotted name: a.b is member b of
+// setNested sets a member of a nested object by its dotted name: a.b is member b of
 // object a.
-func nest(in map[string]any, name string, value any) error {
+func setNested(in map[string]any, name string, value any) error {
 	for {
 		first, rest, deeper := strings.Cut(name, ".")
 		if !deeper {
@@ -109,10 +109,10 @@ func settingValue(name, value string) (any, error) {
 	var err error
 	switch {
 	case strings.HasSuffix(last, "_bytes"), slices.Contains(sizeSettings, last):
-		n, err = quantity.Size(value)
+		n, err = quantity.ParseSize(value)
 	case strings.HasSuffix(last, "_days"):
 		var days int
-		days, err = quantity.Days(value)
+		days, err = quantity.ParseDays(value)
 		n = int64(days)
 	case strings.HasSuffix(last, "_seconds"):
 		n, err = wholeUnits(value, time.Second)
@@ -133,7 +133,7 @@ var sizeSettings = []string{"max_upload", "max_upload_key", "retention_reference
 
 // wholeUnits parses a duration and returns it as a multiple of `unit`. A remainder is an error.
 func wholeUnits(text string, unit time.Duration) (int64, error) {
-	d, err := quantity.Time(text)
+	d, err := quantity.ParseTime(text)
 	if err == nil && d%unit != 0 {
 		err = fmt.Errorf("%q is no whole number of %s", text, strings.TrimPrefix(unit.String(), "1"))
 	}
@@ -147,8 +147,8 @@ func scalar(text string) any {
 	return text
 }
 
-// settings prints all settings, or those with the given names.
-func settings(cmd *cobra.Command, c *client.Client, names []string) error {
+// printSettings prints all settings, or those with the given names.
+func printSettings(cmd *cobra.Command, c *client.Client, names []string) error {
 	v := map[string]any{}
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &v); err != nil {
 		return err

@@ -120,7 +120,7 @@ func memberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, err
 }
 
 func accountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := pages[account](ctx, c, "/api/admin/accounts", "accounts")
+	found, err := fetchPages[account](ctx, c, "/api/admin/accounts", "accounts")
 	all := make([]cobra.Completion, 0, len(found))
 	for _, a := range found {
 		all = append(all, cobra.CompletionWithDesc(a.ID, a.Email))

@@ -41,9 +41,9 @@ var alternatives = [][]string{
 // annotationGiven marks options that can be set only on the command line.
 const annotationGiven = "given"
 
-// onlyGiven makes an option ignore environment variables and files. Use it when another command has an option
+// ignoreEnvironment makes an option ignore environment variables and files. Use it when another command has an option
 // of the same name with another meaning. For example, RINGBIN_NAME names a node, and must not name a paste.
-func onlyGiven(f *pflag.FlagSet, option string) {
+func ignoreEnvironment(f *pflag.FlagSet, option string) {
 	f.Lookup(option).Annotations = map[string][]string{annotationGiven: {"yes"}}
 }
 
@@ -51,9 +51,9 @@ func onlyGiven(f *pflag.FlagSet, option string) {
 // machine could see it. The annotation's value is the option that reads the secret from a file instead.
 const annotationSecret = "ringbin_secret"
 
-// secretVar adds a hidden option for a secret, which only an environment variable or the configuration file
+// addSecretVar adds a hidden option for a secret, which only an environment variable or the configuration file
 // may set. The argument `file` names the alternative option that reads the secret from a file.
-func secretVar(f *pflag.FlagSet, p *string, name, file, usage string) {
+func addSecretVar(f *pflag.FlagSet, p *string, name, file, usage string) {
 	f.StringVar(p, name, "", usage)
 	flag := f.Lookup(name)
 	flag.Hidden = true
@@ -170,17 +170,17 @@ func applyNode(cmd *cobra.Command, file map[string]any) error {
 	if address("tls-cert", "") != "" {
 		scheme = "https://"
 	}
-	url := scheme + reachable(public)
+	url := scheme + dialableAddress(public)
 	byKey := takesKey(cmd) && (cmd.Flags().Lookup("admin-token") == nil || cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file"))
 	if admin != "" && !byKey {
-		url = "http://" + reachable(admin)
+		url = "http://" + dialableAddress(admin)
 	}
 	return applySource(cmd, map[string]any{"url": url, "admin-url": url}, func(option string) string { return "config: " + option })
 }
 
-// reachable turns a listen address into one that this machine can dial: a wildcard host becomes
+// dialableAddress turns a listen address into one that this machine can dial: a wildcard host becomes
 // 127.0.0.1.
-func reachable(listen string) string {
+func dialableAddress(listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
 		return listen // malformed: the node and the request both report that

@@ -298,7 +298,7 @@ func TestDefaultPeerPorts(t *testing.T) {
 			get := func(name string) string { return cmd.Flags().Lookup(name).Value.String() }
 			cfg := node.Config{DataDir: get("data-dir"), RPC: get("rpc"), Gossip: get("gossip"), SecretFile: get("cluster-secret-file")}
 			cfg.Join, _ = cmd.Flags().GetStringSlice("join")
-			if defaultPeerPorts(&cfg); cfg.RPC != c.rpc || cfg.Gossip != c.gossip {
+			if setDefaultPeerPorts(&cfg); cfg.RPC != c.rpc || cfg.Gossip != c.gossip {
 				t.Errorf("RPC on %s, gossip on %s; want %s and %s", cfg.RPC, cfg.Gossip, c.rpc, c.gossip)
 			}
 		})

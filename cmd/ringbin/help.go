@@ -95,8 +95,8 @@ Sizes may have a unit: 64MiB is 64 x 2^20 bytes, 64MB is 64 x 10^6. So may times
 // annotationGroup names the heading that a flag has in the help.
 const annotationGroup = "ringbin_group"
 
-// inGroup adds the flags that the callback `add` defines to f, and lists them under their own heading in the help.
-func inGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
+// addFlagGroup adds the flags that the callback `add` defines to f, and lists them under their own heading in the help.
+func addFlagGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
 	group := pflag.NewFlagSet("", pflag.ContinueOnError)
 	group.SortFlags = false
 	add(group)

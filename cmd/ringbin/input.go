@@ -73,9 +73,9 @@ func inputLabel(name string) string {
 // encryptMax is the size of the largest file that a command encrypts or decrypts, in bytes. It does so in memory.
 const encryptMax = 1 << 30
 
-// encrypted seals the input's content and the given file name into an encrypted paste. It returns that
+// encrypt seals the input's content and the given file name into an encrypted paste. It returns that
 // paste as a new input, and the key that decrypts it.
-func (in *input) encrypted(ctx context.Context, name string) (out *input, key string, err error) {
+func (in *input) encrypt(ctx context.Context, name string) (out *input, key string, err error) {
 	if in.cid.Size() > encryptMax {
 		return nil, "", exitcode.Usagef("encrypt: %s is larger than %s", in.name, humanize.IBytes(encryptMax))
 	}
@@ -133,7 +133,7 @@ func openInput(cmd *cobra.Command, name string) (r io.ReadCloser, regular bool, 
 		return nil, false, err
 	}
 	var f *os.File
-	err = interruptible(cmd.Context(), func() error { // opening a pipe waits for its writer
+	err = readInterruptibly(cmd.Context(), func() error { // opening a pipe waits for its writer
 		var err error
 		f, err = os.Open(name)
 		return err
@@ -146,15 +146,15 @@ func openInput(cmd *cobra.Command, name string) (r io.ReadCloser, regular bool, 
 
 // copyInput copies r to w until ctx ends.
 func copyInput(ctx context.Context, w io.Writer, r io.Reader) error {
-	return interruptible(ctx, func() error {
+	return readInterruptibly(ctx, func() error {
 		_, err := io.Copy(w, r)
 		return err
 	})
 }
 
-// interruptible calls the function `read`, and returns early if ctx ends. A read from a terminal or a pipe
+// readInterruptibly calls the function `read`, and returns early if ctx ends. A read from a terminal or a pipe
 // can't be interrupted, so its goroutine then stays blocked until the process exits, shortly afterwards.
-func interruptible(ctx context.Context, read func() error) error {
+func readInterruptibly(ctx context.Context, read func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- read() }()
 	select {

@@ -6,8 +6,8 @@ import (
 	"ringbin/node/openid"
 )
 
-// providerFlags adds the options for logins through OpenID Connect.
-func providerFlags(f *pflag.FlagSet, c *openid.Config) {
+// addProviderFlags adds the options for logins through OpenID Connect.
+func addProviderFlags(f *pflag.FlagSet, c *openid.Config) {
 	f.StringVar(&c.Issuer, "oidc-issuer", "", "URL of the OpenID Connect provider that people log in with; without one they log in with keys")
 	f.StringVar(&c.ClientID, "oidc-client-id", "", "id of ringbin at the provider")
 	f.StringVar(&c.ClientSecretFile, "oidc-client-secret-file", "", "file with the secret of ringbin at the provider")

@@ -22,15 +22,15 @@ import (
 // help. An unknown subcommand is an error, as it is for the root command.
 func group(use, short string, subs ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: use, Short: short, Args: noSuchCommand,
+		Use: use, Short: short, Args: rejectUnknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(subs...)
 	return cmd
 }
 
-// noSuchCommand rejects any argument as an unknown subcommand. The error suggests subcommands with similar names.
-func noSuchCommand(cmd *cobra.Command, args []string) error {
+// rejectUnknownCommand rejects any argument as an unknown subcommand. The error suggests subcommands with similar names.
+func rejectUnknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -105,8 +105,8 @@ func printable(s string) string {
 	return b.String()
 }
 
-// table prints a header line, and below it the cells of each row in aligned columns.
-func table[T any](w io.Writer, head string, all []T, row func(T) []any) {
+// printTable prints a header line, and below it the cells of each row in aligned columns.
+func printTable[T any](w io.Writer, head string, all []T, row func(T) []any) {
 	var aligned strings.Builder
 	tw := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(tw, head)
@@ -125,7 +125,7 @@ func table[T any](w io.Writer, head string, all []T, row func(T) []any) {
 
 // showTable prints a list as a table, or as JSON with --output json.
 func showTable[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {
-	return show(cmd, all, func(w io.Writer) { table(w, head, all, row) })
+	return show(cmd, all, func(w io.Writer) { printTable(w, head, all, row) })
 }
 
 // isTerminal reports whether a stream is a terminal.

@@ -14,9 +14,9 @@ import (
 	"ringbin/api/client"
 )
 
-// pages fetches all pages of a list. member is the JSON member of
+// fetchPages fetches all pages of a list. member is the JSON member of
 // a response that contains the list.
-func pages[T any](ctx context.Context, c *client.Client, path, member string) ([]T, error) {
+func fetchPages[T any](ctx context.Context, c *client.Client, path, member string) ([]T, error) {
 	all := []T{}
 	if strings.Contains(path, "?") {
 		path += "&limit=100"

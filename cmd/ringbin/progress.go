@@ -87,10 +87,10 @@ func (p *progress) removeBar() {
 }
 
 // hide removes the progress bar until a task reports more progress.
-func (p *progress) hide() { p.above(func() {}) }
+func (p *progress) hide() { p.printAbove(func() {}) }
 
-// above removes the bar and calls `write`, so that the bar does not garble the output.
-func (p *progress) above(write func()) {
+// printAbove removes the bar and calls `write`, so that the bar does not garble the output.
+func (p *progress) printAbove(write func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.removeBar()

@@ -51,7 +51,7 @@ func downloadOf(cid storage.CID) download {
 // name looks like a CID, the user must write ./NAME.
 func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	if strings.HasPrefix(arg, "http://") || strings.HasPrefix(arg, "https://") {
-		return o.linked(arg)
+		return o.resolveURL(arg)
 	}
 	c, err := o.client()
 	if err != nil {
@@ -69,7 +69,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	if c.Key == "" {
 		return operand{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
 	}
-	t, missing := named(o.cmd.Context(), c, arg)
+	t, missing := resolveName(o.cmd.Context(), c, arg)
 	if exitcode.Of(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
 		return t, exitcode.Usagef("%q is no CID: %w", arg, err)
 	}
@@ -79,8 +79,8 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 // likeCID matches text that was probably meant as a CID. CIDs of content below 1 GiB begin with AAA.
 var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
 
-// linked resolves an argument that is a URL. The result has a client for the host in that URL.
-func (o *clientOptions) linked(link string) (operand, error) {
+// resolveURL resolves an argument that is a URL. The result has a client for the host in that URL.
+func (o *clientOptions) resolveURL(link string) (operand, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
 		return operand{}, exitcode.Usagef("%q is no URL", link)
@@ -125,9 +125,9 @@ func (t operand) paste() (id, deleteKey string, err error) {
 	return url.PathEscape(id), deleteKey, nil
 }
 
-// named resolves a name to one of the account's files, or else to the files in the folder with
+// resolveName resolves a name to one of the account's files, or else to the files in the folder with
 // that name. A name that ends in a slash always means the folder.
-func named(ctx context.Context, c *client.Client, arg string) (operand, error) {
+func resolveName(ctx context.Context, c *client.Client, arg string) (operand, error) {
 	t, name := operand{client: c}, path.Clean(arg)
 	if arg == "" || name != "." && !meta.ValidFilename(name) {
 		return t, exitcode.Usagef("%q: %w", arg, errBadName)
@@ -150,7 +150,7 @@ func named(ctx context.Context, c *client.Client, arg string) (operand, error) {
 		t.prefix = name + "/"
 	}
 	var err error
-	if t.files, err = pages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
+	if t.files, err = fetchPages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
 		return t, withoutNames(err, arg)
 	}
 	if len(t.files) == 0 {

@@ -24,8 +24,8 @@ func warn(cmd *cobra.Command, format string, args ...any) {
 	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: "+format+"\n", args...) // an error here can't be reported anywhere
 }
 
-// notice prints a line like warn does, but prints nothing with -q or --output json.
-func notice(cmd *cobra.Command, format string, args ...any) {
+// printNotice prints a line like warn does, but prints nothing with -q or --output json.
+func printNotice(cmd *cobra.Command, format string, args ...any) {
 	if !isSet(cmd, "quiet") && !wantsJSON(cmd) {
 		warn(cmd, format, args...)
 	}

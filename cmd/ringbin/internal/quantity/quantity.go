@@ -20,9 +20,9 @@ const day = 24 * time.Hour
 // monthDays is the length of a month in days, as used for storage prices.
 const monthDays = 30
 
-// Size reads a number of bytes: 64MiB is 64 * 2^20, and 64MB is 64 * 10^6. A plain number, which
+// ParseSize reads a number of bytes: 64MiB is 64 * 2^20, and 64MB is 64 * 10^6. A plain number, which
 // may be negative, counts bytes.
-func Size(text string) (int64, error) {
+func ParseSize(text string) (int64, error) {
 	text = strings.TrimSpace(text)
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return n, nil
@@ -34,9 +34,9 @@ func Size(text string) (int64, error) {
 	return int64(n), nil
 }
 
-// Time reads a duration: 90s, 1h30m, 7d or "2 weeks". 0 needs no unit. A duration in Go's form may
+// ParseTime reads a duration: 90s, 1h30m, 7d or "2 weeks". 0 needs no unit. A duration in Go's form may
 // be negative.
-func Time(text string) (time.Duration, error) {
+func ParseTime(text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
@@ -48,8 +48,8 @@ func Time(text string) (time.Duration, error) {
 	return time.Duration(e.Seconds) * time.Second, nil
 }
 
-// Days reads a number of whole days: 30, 30d, "4 weeks" or "6 months". A month has 30 days.
-func Days(text string) (int, error) {
+// ParseDays reads a number of whole days: 30, 30d, "4 weeks" or "6 months". A month has 30 days.
+func ParseDays(text string) (int, error) {
 	text = strings.TrimSpace(text)
 	if n, err := strconv.Atoi(text); err == nil {
 		return n, nil
@@ -62,7 +62,7 @@ func Days(text string) (int, error) {
 	return int(e.Months*monthDays + e.Seconds/perDay), nil
 }
 
-// SizeText formats a number of bytes in the largest binary unit that divides it evenly. [Size] parses the result.
+// SizeText formats a number of bytes in the largest binary unit that divides it evenly. [ParseSize] parses the result.
 func SizeText(n int64) string {
 	const step = 1 << 10
 	unit := 0
@@ -72,7 +72,7 @@ func SizeText(n int64) string {
 	return strconv.FormatInt(n, 10) + []string{"", "KiB", "MiB", "GiB", "TiB"}[unit]
 }
 
-// TimeText formats a duration without trailing zero units: 1h, not 1h0m0s. [Time] parses the result.
+// TimeText formats a duration without trailing zero units: 1h, not 1h0m0s. [ParseTime] parses the result.
 func TimeText(d time.Duration) string {
 	switch {
 	case d == 0:
@@ -116,17 +116,17 @@ func (v *value[T]) Set(text string) error {
 // SizeVar adds a flag for a number of bytes.
 func SizeVar(f *pflag.FlagSet, p *int64, name string, standard int64, usage string) {
 	*p = standard
-	f.Var(&value[int64]{p, "size", Size, SizeText}, name, usage)
+	f.Var(&value[int64]{p, "size", ParseSize, SizeText}, name, usage)
 }
 
 // TimeVar adds a flag for a duration.
 func TimeVar(f *pflag.FlagSet, p *time.Duration, name string, standard time.Duration, usage string) {
 	*p = standard
-	f.Var(&value[time.Duration]{p, "duration", Time, TimeText}, name, usage)
+	f.Var(&value[time.Duration]{p, "duration", ParseTime, TimeText}, name, usage)
 }
 
 // DaysVar adds a flag for a number of days.
 func DaysVar(f *pflag.FlagSet, p *int, name string, standard int, usage string) {
 	*p = standard
-	f.Var(&value[int]{p, "days", Days, strconv.Itoa}, name, usage)
+	f.Var(&value[int]{p, "days", ParseDays, strconv.Itoa}, name, usage)
 }

@@ -14,12 +14,12 @@ func TestSize(t *testing.T) {
 		"0": 0, "-1": -1, "1048576": 1 << 20, "64MiB": 64 << 20, "64 MiB": 64 << 20, "64mib": 64 << 20, "1.5GiB": 3 << 29,
 		"2GB": 2_000_000_000, "10k": 10_000, " 7 ": 7, "4611686018427387903": 1<<62 - 1, "9007199254740993": 1<<53 + 1,
 	} {
-		if got, err := Size(text); err != nil || got != want {
+		if got, err := ParseSize(text); err != nil || got != want {
 			t.Errorf("%q: %d, %v; want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "x", "MiB", "-1MiB", "64MiBs", "9223372036854775808", "100EiB", "1e3", "5d"} {
-		if got, err := Size(text); err == nil {
+		if got, err := ParseSize(text); err == nil {
 			t.Errorf("%q is taken for %d", text, got)
 		}
 	}
@@ -32,12 +32,12 @@ func TestTime(t *testing.T) {
 		"0": 0, "-1s": -time.Second, "90s": 90 * time.Second, "1h30m": 90 * time.Minute, "200ms": 200 * time.Millisecond,
 		"7d": 7 * 24 * hour, "2 weeks": 14 * 24 * hour, "1d12h": 36 * hour, "1 day and 12 hours": 36 * hour, "336h": 336 * hour,
 	} {
-		if got, err := Time(text); err != nil || got != want {
+		if got, err := ParseTime(text); err != nil || got != want {
 			t.Errorf("%q: %s, %v; want %s", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "7", "never", "1 month", "400 years", "999999999w", "-7d", "64MiB"} {
-		if got, err := Time(text); err == nil {
+		if got, err := ParseTime(text); err == nil {
 			t.Errorf("%q is taken for %s", text, got)
 		}
 	}
@@ -46,12 +46,12 @@ func TestTime(t *testing.T) {
 func TestDays(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int{"30": 30, "-5": -5, "90d": 90, "4 weeks": 28, "6 months": 180, "1y": 360, "48h": 2} {
-		if got, err := Days(text); err != nil || got != want {
+		if got, err := ParseDays(text); err != nil || got != want {
 			t.Errorf("%q: %d, %v; want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "x", "1.5", "12h", "never"} {
-		if got, err := Days(text); err == nil {
+		if got, err := ParseDays(text); err == nil {
 			t.Errorf("%q is taken for %d", text, got)
 		}
 	}
@@ -62,12 +62,12 @@ func TestDays(t *testing.T) {
 func TestValuesReadBack(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int64{0, -1, 1, 1000, 1 << 10, 64 << 20, 5 << 40, math.MaxInt64} {
-		if got, err := Size(SizeText(n)); err != nil || got != n {
+		if got, err := ParseSize(SizeText(n)); err != nil || got != n {
 			t.Errorf("%d becomes %q, which is %d, %v", n, SizeText(n), got, err)
 		}
 	}
 	for _, d := range []time.Duration{0, -time.Second, time.Millisecond, time.Minute, time.Hour, 90 * time.Minute, 25 * time.Hour, 14 * 24 * time.Hour} {
-		if got, err := Time(TimeText(d)); err != nil || got != d {
+		if got, err := ParseTime(TimeText(d)); err != nil || got != d {
 			t.Errorf("%s becomes %q, which is %s, %v", d, TimeText(d), got, err)
 		}
 	}

@@ -101,7 +101,7 @@ func (r *run) exportFiles(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	return each(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
+	return forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
 		if e.CID.Size() == 0 && strings.HasSuffix(e.Name, "/") {
 			return r.takeFolder(e)
 		}
@@ -115,7 +115,7 @@ func (r *run) exportItems(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return err
 		}
-		err = each(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
+		err = forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
 			switch {
 			case e.Withheld != "":
 				return r.record(e, false, leaveOutf("%s", e.Withheld))

@@ -44,7 +44,7 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 			if err != nil {
 				return err
 			}
-			if err := each(ctx, r, s3, versions, r.exportObject); err != nil {
+			if err := forEachParallel(ctx, r, s3, versions, r.exportObject); err != nil {
 				return err
 			}
 		}
@@ -58,7 +58,7 @@ func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersi
 	}
 	e, err := describeObject(ctx, s3, v)
 	if err != nil {
-		return r.miss(e, err)
+		return r.recordMiss(e, err)
 	}
 	if e.Size == 0 && strings.HasSuffix(e.ID, "/") {
 		return r.takeFolder(e)

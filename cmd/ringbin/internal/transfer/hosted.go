@@ -139,7 +139,7 @@ func (r *run) fetchPaste69(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return each(ctx, r, c, pastes, func(ctx context.Context, c *client.Client, p listed69) error {
+	return forEachParallel(ctx, r, c, pastes, func(ctx context.Context, c *client.Client, p listed69) error {
 		e := entry{Item: transfer.Item{
 			Kind: transfer.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: transfer.PrivacyOf(p.Private), Uses: p.Views,
 			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
@@ -180,7 +180,7 @@ func (t *wizardTime) UnmarshalText(text []byte) (err error) {
 }
 
 func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
-	return each(ctx, r, r.connect(r.Client, nil), hashes, func(ctx context.Context, c *client.Client, hash string) error {
+	return forEachParallel(ctx, r, r.connect(r.Client, nil), hashes, func(ctx context.Context, c *client.Client, hash string) error {
 		e := entry{Item: transfer.Item{Kind: transfer.Note, ID: hash}}
 		return r.take(e, func(was entry) bool { return was.Burn || r.thisPass(was) }, func() error { return r.fetchNote(ctx, c, e) })
 	})
@@ -217,10 +217,10 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	_, e.Code, _ = strings.Cut(p.ShortURL, "/s/")
 	if refused != nil && e.Privacy != transfer.Private {
 		e.Privacy = transfer.Private
-		r.remark("note %s becomes private: strangers can't open it on the old host, and its password can't be fetched", e.ID)
+		r.addRemark("note %s becomes private: strangers can't open it on the old host, and its password can't be fetched", e.ID)
 	}
 	if e.Burn {
-		r.remark("note %s has burned on the old host: the directory has its only copy", e.ID)
+		r.addRemark("note %s has burned on the old host: the directory has its only copy", e.ID)
 	}
 	return r.dir.save(e, strings.NewReader(p.Content), nil)
 }
@@ -264,8 +264,8 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 			return err
 		}
 	}
-	r.remark("JSONBin lists neither XL bins nor the schema docs that no collection uses. --ids names XL bins")
-	return each(ctx, r, c, bins, r.fetchBin)
+	r.addRemark("JSONBin lists neither XL bins nor the schema docs that no collection uses. --ids names XL bins")
+	return forEachParallel(ctx, r, c, bins, r.fetchBin)
 }
 
 // listBins returns the bins of a collection. If collection is "", it returns the bins that are in no collection.
@@ -346,7 +346,7 @@ func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error 
 // missBin reports each version of a bin as unreadable. Copies from earlier runs stay in the index.
 func (r *run) missBin(e entry, versions int64, reason error) error {
 	for ; e.Version <= versions; e.Version++ {
-		if err := r.miss(e, reason); err != nil {
+		if err := r.recordMiss(e, reason); err != nil {
 			return err
 		}
 	}

@@ -231,7 +231,7 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 		}
 	}
 	if dryRun {
-		im.remark("the import would add %s with %s, and cost %s",
+		im.addRemark("the import would add %s with %s, and cost %s",
 			english.Plural(int(free.Items+paid.Items), "item", ""), humanize.IBytes(uint64(free.Bytes+paid.Bytes)), dollars(cents))
 	}
 	if err := im.limits.Check(free, paid); err != nil {
@@ -268,9 +268,9 @@ func (e entry) quotaItems() int64 {
 
 func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
-// inOrder calls put for each version of t's item, oldest first. It passes the destination's existing version with
+// putVersions calls put for each version of t's item, oldest first. It passes the destination's existing version with
 // the same number as `had`, or nil. If a version is skipped, so are all later ones: they would get wrong numbers.
-func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, err error)) error {
+func (im *importer) putVersions(t task, put func(e entry, had *entry) (copied bool, err error)) error {
 	for i, e := range t.entries {
 		var had *entry
 		if i < len(t.had) {
@@ -287,7 +287,7 @@ func (im *importer) inOrder(t task, put func(e entry, had *entry) (copied bool, 
 			break
 		}
 		if copied && e.Kind == transfer.Bin && placed.Version != e.Version {
-			im.remark("bin %s is version %d now, because the directory lacks an earlier one", e.label(), i)
+			im.addRemark("bin %s is version %d now, because the directory lacks an earlier one", e.label(), i)
 		}
 	}
 	return nil
@@ -300,8 +300,8 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	// Import pastes, bins and the like before files. They need the operator's token and cost nothing,
 	// so a wrong token ends the import before any money is spent.
 	for _, kind := range transfer.Kinds {
-		err := each(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
-			return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+		err := forEachParallel(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
+			return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 				if had != nil && had.Same(e.Item) && had.Schema == e.Schema {
 					return false, nil
 				}
@@ -312,8 +312,8 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 			return err
 		}
 	}
-	return each(ctx, im.run, c, ofKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
-		return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+	return forEachParallel(ctx, im.run, c, ofKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
+		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 			switch {
 			case had == nil:
 				return true, im.putFile(ctx, c, e)

@@ -82,8 +82,8 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 		}
 		return im.record(b, false, err)
 	}
-	err = each(ctx, im.run, s3, objects, func(ctx context.Context, s3 *client.Client, t task) error {
-		return im.inOrder(t, func(e entry, had *entry) (bool, error) {
+	err = forEachParallel(ctx, im.run, s3, objects, func(ctx context.Context, s3 *client.Client, t task) error {
+		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 			if had != nil {
 				return false, im.compareObject(e, *had)
 			}
@@ -200,7 +200,7 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, w
 	}
 	open := client.Request{Method: http.MethodPut, Path: objectPath(e, url.Values{"acl": {""}}), Header: map[string]string{"X-Amz-Acl": publicRead}}
 	if _, _, err := call(ctx, s3, open); err != nil {
-		im.remark("object %s was public, and is private now: %v", e.label(), err)
+		im.addRemark("object %s was public, and is private now: %v", e.label(), err)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (n *names) release(file string) { delete(n.taken, fold(file)) }
 // It replaces unportable characters and numbers names that collide. The same `wish` always gives the same path.
 func (n *names) folder(wish string) (folder string) {
 	for part := range strings.SplitSeq(wish, "/") {
-		plain := folder + portable(part)
+		plain := folder + portableName(part)
 		name := plain
 		for i := 2; n.taken[fold(name)] != "" && n.taken[fold(name)] != name+"/"; i++ {
 			name = fmt.Sprintf("%s (%d)", plain, i)
@@ -68,7 +68,7 @@ func (n *names) folder(wish string) (folder string) {
 // a folder. If the name is taken, choose adds a number, as in "a (2).txt".
 func (n *names) choose(wish string) string {
 	folder, name := path.Split(wish)
-	plain := n.folder(strings.TrimSuffix(folder, "/")) + portable(name)
+	plain := n.folder(strings.TrimSuffix(folder, "/")) + portableName(name)
 	file, extension := plain, extensionOf(plain)
 	for n.taken[fold(file)] != "" {
 		n.last[fold(plain)]++
@@ -85,8 +85,8 @@ func extensionOf(name string) string {
 	return ""
 }
 
-// portable turns one part of a path into a name that all systems accept.
-func portable(name string) string {
+// portableName turns one part of a path into a name that all systems accept.
+func portableName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || strings.ContainsRune(`\:*?"<>|`, r) {
 			return '_'

@@ -123,8 +123,8 @@ func (r *run) connect(c *client.Client, sign func(*http.Request) *http.Request) 
 	return c
 }
 
-// each calls the function `do` for all items, several at a time, until one call fails.
-func each[T any](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
+// forEachParallel calls the function `do` for all items, several at a time, until one call fails.
+func forEachParallel[T any](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
 	workers := workersMax
 	if r.PerMinute > 0 {
 		workers = min(workers, 1+r.PerMinute/perWorker)
@@ -189,8 +189,8 @@ func (r *run) record(e entry, copied bool, err error) error {
 	return nil
 }
 
-// remark adds a sentence to the report.
-func (r *run) remark(format string, args ...any) {
+// addRemark adds a sentence to the report.
+func (r *run) addRemark(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.report.Remarks = append(r.report.Remarks, fmt.Sprintf(format, args...))
@@ -226,7 +226,7 @@ func (r *run) take(e entry, current func(was entry) bool, download func() error)
 		}
 	}
 	if err != nil {
-		return r.miss(e, err)
+		return r.recordMiss(e, err)
 	}
 	now, _ := r.dir.earlier(e)
 	return r.record(e, !found || !now.Same(was.Item), nil)
@@ -237,8 +237,8 @@ func (r *run) describe(e entry) error {
 	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.add(e) })
 }
 
-// miss records that an item could not be read. The index keeps its entry from an earlier run.
-func (r *run) miss(e entry, reason error) error {
+// recordMiss records that an item could not be read. The index keeps its entry from an earlier run.
+func (r *run) recordMiss(e entry, reason error) error {
 	if was, found := r.dir.earlier(e); found && concernsOne(reason) {
 		if err := r.dir.add(was); err != nil {
 			return err

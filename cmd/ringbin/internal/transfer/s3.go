@@ -41,7 +41,7 @@ func (r *run) withS3(ctx context.Context, c *client.Client, scopes []string, use
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWithin+r.pace.gap)
 		defer cancel()
 		if err := c.Call(ctx, http.MethodDelete, "/api/auth/credentials/"+key.ID, nil, nil); err != nil {
-			r.remark(`the key that this run made for the buckets still works: end it with "ringbin key revoke %s"`, key.ID)
+			r.addRemark(`the key that this run made for the buckets still works: end it with "ringbin key revoke %s"`, key.ID)
 		}
 	}()
 	keyless := r.Client.Clone()
