@@ -430,7 +430,7 @@ func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
 		case <-ctx.Done():
 			return
 		case <-changes:
-			n.proposer.LeaderChanged()
+			n.proposer.OnLeaderChange()
 			n.followerReads.Abandon()
 			n.leaderReads.Abandon()
 			if id, term, ok := raft.Leader(); ok && term != logged {

@@ -221,11 +221,11 @@ func (o objectBody) Read(p []byte) (int, error) {
 func (*bucket) sync() error { return nil }
 
 func (b *bucket) list(ctx context.Context, folder string, each func(name string, size int64) error) error {
-	return b.objects(ctx, folder, func(o minio.ObjectInfo) error { return each(o.Key, o.Size) })
+	return b.forEachObject(ctx, folder, func(o minio.ObjectInfo) error { return each(o.Key, o.Size) })
 }
 
-// objects calls `each` for the objects below a folder. Their keys lack the prefix of the backup.
-func (b *bucket) objects(ctx context.Context, folder string, each func(minio.ObjectInfo) error) error {
+// forEachObject calls `each` for the objects below a folder. Their keys lack the prefix of the backup.
+func (b *bucket) forEachObject(ctx context.Context, folder string, each func(minio.ObjectInfo) error) error {
 	return b.listObjects(ctx, folder+"/", false, each)
 }
 

@@ -150,7 +150,7 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "node.checkLocks"
 	written := map[string]time.Time{}
-	err := b.objects(ctx, locksDir, func(o minio.ObjectInfo) error {
+	err := b.forEachObject(ctx, locksDir, func(o minio.ObjectInfo) error {
 		if written[o.Key] = o.LastModified; len(written) > locksMax {
 			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the backup has more than %d locks: delete its folder %s", locksMax, locksDir)}
 		}

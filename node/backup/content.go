@@ -63,7 +63,7 @@ func (b *backup) takeRounds(ctx context.Context, check bool) (*meta.FSM, error) 
 			return nil, err
 		}
 		r := &round{backup: b, inventory: files, check: check, deleted: map[storage.CID]bool{}, missing: []storage.CID{}}
-		err = eachAliveAtOnce(ctx, fsm, r.takeBlob)
+		err = forEachLiveBlobParallel(ctx, fsm, r.takeBlob)
 		slices.SortFunc(r.missing, storage.CID.Compare)
 		if err == nil && number > 1 { // the first round may have taken days, and a newer snapshot is more exact
 			err = b.burnNotes(ctx, fsm, r.deleted)
@@ -173,7 +173,7 @@ func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome
 		return 0, false, err
 	}
 	if result != blobFetched {
-		return result, damaged, r.inventory.strike(name)
+		return result, damaged, r.inventory.remove(name)
 	}
 	return result, damaged, r.inventory.set(name, fileInfo{size, fileFetched})
 }

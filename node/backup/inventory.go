@@ -84,8 +84,8 @@ func (i inventory) set(name string, file fileInfo) error {
 	return storage.Wrap("node.set", storage.KindInternal, i.db.Set([]byte(name), value, pebble.NoSync))
 }
 
-// strike takes a name out of the inventory. The file stays.
-func (i inventory) strike(name string) error {
+// remove takes a name out of the inventory. The file stays.
+func (i inventory) remove(name string) error {
 	return storage.Wrap("node.strike", storage.KindInternal, i.db.Delete([]byte(name), pebble.NoSync))
 }
 

@@ -160,7 +160,7 @@ func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
 		return err
 	}
 	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
-	err = eachAliveAtOnce(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.fillBlob(ctx, store, cid, mark) })
+	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.fillBlob(ctx, store, cid, mark) })
 	slices.SortFunc(r.report.Lost, storage.CID.Compare)
 	return errors.Join(err, store.Close())
 }

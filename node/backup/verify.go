@@ -47,7 +47,7 @@ type VerifyReport struct {
 	Skipped []string `json:"skipped,omitempty"`
 }
 
-func (r *VerifyReport) problem(format string, args ...any) {
+func (r *VerifyReport) addProblem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }
 
@@ -88,15 +88,15 @@ func (a *archive) open(ctx context.Context, s selection, r *VerifyReport) (*meta
 		return nil, err // the backup is not damaged, only newer than this program
 	}
 	if err != nil {
-		r.problem("snapshot %s: %s", m.Snapshot, Cause(err))
+		r.addProblem("snapshot %s: %s", m.Snapshot, Cause(err))
 		return nil, nil //nolint:nilnil // the problem is in the report
 	}
 	is := describe(fsm)
 	if is.Index != m.Index || is.StateHash != m.StateHash || is.Counts != m.Counts {
-		r.problem("snapshot %s: index %d, hash %s; the manifest says %d, %s", m.Snapshot, is.Index, is.StateHash, m.Index, m.StateHash)
+		r.addProblem("snapshot %s: index %d, hash %s; the manifest says %d, %s", m.Snapshot, is.Index, is.StateHash, m.Index, m.StateHash)
 	}
 	if _, err := fsm.Audit(ctx); err != nil {
-		r.problem("snapshot %s: %v", m.Snapshot, err)
+		r.addProblem("snapshot %s: %v", m.Snapshot, err)
 	}
 	return fsm, nil
 }
@@ -143,13 +143,13 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 		r.Checked++
 		r.CheckedBytes += cid.Size()
 		if err != nil {
-			r.problem("blob %s: %s", cid, Cause(err))
+			r.addProblem("blob %s: %s", cid, Cause(err))
 		}
 		return nil
 	}
 	defer func() { slices.Sort(r.Problems) }()
 	if count == 0 {
-		return eachAliveAtOnce(ctx, fsm, check)
+		return forEachLiveBlobParallel(ctx, fsm, check)
 	}
 	chosen, err := sample(ctx, fsm, count)
 	if err != nil {
@@ -197,8 +197,8 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 	})
 }
 
-// eachAliveAtOnce calls the callback concurrently for every blob with a live reference. It stops at the first error.
-func eachAliveAtOnce(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
+// forEachLiveBlobParallel calls the callback concurrently for every blob with a live reference. It stops at the first error.
+func forEachLiveBlobParallel(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	slots := semaphore.NewWeighted(fetchersMax)
 	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {

@@ -62,7 +62,7 @@ func Fsck(ctx context.Context, o FsckOptions) (FsckReport, error) {
 	}
 	f := &fsck{o: o, d: d, report: FsckReport{Problems: []string{}}}
 	if err != nil {
-		f.problem("%v", err) // without node.json it is unknown to which node the other files belong
+		f.addProblem("%v", err) // without node.json it is unknown to which node the other files belong
 		return f.report, nil
 	}
 	err = f.run(ctx)
@@ -77,8 +77,8 @@ type fsck struct {
 	cutShort bool
 }
 
-// problem adds a line to the report and calls FsckOptions.Problem.
-func (f *fsck) problem(format string, args ...any) {
+// addProblem adds a line to the report and calls FsckOptions.Problem.
+func (f *fsck) addProblem(format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
 	f.report.Problems = append(f.report.Problems, line)
 	if f.o.Problem != nil {
@@ -87,14 +87,14 @@ func (f *fsck) problem(format string, args ...any) {
 }
 
 func (f *fsck) run(ctx context.Context) error {
-	f.identity()
-	f.report.Log = cluster.CheckLog(f.d.Path(datadir.Raft), meta.CheckEntry, func(p string) { f.problem("%s", p) })
-	fsm, err := f.metadata(ctx)
+	f.checkIdentity()
+	f.report.Log = cluster.CheckLog(f.d.Path(datadir.Raft), meta.CheckEntry, func(p string) { f.addProblem("%s", p) })
+	fsm, err := f.checkMetadata(ctx)
 	if err != nil {
 		return err
 	}
 	if f.o.Blobs {
-		err = f.blobs(ctx, fsm)
+		err = f.checkBlobs(ctx, fsm)
 	}
 	if fsm != nil {
 		err = errors.Join(err, fsm.Close())
@@ -102,40 +102,40 @@ func (f *fsck) run(ctx context.Context) error {
 	return err
 }
 
-func (f *fsck) identity() {
+func (f *fsck) checkIdentity() {
 	id := f.d.Identity()
 	f.report.Node, f.report.Cluster, f.report.Incarnation = id.Node, id.Cluster, id.Incarnation
 	if id.Node == "" || id.Incarnation == 0 {
-		f.problem("%s: it names no node", datadir.IdentityFile)
+		f.addProblem("%s: it names no node", datadir.IdentityFile)
 	}
 	if id.Cluster == "" {
-		f.problem("%s: this node is not a member of a cluster yet", datadir.IdentityFile)
+		f.addProblem("%s: this node is not a member of a cluster yet", datadir.IdentityFile)
 	}
 	for _, name := range []string{datadir.Raft, datadir.Meta, datadir.Blobs} {
 		if !f.d.Exists(name) {
-			f.problem("%s/ is missing", name)
+			f.addProblem("%s/ is missing", name)
 		}
 	}
 }
 
-// metadata checks the metadata and returns it, or nil if it can't be opened.
-func (f *fsck) metadata(ctx context.Context) (*meta.FSM, error) {
+// checkMetadata checks the metadata and returns it, or nil if it can't be opened.
+func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 	if !f.d.Exists(datadir.Meta) {
 		return nil, nil //nolint:nilnil // reported already
 	}
 	fsm, err := meta.Open(f.d.Path(datadir.Meta), meta.Options{
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true,
-		OnHalt: func(err error) { f.problem("metadata: %v", err) },
+		OnHalt: func(err error) { f.addProblem("metadata: %v", err) },
 	})
 	if err != nil {
-		f.problem("metadata: %v", err)
+		f.addProblem("metadata: %v", err)
 		return nil, nil //nolint:nilnil // the problem was reported
 	}
-	if err := fsm.Check(ctx, func(p string) { f.problem("%s", p) }); err != nil {
+	if err := fsm.Check(ctx, func(p string) { f.addProblem("%s", p) }); err != nil {
 		if ctx.Err() != nil {
 			return nil, errors.Join(err, fsm.Close())
 		}
-		f.problem("metadata: %v", err)
+		f.addProblem("metadata: %v", err)
 	}
 	r := &f.report
 	r.Applied, r.Counts = fsm.AppliedIndex(), fsm.Counts()
@@ -144,13 +144,13 @@ func (f *fsck) metadata(ctx context.Context) (*meta.FSM, error) {
 	}
 	end := max(r.Log.Last, r.Log.Snapshot)
 	if end > 0 && r.Applied > end {
-		f.problem("metadata: it has applied index %d, and the log ends at %d", r.Applied, end)
+		f.addProblem("metadata: it has applied index %d, and the log ends at %d", r.Applied, end)
 	}
 	if end > 0 && r.Log.First > r.Applied+1 && r.Log.Snapshot <= r.Applied {
-		f.problem("metadata: it has applied index %d, and the log begins at %d", r.Applied, r.Log.First)
+		f.addProblem("metadata: it has applied index %d, and the log begins at %d", r.Applied, r.Log.First)
 	}
 	if gone, err := fsm.Removed(r.Node); err == nil && gone {
-		f.problem("this node was removed from the cluster")
+		f.addProblem("this node was removed from the cluster")
 	}
 	return fsm, nil
 }
@@ -158,33 +158,33 @@ func (f *fsck) metadata(ctx context.Context) (*meta.FSM, error) {
 // listedAtOnce is the page size for listing the blobs in the store.
 const listedAtOnce = 1000
 
-// blobs verifies the hash of every blob that the store lists. Damage in the store can end that listing early. So this
+// checkBlobs verifies the hash of every blob that the store lists. Damage in the store can end that listing early. So this
 // method also looks up each blob that the hash ring assigns to this node.
-func (f *fsck) blobs(ctx context.Context, fsm *meta.FSM) error {
+func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
 	}
 	store, err := blob.Open(f.d.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1,
-		OnFatal: func(err error) { f.problem("blob store: %v", err) },
+		OnFatal: func(err error) { f.addProblem("blob store: %v", err) },
 	})
 	if err != nil {
-		f.problem("blob store: %v", err)
+		f.addProblem("blob store: %v", err)
 		return nil
 	}
-	err = f.listed(ctx, store, fsm)
+	err = f.checkListed(ctx, store, fsm)
 	if fsm != nil {
-		err = errors.Join(err, f.owned(ctx, store, fsm))
+		err = errors.Join(err, f.checkOwned(ctx, store, fsm))
 	}
 	return errors.Join(err, store.Close())
 }
 
-func (f *fsck) listed(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
+func (f *fsck) checkListed(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
 	var after *storage.CID
 	for {
 		infos, err := store.List(after, listedAtOnce)
 		if err != nil {
-			f.problem("blob store: it can't be listed to its end: %v", err)
+			f.addProblem("blob store: it can't be listed to its end: %v", err)
 			f.cutShort = true
 			return nil
 		}
@@ -198,7 +198,7 @@ func (f *fsck) listed(ctx context.Context, store *blob.Store, fsm *meta.FSM) err
 			}
 			b, found, err := fsm.Blob(infos[i].CID, fsm.Times().Settled)
 			if err != nil {
-				f.problem("metadata: %v", err)
+				f.addProblem("metadata: %v", err)
 			} else if !found || !b.Alive {
 				f.report.Orphans++
 			}
@@ -215,7 +215,7 @@ func (f *fsck) listed(ctx context.Context, store *blob.Store, fsm *meta.FSM) err
 func (f *fsck) hash(ctx context.Context, store *blob.Store, info storage.BlobInfo) error {
 	if info.Corrupt {
 		f.report.Quarantined++
-		f.problem("blob %s: it is in quarantine, or its mark can't be read", info.CID)
+		f.addProblem("blob %s: it is in quarantine, or its mark can't be read", info.CID)
 		return nil
 	}
 	r, err := store.Open(ctx, info.CID, 0, -1)
@@ -232,7 +232,7 @@ func (f *fsck) hash(ctx context.Context, store *blob.Store, info storage.BlobInf
 		return ctx.Err()
 	}
 	if err != nil {
-		f.problem("blob %s: %v", info.CID, err)
+		f.addProblem("blob %s: %v", info.CID, err)
 		return nil
 	}
 	f.report.Hashed++
@@ -240,8 +240,8 @@ func (f *fsck) hash(ctx context.Context, store *blob.Store, info storage.BlobInf
 	return nil
 }
 
-// owned checks that the store has each blob that the hash ring assigns to this node, and counts the missing ones.
-func (f *fsck) owned(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
+// checkOwned checks that the store has each blob that the hash ring assigns to this node, and counts the missing ones.
+func (f *fsck) checkOwned(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
 	cur, _ := fsm.Ring()
 	if cur == nil {
 		return nil
@@ -259,7 +259,7 @@ func (f *fsck) owned(ctx context.Context, store *blob.Store, fsm *meta.FSM) erro
 		}
 		switch {
 		case err != nil:
-			f.problem("blob %s: %v", b.CID, err)
+			f.addProblem("blob %s: %v", b.CID, err)
 		case !held:
 			f.report.Unheld++
 		case f.cutShort:
@@ -268,7 +268,7 @@ func (f *fsck) owned(ctx context.Context, store *blob.Store, fsm *meta.FSM) erro
 		return nil
 	})
 	if err != nil && ctx.Err() == nil {
-		f.problem("metadata: %v", err)
+		f.addProblem("metadata: %v", err)
 		return nil
 	}
 	return err

@@ -72,7 +72,7 @@ func (c Config) Fault() (field, want string) {
 	case !slices.Contains([]string{"", FirstRefuse, FirstMatch, FirstCreate}, c.FirstLogin):
 		return "oidc-first-login", "refuse, match or create"
 	}
-	if _, err := c.secret(); err != nil {
+	if _, err := c.readSecret(); err != nil {
 		return "oidc-client-secret-file", err.Error()
 	}
 	return "", ""
@@ -86,8 +86,8 @@ func isProtected(u *url.URL) bool {
 	return u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && local
 }
 
-// secret reads the client secret. The file may have a byte order mark, be UTF-16, and end with a line break.
-func (c Config) secret() (string, error) {
+// readSecret reads the client secret. The file may have a byte order mark, be UTF-16, and end with a line break.
+func (c Config) readSecret() (string, error) {
 	text, err := optionfile.Read(c.ClientSecretFile)
 	if err != nil {
 		return "", fmt.Errorf("the client secret can't be read: %w", err)

@@ -102,7 +102,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who
 	}
 	err = p.step(ctx, op, func(ctx context.Context, found *oidc.Provider) error {
 		client := p.client(found, a.Callback)
-		if client.ClientSecret, err = p.secret(); err != nil {
+		if client.ClientSecret, err = p.readSecret(); err != nil {
 			return err
 		}
 		tokens, err := client.Exchange(ctx, query.Get("code"), oauth2.VerifierOption(a.Verifier))

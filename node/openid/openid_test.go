@@ -59,7 +59,7 @@ func TestSecretFile(t *testing.T) {
 		"abc": "abc", "abc\r\n": "abc", "\ufeffabc\n": "abc", "\xff\xfea\x00b\x00c\x00\r\x00\n\x00": "abc", "\xfe\xff\x00a\x00b\x00c": "abc",
 		"": "", "\n": "", "id\nabc\n": "", "a\x00b\x00c\x00": "", strings.Repeat("a", secretMax+1): "",
 	} {
-		if got, err := (Config{ClientSecretFile: fileWith(t, content)}).secret(); got != want || (err == nil) != (want != "") {
+		if got, err := (Config{ClientSecretFile: fileWith(t, content)}).readSecret(); got != want || (err == nil) != (want != "") {
 			t.Errorf("%.20q: %q, %v", content, got, err)
 		}
 	}

@@ -122,7 +122,7 @@ func (r *Replicator) awaitStart(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
 	for ctx.Err() == nil && r.o.CatchUp(ctx) != nil {
-		rest(ctx, startPause)
+		sleep(ctx, startPause)
 	}
 }
 

@@ -142,7 +142,7 @@ func (s *scrubber) page(ctx context.Context) {
 	infos, err := store.List(after, scrubPage)
 	if err != nil {
 		s.r.o.Logger.Error("scrub can't list copies", "err", err)
-		rest(ctx, scrubRetry)
+		sleep(ctx, scrubRetry)
 		return
 	}
 	if len(infos) == 0 {
@@ -151,9 +151,9 @@ func (s *scrubber) page(ctx context.Context) {
 	}
 	for _, info := range infos {
 		for wait := s.due(info.CID); wait > 0 && ctx.Err() == nil; wait = s.due(info.CID) {
-			rest(ctx, min(wait, scrubPoll))
+			sleep(ctx, min(wait, scrubPoll))
 		}
-		rest(ctx, time.Duration(float64(cost(info.CID))/scrubBytesMax*float64(time.Second)))
+		sleep(ctx, time.Duration(float64(cost(info.CID))/scrubBytesMax*float64(time.Second)))
 		if ctx.Err() != nil {
 			return
 		}
@@ -204,7 +204,7 @@ func (s *scrubber) due(cid storage.CID) time.Duration {
 // finishRound ends this round and begins the next one.
 func (s *scrubber) finishRound(ctx context.Context) {
 	if s.at.Done == 0 {
-		rest(ctx, min(s.every/100*scrubAheadPercent, scrubRestMax))
+		sleep(ctx, min(s.every/100*scrubAheadPercent, scrubRestMax))
 		if ctx.Err() != nil {
 			return
 		}
@@ -215,8 +215,8 @@ func (s *scrubber) finishRound(ctx context.Context) {
 	s.save()
 }
 
-// rest waits for d, or until ctx ends.
-func rest(ctx context.Context, d time.Duration) {
+// sleep waits for d, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return
 	}

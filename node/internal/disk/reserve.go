@@ -136,21 +136,21 @@ func (f reserveFile) Write(p []byte) (written int, err error) {
 }
 
 // Sync implements vfs.File.
-func (f reserveFile) Sync() error { return f.synced(f.File.Sync()) }
+func (f reserveFile) Sync() error { return f.handleSyncResult(f.File.Sync()) }
 
 // SyncData implements vfs.File.
-func (f reserveFile) SyncData() error { return f.synced(f.File.SyncData()) }
+func (f reserveFile) SyncData() error { return f.handleSyncResult(f.File.SyncData()) }
 
 // SyncTo implements vfs.File.
 func (f reserveFile) SyncTo(length int64) (bool, error) {
 	full, err := f.File.SyncTo(length)
-	return full, f.synced(err)
+	return full, f.handleSyncResult(err)
 }
 
-// synced handles the result of a sync. A failed sync is never retried, because the kernel may have
+// handleSyncResult handles the result of a sync. A failed sync is never retried, because the kernel may have
 // dropped the data. If the file system reports a full disk only now, small steps can't work, so the file
 // gets its whole share of the ballast, for the next attempt or the next start.
-func (f reserveFile) synced(err error) error {
+func (f reserveFile) handleSyncResult(err error) error {
 	if isFull(err) {
 		f.ballast.free(f.ballast.bytes, f.keep)
 	}

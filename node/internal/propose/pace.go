@@ -50,16 +50,16 @@ func (j *expectedBatches) expected() int {
 	return n
 }
 
-// merged records which nodes sent the batches of commands that the leader has merged into the newest log entry.
-func (j *expectedBatches) merged(batches []*queuedBatch) {
+// recordMerged records which nodes sent the batches of commands that the leader has merged into the newest log entry.
+func (j *expectedBatches) recordMerged(batches []*queuedBatch) {
 	j.before, j.last = j.last, make(map[storage.NodeID]bool, len(batches))
 	for _, r := range batches {
 		j.last[r.origin] = true
 	}
 }
 
-// rest waits for d. It returns false if ctx ends first.
-func rest(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
 	}

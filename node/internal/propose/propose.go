@@ -314,7 +314,7 @@ func (p *Proposer) runGather(ctx context.Context) {
 			for _, pr := range batch {
 				pr.tried <- err
 			}
-			if !rest(ctx, gatherPause(len(batch), time.Since(began), err)) {
+			if !sleep(ctx, gatherPause(len(batch), time.Since(began), err)) {
 				return
 			}
 		}
@@ -375,9 +375,9 @@ func (p *Proposer) sendBatch(ctx context.Context, batch []*proposal) error {
 	return err
 }
 
-// LeaderChanged cancels the request that sends commands to the old leader, so that they
+// OnLeaderChange cancels the request that sends commands to the old leader, so that they
 // can go to the new one at once.
-func (p *Proposer) LeaderChanged() {
+func (p *Proposer) OnLeaderChange() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.abandon != nil {
@@ -439,7 +439,7 @@ func (p *Proposer) runQueue(ctx context.Context) {
 		}
 		var batches []*queuedBatch
 		batches, next = p.merge(ctx, next, expect.expected())
-		expect.merged(batches)
+		expect.recordMerged(batches)
 		p.commit(ctx, batches)
 	}
 }

@@ -279,7 +279,7 @@ func TestLeaderChangeFreesBatches(t *testing.T) {
 	}()
 	<-sent
 	l.elect("self", 2)
-	p.LeaderChanged()
+	p.OnLeaderChange()
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}

@@ -56,8 +56,8 @@ func (c Caller) Objects() meta.ObjectRights {
 	return *c.objects
 }
 
-// s3Key checks the fields that only keys of S3 have.
-func (k NewKey) s3Key(op string) error {
+// checkS3Fields checks the fields that only keys of S3 have.
+func (k NewKey) checkS3Fields(op string) error {
 	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
 	for i, scope := range k.Scopes {
 		if meta.ActionsOf(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
@@ -98,7 +98,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	if err != nil {
 		return meta.Key{}, "", err
 	}
-	if err := k.s3Key(op); err != nil {
+	if err := k.checkS3Fields(op); err != nil {
 		return meta.Key{}, "", err
 	}
 	sealer, err := s.sealers(cluster.SealS3Keys)

@@ -203,7 +203,7 @@ func (c *Content) Part(number int) (offset, length int64, found bool) {
 // returns an error. The server must then close the connection, so that the client notices the
 // incomplete content (invariant I2).
 func (c *Content) Read(p []byte) (int, error) {
-	if err := c.ready(); err != nil {
+	if err := c.openPart(); err != nil {
 		return 0, err
 	}
 	n, err := c.reader.Read(p)
@@ -213,7 +213,7 @@ func (c *Content) Read(p []byte) (int, error) {
 
 // Next implements storage.PieceReader. It advances the offset like Read.
 func (c *Content) Next() ([]byte, error) {
-	if err := c.ready(); err != nil {
+	if err := c.openPart(); err != nil {
 		return nil, err
 	}
 	bytes, err := c.reader.Next()
@@ -232,9 +232,9 @@ func (c *Content) partError(err error) error {
 	return nil // the next call opens the next part
 }
 
-// ready opens a reader for the part that contains the current offset, unless one is open. It
+// openPart opens a reader for the part that contains the current offset, unless one is open. It
 // returns io.EOF at the end of the content.
-func (c *Content) ready() error {
+func (c *Content) openPart() error {
 	if c.offset >= c.size {
 		return io.EOF
 	}
@@ -260,7 +260,7 @@ func (c *Content) ready() error {
 // Prepare opens a stored copy of the content before the response begins. If no copy can be
 // reached, the client then gets an error instead of a response that breaks off.
 func (c *Content) Prepare() error {
-	if err := c.ready(); !errors.Is(err, io.EOF) {
+	if err := c.openPart(); !errors.Is(err, io.EOF) {
 		return err
 	}
 	return nil

@@ -162,10 +162,10 @@ type order struct {
 	held func(meta.Account) (bool, error)
 }
 
-// affords checks the account's balance and quota before an upload is sent to its owner nodes. So
+// checkAffordable checks the account's balance and quota before an upload is sent to its owner nodes. So
 // most uploads that the state machine would refuse fail before they cost bandwidth and disk space.
-func (s *Service) affords(ctx context.Context, o order) error {
-	refusal, err := s.refusal(o)
+func (s *Service) checkAffordable(ctx context.Context, o order) error {
+	refusal, err := s.predictRefusal(o)
 	if err != nil || refusal == nil {
 		return err
 	}
@@ -173,16 +173,16 @@ func (s *Service) affords(ctx context.Context, o order) error {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	refusal, err = s.refusal(o)
+	refusal, err = s.predictRefusal(o)
 	if err != nil {
 		return err
 	}
 	return ExplainQuota(refusal)
 }
 
-// refusal predicts from this node's metadata whether the state machine would refuse an upload for
+// predictRefusal predicts from this node's metadata whether the state machine would refuse an upload for
 // lack of balance or quota. Its first result is that error, or nil.
-func (s *Service) refusal(o order) (refusal, err error) {
+func (s *Service) predictRefusal(o order) (refusal, err error) {
 	account, err := s.accounts.ByID(o.caller.Account)
 	if err != nil {
 		return nil, err

@@ -132,7 +132,7 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	}
 	pending, release := s.pending.add(in.caller.Account, size)
 	in.close = append(in.close, release)
-	return s.affords(ctx, order{
+	return s.checkAffordable(ctx, order{
 		caller: in.caller, size: size, days: max(days, retentionDaysMin), pending: pending,
 		held: func(meta.Account) (bool, error) {
 			_, held, err := s.state.Applied.Reference(in.caller.Account, cid, s.state.Now())
@@ -162,7 +162,7 @@ func (in *Incoming) checkDeclared(ctx context.Context) error {
 	if size <= storage.InlineMax || in.u.Idem != nil {
 		return nil
 	}
-	return in.s.affords(ctx, order{
+	return in.s.checkAffordable(ctx, order{
 		caller: in.caller, size: size, days: max(in.u.Days, retentionDaysMin),
 		held: func(a meta.Account) (bool, error) { return a.UsedBytes >= size, nil },
 	})

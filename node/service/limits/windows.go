@@ -197,7 +197,7 @@ func (s *Service) askCounter(ctx context.Context, key string, limit, want int64)
 	}
 	reply, err := s.peers.CountRequests(ctx, id, q)
 	code := storage.CodeOf(err)
-	s.silent.asked(id, code != "unreachable" && code != "outcome_unknown")
+	s.silent.recordReply(id, code != "unreachable" && code != "outcome_unknown")
 	return reply, err
 }
 
@@ -227,9 +227,9 @@ func (s *unreachable) ask(id storage.NodeID) bool {
 	return true
 }
 
-// asked records whether a member answered. Members that were not asked for a minute
+// recordReply records whether a member answered. Members that were not asked for a minute
 // are forgotten.
-func (s *unreachable) asked(id storage.NodeID, answered bool) {
+func (s *unreachable) recordReply(id storage.NodeID, answered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if answered {

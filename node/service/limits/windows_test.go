@@ -476,7 +476,7 @@ func TestSilences(t *testing.T) {
 		for range 100 {
 			if s.ask("a") {
 				asked++
-				s.asked("a", false)
+				s.recordReply("a", false)
 			}
 		}
 		if asked != unansweredMax {
@@ -489,7 +489,7 @@ func TestSilences(t *testing.T) {
 		if !s.ask("a") || s.ask("a") {
 			t.Error("after the pause it is not asked once")
 		}
-		s.asked("a", true)
+		s.recordReply("a", true)
 		if !s.ask("a") || len(s.all) != 0 {
 			t.Error("it answered, and is not asked")
 		}

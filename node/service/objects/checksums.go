@@ -70,7 +70,7 @@ func JoinedChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Par
 	}
 	sum := meta.ObjectChecksum{Algorithm: sums.Algorithm, Value: composite(sums.Algorithm, values)}
 	if sums.Whole {
-		sum.Value = whole(sums.Algorithm, values, parts)
+		sum.Value = combineCRCs(sums.Algorithm, values, parts)
 	}
 	// Some clients leave out the suffix "-N" (the number of parts) of a composite checksum.
 	if plain, _, _ := strings.Cut(sum.Value, "-"); given.Value != "" && given.Value != sum.Value && given.Value != plain {
@@ -93,8 +93,8 @@ func composite(algorithm string, values [][]byte) string {
 	return fmt.Sprintf("%s-%d", base64.StdEncoding.EncodeToString(sum.Sum(nil)), len(values))
 }
 
-// whole combines the CRCs of the parts into the CRC of the whole object.
-func whole(algorithm string, values [][]byte, parts []Part) string {
+// combineCRCs combines the CRCs of the parts into the CRC of the whole object.
+func combineCRCs(algorithm string, values [][]byte, parts []Part) string {
 	var sum uint64
 	for i, v := range values {
 		sum = joined[algorithm].Join(sum, binary.BigEndian.Uint64(append(make([]byte, 8-len(v), 8), v...)), parts[i].Size)

@@ -37,7 +37,7 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 // It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
 	const op = "node.SearchObjects"
-	if err := s.reader(ctx, op, c, meta.ActionList, bucket, folder); err != nil {
+	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, folder); err != nil {
 		return nil, 0, false, err
 	}
 	now := s.state.ClusterTime()
@@ -51,7 +51,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 			if err != nil {
 				return err
 			}
-			eachOf(found, folder, each)
+			forEachListed(found, folder, each)
 			if more = found.More; !more {
 				return nil
 			}
@@ -69,8 +69,8 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 	return page, total, more, err
 }
 
-// eachOf calls `each` for the objects and folders of a page, sorted by name.
-func eachOf(page meta.ObjectPage, folder string, each func(meta.Listed)) {
+// forEachListed calls `each` for the objects and folders of a page, sorted by name.
+func forEachListed(page meta.ObjectPage, folder string, each func(meta.Listed)) {
 	objects, folders := page.Objects, page.Prefixes
 	for len(objects)+len(folders) > 0 {
 		if len(objects) == 0 || len(folders) > 0 && folders[0] < objects[0].Key {

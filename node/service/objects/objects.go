@@ -39,7 +39,7 @@ func writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten
 // List returns a page of the names in a bucket.
 func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
 	const op = "node.Objects"
-	if err := s.visitor(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
+	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return Listing{}, err
 	}
 	page, err := s.state.Applied.Objects(meta.ObjectList{
@@ -66,7 +66,7 @@ const listMax = 1000
 // find looks up an object and its parts in up-to-date metadata, and checks that the caller may read it. It returns
 // access_denied if the operator has taken down any of its content.
 func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
-	if err := s.visitor(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
+	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
 		return meta.ObjectState{}, err
 	}
 	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
@@ -445,7 +445,7 @@ const deletionsMax = 100
 // DeleteMany deletes objects. It returns one result for each, in their order.
 func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]Deleted, error) {
 	const op = "node.DeleteObjects"
-	if err := s.able(op, c, meta.ActionDelete|meta.ActionLocks); err != nil {
+	if err := s.requireActions(op, c, meta.ActionDelete|meta.ActionLocks); err != nil {
 		return nil, err
 	}
 	results := make([]Deleted, len(all))

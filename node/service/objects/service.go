@@ -117,9 +117,9 @@ func limited(op string, r meta.ObjectRights) error {
 	}
 }
 
-// able checks that the caller's key allows at least one of the actions in `actions`, regardless of the
+// requireActions checks that the caller's key allows at least one of the actions in `actions`, regardless of the
 // bucket. If not, it returns the error code access_denied or append_only.
-func (s *Service) able(op string, c accounts.Caller, actions meta.Actions) error {
+func (s *Service) requireActions(op string, c accounts.Caller, actions meta.Actions) error {
 	r := c.Objects()
 	switch {
 	case r.Allow(actions):
@@ -139,7 +139,7 @@ func (s *Service) able(op string, c accounts.Caller, actions meta.Actions) error
 // names in the bucket that begin with prefix. If not, it returns the error code access_denied or
 // append_only. An empty prefix stands for the whole bucket and its settings.
 func (s *Service) may(op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
-	if err := s.able(op, c, actions); err != nil {
+	if err := s.requireActions(op, c, actions); err != nil {
 		return err
 	}
 	if r := c.Objects(); !r.Reach(bucket, prefix) {
@@ -151,7 +151,7 @@ func (s *Service) may(op string, c accounts.Caller, actions meta.Actions, bucket
 // mayEnter checks that the caller's key allows at least one of the actions in `actions`, on at least
 // some object names in the bucket. If not, it returns the error code access_denied or append_only.
 func (s *Service) mayEnter(op string, c accounts.Caller, actions meta.Actions, bucket string) error {
-	if err := s.able(op, c, actions); err != nil {
+	if err := s.requireActions(op, c, actions); err != nil {
 		return err
 	}
 	if r := c.Objects(); !r.Enter(bucket) {
@@ -160,9 +160,9 @@ func (s *Service) mayEnter(op string, c accounts.Caller, actions meta.Actions, b
 	return nil
 }
 
-// reader prepares a read. It checks that the caller's key allows one of `actions` on the bucket and prefix.
+// authorizeRead prepares a read. It checks that the caller's key allows one of `actions` on the bucket and prefix.
 // It then waits until this node has applied everything committed before the call (invariant I4).
-func (s *Service) reader(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
+func (s *Service) authorizeRead(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
 	if err := s.may(op, c, actions, bucket, prefix); err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func owned(op string, c accounts.Caller, b meta.Bucket) error {
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
 // at least some names. There are at most 1000, sorted by name.
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
-	if err := s.able("node.Buckets", c, meta.ActionList); err != nil {
+	if err := s.requireActions("node.Buckets", c, meta.ActionList); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -202,7 +202,7 @@ func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string)
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
 	const op = "node.Bucket"
-	if err := s.reader(ctx, op, c, meta.ActionGet|meta.ActionList, name, ""); err != nil {
+	if err := s.authorizeRead(ctx, op, c, meta.ActionGet|meta.ActionList, name, ""); err != nil {
 		return meta.Bucket{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(name)

@@ -8,13 +8,13 @@ import (
 	"ringbin/storage/meta"
 )
 
-// visitor prepares a read that may be anonymous. It checks the rights of the caller's key, if there
+// authorizeAnonymousRead prepares a read that may be anonymous. It checks the rights of the caller's key, if there
 // is one, and brings this node's metadata up to date.
-func (s *Service) visitor(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
+func (s *Service) authorizeAnonymousRead(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
 	if c.Account == "" {
 		return s.state.CatchUp(ctx)
 	}
-	return s.reader(ctx, op, c, actions, bucket, prefix)
+	return s.authorizeRead(ctx, op, c, actions, bucket, prefix)
 }
 
 // permitted returns an error unless the bucket lets the caller's account do at least one of `actions` on the given name.

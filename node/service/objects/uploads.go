@@ -296,7 +296,7 @@ func (s *Service) sum(
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
 	const op = "node.Parts"
-	if err := s.reader(ctx, op, c, meta.ActionList, bucket, key); err != nil {
+	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, key); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
 	found, err := s.state.Applied.Upload(upload, int64(after), min(limit, listMax))
@@ -318,7 +318,7 @@ func (s *Service) Uploads(
 	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
 ) ([]meta.Upload, bool, error) {
 	const op = "node.Uploads"
-	if err := s.reader(ctx, op, c, meta.ActionList, bucket, prefix); err != nil {
+	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, prefix); err != nil {
 		return nil, false, err
 	}
 	b, uploads, more, err := s.state.Applied.Uploads(meta.UploadList{
@@ -378,7 +378,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 // parts to drop.
 func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	const op = "node.CompleteUpload"
-	kept, unnamed, err := comparedParts(op, s.partBytesMin, parts, u.Parts)
+	kept, unnamed, err := checkParts(op, s.partBytesMin, parts, u.Parts)
 	if err != nil {
 		return err
 	}
@@ -442,10 +442,10 @@ func invalidPart(op string, number int) error {
 	}
 }
 
-// comparedParts checks the client's list of parts (`named`) against the parts that were uploaded (`has`). Each
+// checkParts checks the client's list of parts (`named`) against the parts that were uploaded (`has`). Each
 // listed part except the last must have at least `minimum` bytes. It returns the listed parts, and the numbers of the
 // uploaded parts that are not listed.
-func comparedParts(op string, minimum int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
+func checkParts(op string, minimum int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
 	for _, p := range partsOf(has) {
 		if len(named) == 0 || named[0].Number > p.Number {
 			unnamed = append(unnamed, int64(p.Number))

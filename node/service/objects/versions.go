@@ -38,7 +38,7 @@ type Version struct {
 // Versions returns a page of the versions in a bucket.
 func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
 	const op = "node.ObjectVersions"
-	if err := s.reader(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
+	if err := s.authorizeRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return VersionListing{}, err
 	}
 	page, err := s.state.Applied.ObjectVersions(meta.VersionList{

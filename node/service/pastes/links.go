@@ -66,7 +66,7 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 	if l.Ending == "" {
 		made, err = ids.Draw(op, linkIDSymbols, l.Reserved, create)
 	} else {
-		made, err = chosen(op, l, create)
+		made, err = createWithCustomID(op, l, create)
 	}
 	if err != nil {
 		return meta.Link{}, "", err
@@ -75,8 +75,8 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 	return made, deleteKey, nil
 }
 
-// chosen creates a link under the custom id in l.Ending.
-func chosen(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
+// createWithCustomID creates a link under the custom id in l.Ending.
+func createWithCustomID(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
 	if !IsCustomID(l.Ending) {
 		return made, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: "ending",

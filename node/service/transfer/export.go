@@ -79,7 +79,7 @@ func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, curso
 		slices.Sort(first)
 		first = first[:min(len(first), PageMax+1)]
 	}
-	err = s.eachID(c.Account, kind, func(id string) {
+	err = s.forEachID(c.Account, kind, func(id string) {
 		if id > cursor {
 			first = append(first, id)
 		}
@@ -109,8 +109,8 @@ func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, curso
 	return page, nil
 }
 
-// eachID calls `each` with the id of every item of the given kind (paste, link, etc.) in an account, in any order.
-func (s *Service) eachID(account string, kind Kind, each func(id string)) error {
+// forEachID calls `each` with the id of every item of the given kind (paste, link, etc.) in an account, in any order.
+func (s *Service) forEachID(account string, kind Kind, each func(id string)) error {
 	applied, now := s.state.Applied, s.state.Now()
 	listed := func(l meta.Listed) { each(string(l.ID)) }
 	switch kind {
