@@ -34,7 +34,7 @@ func (n *Node) ringDuties() {
 		n.replicas.ScheduleReconcile()
 	}
 	if next != nil && n.movedRing.Swap(next.Version) != next.Version {
-		n.replicas.RingChanged()
+		n.replicas.OnRingChange()
 	}
 }
 

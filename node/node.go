@@ -271,12 +271,12 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 		OnHalt: func(err error) { n.fail("metadata can't go on", n.dir.ExplainDamage(err, n.hasPeers())) },
 		OnCommitted: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
-				r.Committed(cids)
+				r.OnCommit(cids)
 			}
 		},
 		OnCondemned: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
-				r.Condemned(cids)
+				r.OnCondemn(cids)
 			}
 		},
 	})

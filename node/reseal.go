@@ -109,7 +109,7 @@ func (n *Node) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
 // staleKeys finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.
 // For each one it calls `again` to build the command that stores the re-encrypted secret.
 func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
-	err = n.state.Applied.SealedKeys(func(k meta.Key) bool {
+	err = n.state.Applied.ForEachSealedKey(func(k meta.Key) bool {
 		if k.API != api {
 			return true
 		}
@@ -130,7 +130,7 @@ var errEnough = errors.New("enough was gathered")
 
 // staleNotes finds the burn-after-read notes whose own key is encrypted with an old encryption key.
 func (n *Node) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err error) {
-	err = n.state.Applied.SealedNotes(func(note meta.Note) error {
+	err = n.state.Applied.ForEachSealedNote(func(note meta.Note) error {
 		key, current, err := notes.DecryptNoteKey(sealer, note)
 		switch {
 		case err != nil:

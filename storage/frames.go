@@ -220,7 +220,7 @@ type Unframer struct {
 // bytes of the blob cid, starting at `offset`.
 func NewUnframer(cid CID, offset, length int64, r io.Reader) *Unframer {
 	u := &Unframer{r: r, cidCRC: crcOfCID(cid), offset: offset, left: length}
-	u.Pieces = NewPieces(u.frame)
+	u.Pieces = NewPieces(u.readFrame)
 	return u
 }
 
@@ -235,8 +235,8 @@ func (u *Unframer) Read(b []byte) (int, error) {
 	return u.Pieces.Read(b)
 }
 
-// frame reads the next piece into u.piece.
-func (u *Unframer) frame() ([]byte, error) {
+// readFrame reads the next piece into u.piece.
+func (u *Unframer) readFrame() ([]byte, error) {
 	if u.err != nil {
 		return nil, u.err
 	}

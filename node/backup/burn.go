@@ -30,7 +30,7 @@ func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[stora
 		return nil
 	}
 	var commands [][]byte
-	err := fsm.SealedNotes(func(n meta.Note) error {
+	err := fsm.ForEachSealedNote(func(n meta.Note) error {
 		if !deleted[n.CID] {
 			return nil
 		}

@@ -46,9 +46,9 @@ const (
 // it ingests the table.
 var keyTrailer = [trailerBytes]byte{1}
 
-// value reserves room in the write buffer for a value of n bytes and its checksum. The caller fills
+// reserveValue reserves room in the write buffer for a value of n bytes and its checksum. The caller fills
 // tableValue.bytes, then calls tableValue.finish.
-func (t *blobTable) value(key []byte, n int) (tableValue, error) {
+func (t *blobTable) reserveValue(key []byte, n int) (tableValue, error) {
 	room, err := t.out.Reserve(valueOverhead + n)
 	if err != nil {
 		return tableValue{}, err
@@ -97,7 +97,7 @@ func (v *tableValue) finish(sum uint32) {
 
 // set writes a value that is already in memory.
 func (t *blobTable) set(key, value []byte) error {
-	v, err := t.value(key, len(value))
+	v, err := t.reserveValue(key, len(value))
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func TestPutAllReplacesCorruptCopies(t *testing.T) {
 			for _, b := range [][]byte{bad, good} {
 				put(t, s, b, Mark{Generation: 1})
 			}
-			_ = s.corrupt(storage.SumCID(bad), errBody) // the error is the caller's
+			_ = s.quarantineCorrupt(storage.SumCID(bad), errBody) // the error is the caller's
 			if info, ok, err := s.Stat(storage.SumCID(bad)); !ok || !info.Corrupt || err != nil {
 				t.Fatalf("%+v, %t, %v", info, ok, err)
 			}

@@ -376,7 +376,7 @@ func TestQuarantine(t *testing.T) {
 	for _, n := range borderSizes {
 		b := content(3, n)
 		cid := put(t, s, b, Mark{Generation: 1, Time: 1})
-		if err := s.corrupt(cid, errBadCRC); storage.KindOf(err) != storage.KindCorrupt {
+		if err := s.quarantineCorrupt(cid, errBadCRC); storage.KindOf(err) != storage.KindCorrupt {
 			t.Fatal(err)
 		}
 		if got, err := readAll(s, cid); storage.KindOf(err) != storage.KindCorrupt {

@@ -79,7 +79,7 @@ func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit 
 	}
 	defer func() { _ = marks.it.Close() }()
 	var infos []storage.BlobInfo
-	err = s.headers(snapshot, class, in, func(cid storage.CID, it *pebble.Iterator) (bool, error) {
+	err = s.scanHeaders(snapshot, class, in, func(cid storage.CID, it *pebble.Iterator) (bool, error) {
 		info, err := soundInfo(cid, it, &marks)
 		if err != nil { // Stat finds out which row is corrupt
 			var held bool
@@ -93,10 +93,10 @@ func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit 
 	return infos, err
 }
 
-// headers finds the header of every blob of one class (small or large), in the order of the CIDs.
+// scanHeaders finds the header of every blob of one class (small or large), in the order of the CIDs.
 // For each blob it calls the callback with the CID and an iterator at the header. It stops when the
 // callback returns false.
-func (s *Store) headers(db pebble.Reader, class byte, in span, each func(storage.CID, *pebble.Iterator) (bool, error)) error {
+func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(storage.CID, *pebble.Iterator) (bool, error)) error {
 	const op = "storage.List"
 	bounds := &pebble.IterOptions{LowerBound: []byte{class}, UpperBound: []byte{class + 1}}
 	if class == classLarge {

@@ -227,7 +227,7 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Ma
 		if err := s.CheckFreeSpace(); err != nil { // other writers have taken the space that Put found free
 			return err
 		}
-		value, err := t.value(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
+		value, err := t.reserveValue(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
 		if err != nil {
 			return DiskError("storage.Put", err)
 		}

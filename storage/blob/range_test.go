@@ -237,7 +237,7 @@ func TestListOrderAndPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, cid := range []storage.CID{all[9], all[len(all)-2]} { // quarantined
-		if err := s.corrupt(cid, errors.New("planted")); storage.KindOf(err) != storage.KindCorrupt {
+		if err := s.quarantineCorrupt(cid, errors.New("planted")); storage.KindOf(err) != storage.KindCorrupt {
 			t.Fatal(err)
 		}
 	}

@@ -146,7 +146,7 @@ func (s *Store) reader(ctx context.Context, cid storage.CID, offset, length int6
 		length = cid.Size() - offset
 	}
 	r := &Reader{s: s, ctx: ctx, cid: cid, offset: offset, end: offset + length}
-	r.Pieces = *storage.NewPieces(r.piece)
+	r.Pieces = *storage.NewPieces(r.readPiece)
 	return r, nil
 }
 
@@ -165,13 +165,13 @@ func (r *Reader) find() error {
 	case !ok:
 		return storage.E(op, storage.KindNotFound, nil)
 	case held.fault != nil:
-		return r.s.corrupt(r.cid, held.fault)
+		return r.s.quarantineCorrupt(r.cid, held.fault)
 	case held.Corrupt:
 		return storage.E(op, storage.KindCorrupt, nil)
 	}
 	if r.cid.Size() <= r.s.lay.tinyMax {
 		if int64(len(held.tiny)) != r.cid.Size() {
-			return r.s.corrupt(r.cid, errors.New("header has too few bytes"))
+			return r.s.quarantineCorrupt(r.cid, errors.New("header has too few bytes"))
 		}
 		r.setContent(held.tiny)
 		return nil
@@ -245,10 +245,10 @@ func (r *Reader) dropBuffer() {
 	r.buf = nil
 }
 
-// piece reads the chunk at the current offset, and as many following chunks as fit into the buffer. If the
+// readPiece reads the chunk at the current offset, and as many following chunks as fit into the buffer. If the
 // context ends, piece returns without waiting for the read, so that the caller can try another copy. This
 // matters for a corrupt block, where Pebble spends seconds searching for the flipped bit.
-func (r *Reader) piece() ([]byte, error) {
+func (r *Reader) readPiece() ([]byte, error) {
 	if r.offset >= r.end {
 		return nil, io.EOF
 	}
@@ -285,7 +285,7 @@ func (r *Reader) piece() ([]byte, error) {
 }
 
 // fetch reads chunk i into buf. If it can bypass Pebble, it also reads further chunks that begin before the offset
-// `end`. It must not use the Reader's mutable fields, because its caller, Reader.piece, may have returned already.
+// `end`. It must not use the Reader's mutable fields, because its caller, Reader.readPiece, may have returned already.
 func (r *Reader) fetch(i, end int64, buf []byte) ([]byte, error) {
 	if !r.scrub {
 		if chunks, ok := r.s.files.read(r.cid, i, end, buf); ok {
@@ -315,13 +315,13 @@ func (r *Reader) lost(err error) error {
 	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held {
 		return storage.E("storage.Read", storage.KindNotFound, err)
 	}
-	return r.s.corrupt(r.cid, err)
+	return r.s.quarantineCorrupt(r.cid, err)
 }
 
-// corrupt quarantines a copy and returns a KindCorrupt error. A quarantined copy stays on disk, but
+// quarantineCorrupt quarantines a copy and returns a KindCorrupt error. A quarantined copy stays on disk, but
 // is no longer served. The next Put replaces it. A read-only store forgets the quarantine when it is
 // closed.
-func (s *Store) corrupt(cid storage.CID, err error) error {
+func (s *Store) quarantineCorrupt(cid storage.CID, err error) error {
 	unlock := s.locks.lock(cid)
 	s.uploadCache.drop(cid)
 	info, ok, statErr := s.Stat(cid)

@@ -138,7 +138,7 @@ func (s *Store) Verify(ctx context.Context, cid storage.CID) (bool, error) {
 		return false, err
 	}
 	if err := hash.Err(); err != nil {
-		return false, s.corrupt(cid, err)
+		return false, s.quarantineCorrupt(cid, err)
 	}
 	if err := s.verifyLead(cid); err != nil {
 		return false, err
@@ -161,7 +161,7 @@ func (s *Store) verifyLead(cid storage.CID) error {
 	case err == nil, errors.Is(err, pebble.ErrNotFound):
 		return nil
 	case storage.KindOf(err) == storage.KindCorrupt:
-		return s.corrupt(cid, err)
+		return s.quarantineCorrupt(cid, err)
 	}
 	return err
 }

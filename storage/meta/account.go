@@ -48,25 +48,25 @@ func (t *tx) putHolder(a Account) {
 	table.Put(t, single(singleAnonymous), a.Free)
 }
 
-// ownAccount refuses a command on an account if the client's key belongs to another
+// requireOwnAccount refuses a command on an account if the client's key belongs to another
 // account. This also keeps clients with a key from uploading to the anonymous account,
 // where uploads are free.
-func ownAccount(h Header, account string) {
+func requireOwnAccount(h Header, account string) {
 	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != account, storage.KindForbidden, "not_own_account")
 }
 
 func emailKey(email string) []byte { return key(tableEmails).str(strings.ToLower(email)) }
 
-func (t *tx) emailTaken(email, by string) {
+func (t *tx) requireEmailFree(email, by string) {
 	if owner, ok := table.Value(t, emailKey(email)); ok && string(owner) != by {
-		table.Ensure(as(opEmailTaken, refusal(storage.KindConflict, "email_taken", nil)))
+		table.Ensure(labelRefusal(opEmailTaken, refusal(storage.KindConflict, "email_taken", nil)))
 	}
 }
 
 func (t *tx) createAccount(_ Header, c CreateAccount) Account {
-	t.emailTaken(c.Email, "")
-	t.accountFree(c.ID)
-	invalidIf(c.BalanceCents < 0 || c.BalanceCents > balanceMax, "balance_cents", "0 to 2^53-1")
+	t.requireEmailFree(c.Email, "")
+	t.requireAccountFree(c.ID)
+	refuseInvalidIf(c.BalanceCents < 0 || c.BalanceCents > balanceMax, "balance_cents", "0 to 2^53-1")
 	a := Account{ID: c.ID, Email: c.Email, Name: c.Name, Created: t.now.Date}
 	if c.BalanceCents > 0 {
 		e := Entry{
@@ -76,14 +76,14 @@ func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 		t.post(&a, e)
 	}
 	if c.Numbered {
-		t.number(&a)
+		t.assignNumber(&a)
 	}
 	t.addAccount(a)
 	return a
 }
 
-// accountFree refuses an account id that is taken or malformed.
-func (t *tx) accountFree(id string) {
+// requireAccountFree refuses an account id that is taken or malformed.
+func (t *tx) requireAccountFree(id string) {
 	if _, taken := t.account(id); taken || id == "" || strings.ContainsRune(id, 0) {
 		refuse(storage.KindConflict, "id_taken", nil)
 	}
@@ -101,9 +101,9 @@ func (t *tx) addAccount(a Account) {
 
 func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
 	a, ok := t.account(c.ID)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	if c.Email != nil {
-		t.emailTaken(*c.Email, c.ID)
+		t.requireEmailFree(*c.Email, c.ID)
 		t.Del(emailKey(a.Email))
 		t.Set(emailKey(*c.Email), []byte(c.ID))
 		a.Email = *c.Email
@@ -145,9 +145,9 @@ var keys = declare(records[Key]{
 })
 
 func (t *tx) createKey(h Header, c CreateKey) Key {
-	invalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
+	refuseInvalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
 	_, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.Hash,
 		Created: t.wholeSeconds(), // API responses show whole seconds; Expires is computed from the same time
@@ -156,7 +156,7 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
-	t.keyFree(k)
+	t.requireKeyFree(k)
 	keys.put(t, k)
 	return k
 }
@@ -170,11 +170,11 @@ func (t *tx) keyIndex() uint64 {
 	return t.index
 }
 
-// keyFree refuses a new key if another key has the same id or hash, or if the account
+// requireKeyFree refuses a new key if another key has the same id or hash, or if the account
 // already has keysMax valid keys in this API.
-func (t *tx) keyFree(k Key) {
-	t.idUnused(key(tableKeyHashes).raw(k.Hash[:]))
-	t.idUnused(keyKey(k.ID))
+func (t *tx) requireKeyFree(k Key) {
+	t.requireIDUnused(key(tableKeyHashes).raw(k.Hash[:]))
+	t.requireIDUnused(keyKey(k.ID))
 	active := t.activeKeys(k.Account, k.API)
 	if active >= keysMax {
 		refuse(storage.KindInvalid, "key_limit_reached", map[string]any{"limit": int64(keysMax), "active": active})
@@ -192,14 +192,14 @@ func (t *tx) activeKeys(account, api string) (active int64) {
 
 func (t *tx) revokeKey(_ Header, c RevokeKey) Key {
 	k, ok := keys.Get(t, c.ID)
-	missingIf(!ok || k.Account != c.Account || k.Revoked != 0 && k.Expires != 0 && k.Expires <= t.now.Date)
+	refuseMissingIf(!ok || k.Account != c.Account || k.Revoked != 0 && k.Expires != 0 && k.Expires <= t.now.Date)
 	return t.revoke(k)
 }
 
 func (t *tx) renameKey(_ Header, c RenameKey) Key {
-	invalidIf(c.Name == "" || len(c.Name) > tokenNameMax, "name", "1 to 256 bytes")
+	refuseInvalidIf(c.Name == "" || len(c.Name) > tokenNameMax, "name", "1 to 256 bytes")
 	k, ok := keys.Get(t, c.ID)
-	missingIf(!ok || k.Account != c.Account || k.Revoked != 0)
+	refuseMissingIf(!ok || k.Account != c.Account || k.Revoked != 0)
 	k.Name = c.Name
 	keys.put(t, k)
 	return k
@@ -225,7 +225,7 @@ func (t *tx) revoke(k Key) Key {
 const touchMax = 1000
 
 func (t *tx) touchKeys(_ Header, c TouchKeys) none {
-	invalidIf(len(c.Used) > touchMax, "used", "at most 1000")
+	refuseInvalidIf(len(c.Used) > touchMax, "used", "at most 1000")
 	t.touch(c.Used)
 	return none{}
 }

@@ -72,9 +72,9 @@ func (k Key) master() bool { return slices.Equal(k.Scopes, []string{ScopeMaster}
 // long.
 func checkAccess(scopes []string, sealed []byte) {
 	for i, s := range scopes {
-		invalidIf(!slices.Contains(binScopes, s) || slices.Contains(scopes[:i], s), "scopes", "create, read, update and delete, each at most once")
+		refuseInvalidIf(!slices.Contains(binScopes, s) || slices.Contains(scopes[:i], s), "scopes", "create, read, update and delete, each at most once")
 	}
-	invalidIf(len(sealed) > sealedMax, "sealed", "at most 1024 bytes")
+	refuseInvalidIf(len(sealed) > sealedMax, "sealed", "at most 1024 bytes")
 }
 
 // binKeys returns all keys that an account has for the JSONBin API, oldest first,
@@ -88,17 +88,17 @@ func binKeys(r table.Reader, account string) []Key {
 // the newest id. The caller must store that record, so that the next id differs.
 func (t *tx) newBinKey(k Key, random RandomID) (Key, binAccount) {
 	_, ok := t.account(k.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	has := t.binAccount(k.Account)
 	k.API = APIJSONBin
 	k.ID, k.Created = has.newID(t.now.Date, random)
-	t.idUnused(key(tableKeyHashes).raw(k.Hash[:]))
-	t.idUnused(keyKey(k.ID))
+	t.requireIDUnused(key(tableKeyHashes).raw(k.Hash[:]))
+	t.requireIDUnused(keyKey(k.ID))
 	return k, has
 }
 
 func (t *tx) setMasterKey(h Header, c SetMasterKey) Key {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	k, has := t.newBinKey(Key{Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: []string{ScopeMaster}, CreatedWith: t.creator(h)}, c.Random)
 	for _, old := range liveKeys(t, c.Account, APIJSONBin, 0) {
 		if old.master() {
@@ -111,7 +111,7 @@ func (t *tx) setMasterKey(h Header, c SetMasterKey) Key {
 }
 
 func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	checkAccess(c.Scopes, c.Sealed)
 	k, has := t.newBinKey(Key{
 		Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: c.Scopes, Sealed: c.Sealed, CreatedWith: t.creator(h),
@@ -134,7 +134,7 @@ func accessKeys(all []Key) []Key {
 // accessKey returns the access key that a command wants to change. The command must
 // come from the key's own account.
 func (t *tx) accessKey(h Header, account, id string) Key {
-	ownAccount(h, account)
+	requireOwnAccount(h, account)
 	k, ok := keys.Get(t, id)
 	refuseIf(!ok || k.Account != account || k.API != APIJSONBin || k.master() || k.Revoked != 0, storage.KindNotFound, "key_not_found")
 	return k

@@ -82,7 +82,7 @@ func (p *credentialPage) add(position []byte, c Credential) bool {
 func (p *credentialPage) addKey(r table.Reader, position []byte) (more bool) {
 	id := string(position[bytes.IndexByte(position, 0)+1 : len(position)-1])
 	k, ok := keys.Get(r, id)
-	damagedIf(!ok, "list of a key that is not there")
+	abortDamagedIf(!ok, "list of a key that is not there")
 	if k.Revoked != 0 || k.Expires != 0 && k.Expires <= p.now {
 		return true // the logins of this key have ended, too
 	}

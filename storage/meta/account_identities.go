@@ -90,7 +90,7 @@ var identities = declare(records[Identity]{
 func (t *tx) identityKey(issuer, subject string) (k Key, known bool) {
 	for _, field := range [][2]string{{"issuer", issuer}, {"subject", subject}} {
 		text := field[1]
-		invalidIf(text == "" || len(text) > identityTextMax || strings.ContainsRune(text, 0), field[0], "1 to 255 bytes, no zero byte")
+		refuseInvalidIf(text == "" || len(text) > identityTextMax || strings.ContainsRune(text, 0), field[0], "1 to 255 bytes, no zero byte")
 	}
 	i, known := identities.Get(t, identityID(issuer, subject))
 	if !known {
@@ -126,9 +126,9 @@ func (t *tx) accountForIdentity(c AdmitIdentity) string {
 		return a.ID
 	}
 	refuseIf(c.NewAccount == "", storage.KindForbidden, CodeIdentityUnknown)
-	t.accountFree(c.NewAccount)
+	t.requireAccountFree(c.NewAccount)
 	a := Account{ID: c.NewAccount, Email: c.Email, UnverifiedEmail: c.UnverifiedEmail, Name: c.Name, Created: t.now.Date}
-	t.number(&a)
+	t.assignNumber(&a)
 	t.addAccount(a)
 	return a.ID
 }
@@ -138,7 +138,7 @@ func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 		ID: c.KeyID, Account: account, API: APIIdentity, Name: c.KeyName, Hash: c.KeyHash, Created: t.wholeSeconds(),
 		Scopes: []string{TokenRead, TokenWrite}, CreatedWith: t.creator(h), Index: t.keyIndex(),
 	}
-	t.keyFree(k)
+	t.requireKeyFree(k)
 	keys.put(t, k)
 	identities.put(t, Identity{Issuer: c.Issuer, Subject: c.Subject, Account: account, Key: k.ID})
 	return k

@@ -74,8 +74,8 @@ var keyRequests = declare(records[KeyRequest]{
 })
 
 func (t *tx) requestKey(_ Header, c RequestKey) none {
-	invalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
-	invalidIf(c.Email == "" || strings.ContainsRune(c.Email, 0), "email", "an address")
+	refuseInvalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
+	refuseInvalidIf(c.Email == "" || strings.ContainsRune(c.Email, 0), "email", "an address")
 	if old, waits := table.Value(t, pendingOf(c.Email)); waits {
 		keyRequests.remove(t, string(old))
 	}
@@ -88,17 +88,17 @@ func (t *tx) requestKey(_ Header, c RequestKey) none {
 
 func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	r, ok := keyRequests.Get(t, string(c.Token[:]))
-	missingIf(!ok || r.Expires <= t.now.Date)
+	refuseMissingIf(!ok || r.Expires <= t.now.Date)
 	a, joins := t.accountOf(r.Email)
 	switch {
 	case a.Disabled:
 		refuse(storage.KindUnauthenticated, "account_disabled", nil)
 	case !joins:
-		t.accountFree(c.Account)
+		t.requireAccountFree(c.Account)
 		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date}
 	}
 	k := Key{ID: c.KeyID, Account: a.ID, API: c.API, Name: r.Name, Hash: c.KeyHash, Created: t.wholeSeconds(), Index: t.keyIndex()}
-	t.keyFree(k)
+	t.requireKeyFree(k)
 	if !joins {
 		t.addAccount(a)
 	}
@@ -117,9 +117,9 @@ func (t *tx) accountOf(email string) (a Account, found bool) {
 }
 
 func (t *tx) openKey(_ Header, c OpenKey) Key {
-	t.accountFree(c.Account)
+	t.requireAccountFree(c.Account)
 	k := Key{ID: c.KeyID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.KeyHash, Created: t.wholeSeconds(), Index: t.keyIndex()}
-	t.keyFree(k)
+	t.requireKeyFree(k)
 	a := Account{ID: c.Account, Name: c.Name, UnverifiedEmail: c.Email, Created: t.now.Date}
 	t.addAccount(a)
 	keys.put(t, k)

@@ -68,7 +68,7 @@ func (t *tx) post(a *Account, e Entry) {
 	}
 	for _, k := range unique {
 		if table.Has(t, k) {
-			table.Ensure(as(opPost, refusal(storage.KindConflict, "id_taken", nil)))
+			table.Ensure(labelRefusal(opPost, refusal(storage.KindConflict, "id_taken", nil)))
 		}
 	}
 	if e.Kind == kindDeposit && t.level() >= Level2 {
@@ -92,13 +92,13 @@ func (e Entry) isDeposit() bool { return e.Kind == kindDeposit }
 func depositKey(kind, reference string) []byte { return key(tableDeposits).str(kind).str(reference) }
 
 func (t *tx) deposit(_ Header, c Deposit) DepositResult {
-	invalidIf(c.AmountCents < 1, "amount_cents", "a positive integer")
+	refuseInvalidIf(c.AmountCents < 1, "amount_cents", "a positive integer")
 	if id, used := table.Value(t, depositKey(kindDeposit, c.Reference)); used {
 		return t.depositAgain(c, string(id))
 	}
 	a, ok := t.account(c.Account)
-	missingIf(!ok)
-	invalidIf(c.AmountCents > balanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
+	refuseMissingIf(!ok)
+	refuseInvalidIf(c.AmountCents > balanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
 	e := Entry{ID: c.EntryID, Debit: ledgerCash, Credit: customer(a.ID), Kind: kindDeposit, AmountCents: c.AmountCents, Reference: c.Reference}
 	t.post(&a, e)
 	t.putAccount(a)
@@ -112,7 +112,7 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 // same, it returns the result of the first deposit. Otherwise it refuses the command.
 func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 	e, ok := table.Get[Entry](t, key(tableEntries).str(id))
-	damagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
+	abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
 	if e.Credit != customer(c.Account) || e.AmountCents != c.AmountCents {
 		refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference"})
 	}
@@ -128,13 +128,13 @@ func (t *tx) countDeposits() {
 	r := t
 	table.Scan(r, key(tableDeposits).str(kindDeposit), func(_, id []byte) bool {
 		e, ok := table.Get[Entry](r, key(tableEntries).str(string(id)))
-		damagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
+		abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
 		totals[strings.TrimPrefix(e.Credit, customer(""))] += e.AmountCents
 		return true
 	})
 	for _, id := range slices.Sorted(maps.Keys(totals)) {
 		a, ok := t.account(id)
-		damagedIf(!ok, "deposit of account "+id+", which is not there")
+		abortDamagedIf(!ok, "deposit of account "+id+", which is not there")
 		a.DepositedCents = totals[id]
 		t.putAccount(a)
 	}
@@ -151,9 +151,9 @@ func (t *tx) charge(a *Account, e Entry) {
 	t.post(a, e)
 }
 
-// affordable refuses a command that costs more than the account's balance. The refusal
+// requireAffordable refuses a command that costs more than the account's balance. The refusal
 // contains the amounts.
-func affordable(a Account, cost int64) {
+func requireAffordable(a Account, cost int64) {
 	if a.BalanceCents >= cost {
 		return
 	}

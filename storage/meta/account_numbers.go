@@ -6,9 +6,9 @@ import (
 
 func accountNumberKey(n int64) []byte { return key(tableAccountNumbers).u64(uint64(n)) }
 
-// number assigns a number to an account, unless it has one. The PasteWizard API uses
+// assignNumber assigns a number to an account, unless it has one. The PasteWizard API uses
 // the number as the account's id. The caller writes the account.
-func (t *tx) number(a *Account) {
+func (t *tx) assignNumber(a *Account) {
 	if a.Number != 0 {
 		return
 	}
@@ -29,9 +29,9 @@ func (f *FSM) AccountByNumber(n int64) (a Account, found bool, err error) {
 	return a, found, err
 }
 
-// numbers checks that no account has a number that was never issued, and that each
+// checkNumbers checks that no account has a number that was never issued, and that each
 // account can be found by its number.
-func (c *check) numbers() {
+func (c *check) checkNumbers() {
 	last, _ := table.Get[int64](c.r, single(singleAccountNumber))
 	var n int64
 	each(c, tableAccounts, func(_ []byte, a Account) {

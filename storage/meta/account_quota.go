@@ -91,8 +91,8 @@ func (a *Account) usage(c usageClass) *Usage {
 	return &Usage{}
 }
 
-// refer counts n more references to the content cid, and their bytes. n may be negative.
-func (u *Usage) refer(cid storage.CID, n int64) {
+// addReferences counts n more references to the content cid, and their bytes. n may be negative.
+func (u *Usage) addReferences(cid storage.CID, n int64) {
 	u.References += n
 	u.Bytes += n * storedBytes(cid)
 }
@@ -154,24 +154,24 @@ func (t *tx) releaseDeletedQuota(cid storage.CID, b *blobRecord, a *Account) {
 		return
 	}
 	other, ok := t.holder(by.Account)
-	damagedIf(!ok, "deleted content of an account that is not there")
+	abortDamagedIf(!ok, "deleted content of an account that is not there")
 	other.usage(by.Class).remove(cid, -1)
 	t.putHolder(other)
 }
 
-// withinQuota refuses a new reference to the content cid if it would exceed a quota of the account.
+// requireWithinQuota refuses a new reference to the content cid if it would exceed a quota of the account.
 // The argument `free` is true if nobody pays for the content, and `old` is the reference that the
 // new one replaces, or nil.
-func (t *tx) withinQuota(a Account, cid storage.CID, free bool, old *refID) {
+func (t *tx) requireWithinQuota(a Account, cid storage.CID, free bool, old *refID) {
 	if old != nil {
 		t.subtractReference(&a, *old)
 	}
-	t.withinQuotas(a, storedBytes(cid), 1, free)
+	t.requireWithinQuotas(a, storedBytes(cid), 1, free)
 }
 
-// withinQuotas refuses the command if the given additional bytes and references would exceed a
+// requireWithinQuotas refuses the command if the given additional bytes and references would exceed a
 // quota of the account.
-func (t *tx) withinQuotas(a Account, size, references int64, free bool) {
+func (t *tx) requireWithinQuotas(a Account, size, references int64, free bool) {
 	if refused := t.cache.settings.quotaRefusal(t.level(), a, size, references, free); refused != nil {
 		table.Ensure(refused)
 	}
@@ -190,7 +190,7 @@ func (t *tx) checkResultQuota(h Header) {
 	}
 	for _, q := range t.cache.settings.quotas(a, true) {
 		if q.bytes != 0 && q.used.Answers >= q.references() {
-			table.Ensure(as(opResultQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+			table.Ensure(labelRefusal(opResultQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 				"reason": q.reason + "_answers", "quota_answers": q.references(), "used_answers": q.used.Answers,
 			})))
 		}
@@ -235,9 +235,9 @@ func (s Settings) fitsAnonymousQuota(a Account, cid storage.CID) bool {
 // without writing them.
 func (t *tx) subtractReference(a *Account, id refID) {
 	r, ok := t.reference(id)
-	damagedIf(!ok, "content without its reference")
+	abortDamagedIf(!ok, "content without its reference")
 	a.UsedBytes -= storedBytes(id.cid)
-	a.usage(r.Class).refer(id.cid, -1)
+	a.usage(r.Class).addReferences(id.cid, -1)
 }
 
 // quota is a limit on what an account stores.
@@ -286,7 +286,7 @@ func (q quota) refuseBytes(size int64) *storage.Error {
 	if q.bytes == 0 || size == 0 || q.used.Bytes+size <= q.bytes {
 		return nil
 	}
-	return as(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+	return labelRefusal(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 		"reason": q.reason, "quota_bytes": q.bytes, "used_bytes": q.used.Bytes, "size_bytes": size,
 	}))
 }
@@ -298,11 +298,11 @@ func (q quota) refuse(size, more int64) *storage.Error {
 	references := q.references()
 	switch {
 	case q.used.References+more > references:
-		return as(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+		return labelRefusal(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 			"reason": q.reason + "_references", "quota_references": references, "used_references": q.used.References,
 		}))
 	case q.used.Deleted > references, size > 0 && q.used.DeletedBytes > q.bytes:
-		return as(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+		return labelRefusal(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
 			"reason": q.reason + "_deleted", "quota_bytes": q.bytes, "deleted_bytes": q.used.DeletedBytes, "deleted_contents": q.used.Deleted,
 		}))
 	}
@@ -332,7 +332,7 @@ func (f *FSM) CheckQuota(c Claim) error {
 	}
 	if c.Replaces != nil {
 		a.UsedBytes -= storedBytes(*c.Replaces)
-		a.Free.refer(*c.Replaces, -1)
+		a.Free.addReferences(*c.Replaces, -1)
 	}
 	s := f.state.Load()
 	if c.AnonymousWriter && s.level >= Level3 {
@@ -374,8 +374,8 @@ func (a *audit) countUsage(account string, by func(*Account)) {
 	a.usage[account] = u
 }
 
-// deleted counts, for each account, the deleted content that nodes must not erase yet.
-func (a *audit) deleted(r table.Reader) {
+// countDeleted counts, for each account, the deleted content that nodes must not erase yet.
+func (a *audit) countDeleted(r table.Reader) {
 	table.Scan(r, []byte{tableUnreferenced}, func(k, _ []byte) bool {
 		cid := splitQueueKey(k)
 		b, _ := blobIn(r, cid)

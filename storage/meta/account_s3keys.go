@@ -66,18 +66,18 @@ type ResealS3Key struct {
 }
 
 func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
-	invalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
-	invalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
+	refuseInvalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
+	refuseInvalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
 	for i, s := range c.Scopes {
-		invalidIf(ActionsOf(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
+		refuseInvalidIf(ActionsOf(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
 	}
 	length := 0
 	for _, bucketScope := range c.Buckets {
 		length += len(bucketScope)
 	}
-	invalidIf(len(c.Buckets) > S3BucketScopesMax || length > s3BucketScopesLength, "buckets", "at most 20, with 4096 bytes")
+	refuseInvalidIf(len(c.Buckets) > S3BucketScopesMax || length > s3BucketScopesLength, "buckets", "at most 20, with 4096 bytes")
 	_, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: APIS3, Name: c.Name, Hash: c.Hash, Created: t.wholeSeconds(), Scopes: c.Scopes, Sealed: c.Sealed,
 		CreatedWith: t.creator(h), Index: t.keyIndex(), Buckets: c.Buckets,
@@ -85,7 +85,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
-	t.keyFree(k)
+	t.requireKeyFree(k)
 	keys.put(t, k)
 	return k
 }
@@ -93,7 +93,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 func (t *tx) resealS3Key(_ Header, c ResealS3Key) none {
 	k, ok := keys.Get(t, c.ID)
 	refuseIf(!ok || k.API != APIS3 || k.Revoked != 0, storage.KindNotFound, "not_found")
-	invalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
+	refuseInvalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
 	k.Sealed = c.Sealed
 	keys.put(t, k)
 	return none{}

@@ -81,7 +81,7 @@ func (t *tx) openSession(_ Header, c OpenSession) Session {
 	k, ok := keys.Get(t, c.Key)
 	refuseIf(!ok, storage.KindUnauthenticated, "auth_invalid")
 	t.admit(Header{Actor: Actor{Account: k.Account, Key: c.Key}})
-	invalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+sessionAheadMax, "expires", "within 7 days")
+	refuseInvalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+sessionAheadMax, "expires", "within 7 days")
 	_, taken := sessions.Get(t, string(c.Hash[:]))
 	refuseIf(taken, storage.KindConflict, "id_taken")
 	open := table.Keys(t, sessionsOf(k.ID), table.Past(sessionsOf(k.ID)), sessionsMax)

@@ -64,17 +64,17 @@ func tokenKey(number int64) []byte { return key(tableTokens).u64(uint64(number))
 
 // checkToken refuses the command if the token's name, scopes or rate limit are invalid.
 func (k Key) checkToken() {
-	invalidIf(k.Name == "" || len(k.Name) > tokenNameMax, "name", "1 to 256 bytes")
-	invalidIf(len(k.Scopes) == 0, "scopes", "one or more")
+	refuseInvalidIf(k.Name == "" || len(k.Name) > tokenNameMax, "name", "1 to 256 bytes")
+	refuseInvalidIf(len(k.Scopes) == 0, "scopes", "one or more")
 	for i, s := range k.Scopes {
-		invalidIf(!slices.Contains(tokenScopes, s) || slices.Contains(k.Scopes[:i], s), "scopes", "read, write and admin, each at most once")
+		refuseInvalidIf(!slices.Contains(tokenScopes, s) || slices.Contains(k.Scopes[:i], s), "scopes", "read, write and admin, each at most once")
 	}
-	invalidIf(k.RatePerMinute < 0 || k.RatePerMinute > TokenRateMax, "rate_limit_per_minute", "0 to 1000000")
+	refuseInvalidIf(k.RatePerMinute < 0 || k.RatePerMinute > TokenRateMax, "rate_limit_per_minute", "0 to 1000000")
 }
 
 func (t *tx) createToken(h Header, c CreateToken) Key {
 	a, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: APIPasteWizard, Name: c.Name, Hash: c.Hash, Created: t.wholeSeconds(),
 		Scopes: c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creator(h),
@@ -82,11 +82,11 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 	k.checkToken()
 	admin := slices.Contains(k.Scopes, TokenAdmin)
 	if admin || h.Actor.Account != c.Account {
-		t.administers(h)
+		t.requireAdmin(h)
 	}
-	t.keyFree(k)
+	t.requireKeyFree(k)
 	k.Number = t.nextPublicNumber(singleTokenNumber)
-	t.number(&a)
+	t.assignNumber(&a)
 	if admin && t.level() >= Level2 {
 		a.Admin = true
 	}
@@ -97,9 +97,9 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 }
 
 func (t *tx) updateToken(h Header, c UpdateToken) Key {
-	t.administers(h)
+	t.requireAdmin(h)
 	k, ok := tokenAt(t, c.Number)
-	missingIf(!ok || k.Revoked != 0)
+	refuseMissingIf(!ok || k.Revoked != 0)
 	had := slices.Contains(k.Scopes, TokenAdmin)
 	patch(&k.Name, c.Name)
 	patch(&k.Scopes, c.Scopes)
@@ -114,7 +114,7 @@ func (t *tx) updateToken(h Header, c UpdateToken) Key {
 
 func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
 	k, ok := tokenAt(t, c.Number)
-	missingIf(!ok || c.Account != "" && k.Account != c.Account)
+	refuseMissingIf(!ok || c.Account != "" && k.Account != c.Account)
 	return t.revoke(k)
 }
 
@@ -123,10 +123,10 @@ func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
 // scope, its account also gets the role. That is safe, because only the operator and administrators
 // can grant the scope. Taking the role away disables the scope in all tokens of the account.
 
-// administers refuses a command that manages tokens if its sender is no longer an administrator. The node that proposed
+// requireAdmin refuses a command that manages tokens if its sender is no longer an administrator. The node that proposed
 // the command has checked this too, but perhaps against stale state. Without this second check, a user who has just
 // lost the role could create a token that gives it back.
-func (t *tx) administers(h Header) {
+func (t *tx) requireAdmin(h Header) {
 	if h.Actor == (Actor{}) || t.level() < Level2 {
 		return
 	}
@@ -170,7 +170,7 @@ func tokenAt(r table.Reader, number int64) (Key, bool) {
 		return Key{}, false
 	}
 	k, ok := keys.Get(r, id)
-	damagedIf(!ok, fmt.Sprintf("number of token %s, which is not there", id))
+	abortDamagedIf(!ok, fmt.Sprintf("number of token %s, which is not there", id))
 	return k, true
 }
 
@@ -187,7 +187,7 @@ func (f *FSM) Token(number int64) (k Key, found bool, err error) {
 // `more` reports whether further tokens follow.
 func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (tokens []Key, more bool, err error) {
 	err = f.viewAtOnce("Tokens", func(r table.Reader) {
-		eachToken(r, account, after, func(k Key) bool {
+		forEachToken(r, account, after, func(k Key) bool {
 			if k.Revoked != 0 && !revoked {
 				return true
 			}
@@ -200,10 +200,10 @@ func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (toke
 	return tokens, more, err
 }
 
-// eachToken calls the callback for each of an account's tokens whose number is greater than
+// forEachToken calls the callback for each of an account's tokens whose number is greater than
 // `after`, in ascending order. An empty account means all accounts. It stops when the callback
 // returns false.
-func eachToken(r table.Reader, account string, after int64, each func(Key) bool) {
+func forEachToken(r table.Reader, account string, after int64, each func(Key) bool) {
 	if account == "" {
 		table.ScanRange(r, tokenKey(after+1), []byte{tableTokens + 1}, func(row, _ []byte) bool {
 			k, _ := tokenAt(r, int64(binary.BigEndian.Uint64(row[1:])))
@@ -228,9 +228,9 @@ func eachToken(r table.Reader, account string, after int64, each func(Key) bool)
 	}
 }
 
-// tokens checks that no token has a number that was never issued, and that each token
+// checkTokens checks that no token has a number that was never issued, and that each token
 // can be found by its number.
-func (c *check) tokens() {
+func (c *check) checkTokens() {
 	last, _ := table.Get[int64](c.r, single(singleTokenNumber))
 	var n int64
 	each(c, tableKeys, func(_ []byte, k Key) {

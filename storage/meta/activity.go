@@ -128,9 +128,9 @@ func shortened(text string) string {
 }
 
 func (t *tx) recordActivity(_ Header, c RecordActivity) none {
-	invalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
+	refuseInvalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
 	n, known := t.cache.nodes[c.Node]
-	missingIf(!known)
+	refuseMissingIf(!known)
 	t.record(Activity{Kind: c.Kind, Subject: n.Name, Text: c.Who})
 	if c.Kind == ActivityBackup {
 		table.Put(t, single(singleBackup), Backup{Date: t.now.Date, Node: n.Name})
@@ -139,7 +139,7 @@ func (t *tx) recordActivity(_ Header, c RecordActivity) none {
 }
 
 func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
-	invalidIf(len(c.Conditions) > conditionsMax, "conditions", "at most 1000")
+	refuseInvalidIf(len(c.Conditions) > conditionsMax, "conditions", "at most 1000")
 	was, known := table.Get[Observed](t, single(singleObserved))
 	if !known {
 		was.Since = t.now.Date

@@ -131,7 +131,7 @@ var bins = declare(records[Bin]{
 		Indexes: map[byte]string{tableBinsOf: "bins by collection"},
 	},
 	count:      func(c *Counts) *int64 { return &c.Bins },
-	extraCheck: (*check).bin,
+	extraCheck: (*check).checkBin,
 })
 
 // bin returns the bin that a command wants to change. It refuses the command if the
@@ -139,7 +139,7 @@ var bins = declare(records[Bin]{
 func (t *tx) bin(h Header, id string) Bin {
 	b, ok := binAt(t, id)
 	refuseIf(!ok, storage.KindNotFound, "bin_not_found")
-	ownAccount(h, b.Account)
+	requireOwnAccount(h, b.Account)
 	return b
 }
 
@@ -171,20 +171,20 @@ func (m *Match) check(b Bin) {
 }
 
 func (t *tx) createBin(h Header, c CreateBin) Bin {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	a, ok := t.account(c.Account)
-	missingIf(!ok)
-	invalidIf(c.XL && c.Collection != "", "collection", "none for an XL bin")
+	refuseMissingIf(!ok)
+	refuseInvalidIf(c.XL && c.Collection != "", "collection", "none for an XL bin")
 	if c.Collection != "" {
 		t.collection(c.Account, c.Collection)
 	}
-	t.validated(c.Collection, c.SchemaDoc, c.SchemaRevision)
+	t.requireValidated(c.Collection, c.SchemaDoc, c.SchemaRevision)
 	content, known := t.admitContent(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
-	withinCount(has.Bins, binsMax)
+	requireWithinCount(has.Bins, binsMax)
 	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
-	t.idUnused(binKey(id))
+	t.requireIDUnused(binKey(id))
 	has.Bins++
 	b := Bin{
 		ID: id, Account: c.Account, Name: c.Name, Private: c.Private, Collection: c.Collection, Revision: 1, Created: created, Base: c.CID,
@@ -234,7 +234,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 func (t *tx) mayUpdate(b Bin, c UpdateBin) {
 	s := t.cache.settings.JSONBin
 	refuseIf(c.Keyless && (b.Private || !s.PublicUpdate), storage.KindUnauthenticated, "key_needed")
-	t.validated(b.Collection, c.SchemaDoc, c.SchemaRevision)
+	t.requireValidated(b.Collection, c.SchemaDoc, c.SchemaRevision)
 	refuseIf(!s.Versioning && c.Versioning != nil && *c.Versioning, storage.KindForbidden, "versioning_off")
 	c.IfMatch.check(b)
 }
@@ -290,8 +290,8 @@ func (f *FSM) Bin(id string) (b Bin, found bool, err error) {
 	return b, found, err
 }
 
-// bin checks that a bin's content, versions and collection exist.
-func (c *check) bin(b Bin) {
+// checkBin checks that a bin's content, versions and collection exist.
+func (c *check) checkBin(b Bin) {
 	c.referenceOf(b.base())
 	c.owner(b.Account, "bin "+b.ID)
 	c.must(binAccountKey(b.Account), nil, "JSONBin's record of account %s, which has bin %s", b.Account, b.ID)

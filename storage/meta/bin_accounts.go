@@ -72,16 +72,16 @@ func (a *binAccount) newID(now int64, random RandomID) (id string, created int64
 	return fmt.Sprintf("%012x%x", a.Created, random[:]), a.Created
 }
 
-// idUnused refuses a new record if its key in the database is taken. This is very
+// requireIDUnused refuses a new record if its key in the database is taken. This is very
 // unlikely: two accounts get the same id only in the same millisecond and with the same
 // random part.
-func (t *tx) idUnused(k []byte) {
+func (t *tx) requireIDUnused(k []byte) {
 	refuseIf(table.Has(t, k), storage.KindConflict, "id_taken")
 }
 
-// withinCount refuses a new record if the account already has as many as the limit
+// requireWithinCount refuses a new record if the account already has as many as the limit
 // allows.
-func withinCount(has, limit int64) {
+func requireWithinCount(has, limit int64) {
 	if has < limit {
 		return
 	}
@@ -89,10 +89,10 @@ func withinCount(has, limit int64) {
 }
 
 func (t *tx) reserveRequests(h Header, c ReserveRequests) RequestBlock {
-	ownAccount(h, c.Account)
-	invalidIf(c.Requests < 1 || c.Requests > RequestsMax, "requests", "1 to 1000000000")
+	requireOwnAccount(h, c.Account)
+	refuseInvalidIf(c.Requests < 1 || c.Requests > RequestsMax, "requests", "1 to 1000000000")
 	_, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	a := t.binAccount(c.Account)
 	month, end := monthOf(t.now.Date)
 	quota := t.cache.settings.JSONBin.RequestsPerMonth
@@ -141,9 +141,9 @@ func countRecords[T any](r table.Reader, letter byte, count func(T)) {
 	})
 }
 
-// bins checks, for each account, the stored numbers of its bins, collections and schema
+// checkBins checks, for each account, the stored numbers of its bins, collections and schema
 // docs.
-func (a *audit) bins(r table.Reader) {
+func (a *audit) checkBins(r table.Reader) {
 	counted := binCounts(r)
 	table.Scan(r, []byte{tableBinAccounts}, func(k, v []byte) bool {
 		kept := table.Decode[binAccount](k, v)
@@ -161,10 +161,10 @@ func (a *audit) bins(r table.Reader) {
 	}
 }
 
-// binAccounts checks that each binAccount belongs to an existing account. It also checks each
+// checkBinAccounts checks that each binAccount belongs to an existing account. It also checks each
 // collection in binAccount.Leaving: the collection no longer exists, and a job is scheduled to move
 // its bins out.
-func (c *check) binAccounts() {
+func (c *check) checkBinAccounts() {
 	each(c, tableBinAccounts, func(k []byte, a binAccount) {
 		id := string(k[1 : len(k)-1])
 		c.owner(id, "JSONBin's record of it")

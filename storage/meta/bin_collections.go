@@ -82,14 +82,14 @@ func (t *tx) collection(account, id string) Collection {
 // ownCollection is like collection. It also refuses the command if the client's key
 // belongs to another account.
 func (t *tx) ownCollection(h Header, account, id string) Collection {
-	ownAccount(h, account)
+	requireOwnAccount(h, account)
 	return t.collection(account, id)
 }
 
-// validated refuses new content of a bin if it was not validated with the current schema of the
+// requireValidated refuses new content of a bin if it was not validated with the current schema of the
 // bin's collection. The proposing node validates the content, and the schema might have changed
 // since. The arguments `doc` and `revision` identify the schema that the node used.
-func (t *tx) validated(collection, doc string, revision uint64) {
+func (t *tx) requireValidated(collection, doc string, revision uint64) {
 	c, _ := table.Get[Collection](t, collectionKey(collection))
 	var d SchemaDoc
 	if c.SchemaDoc != "" {
@@ -99,13 +99,13 @@ func (t *tx) validated(collection, doc string, revision uint64) {
 }
 
 func (t *tx) createCollection(h Header, c CreateCollection) Collection {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	_, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	has := t.binAccount(c.Account)
-	withinCount(has.Collections, collectionsMax)
+	requireWithinCount(has.Collections, collectionsMax)
 	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
-	t.idUnused(collectionKey(id))
+	t.requireIDUnused(collectionKey(id))
 	has.Collections++
 	n := Collection{ID: id, Account: c.Account, Name: c.Name, Created: created}
 	t.putBinAccount(c.Account, has)
@@ -154,7 +154,7 @@ func (t *tx) dissolveCollection(row, id []byte, limit int) int {
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)
 	for _, k := range keys {
 		b, ok := binAt(t, string(k[len(prefix):len(k)-1]))
-		damagedIf(!ok, "list of a bin that is not there")
+		abortDamagedIf(!ok, "list of a bin that is not there")
 		bins.put(t, b)
 	}
 	if len(keys) == limit {

@@ -70,10 +70,10 @@ func (h heldContent) record() refRecord {
 // content that it replaces, or nil.
 func (t *tx) checkContentQuota(a Account, cid storage.CID, old *heldContent) {
 	if old == nil || old.takenDown {
-		t.withinQuota(a, cid, true, nil)
+		t.requireWithinQuota(a, cid, true, nil)
 		return
 	}
-	t.withinQuota(a, cid, true, new(old.ref()))
+	t.requireWithinQuota(a, cid, true, new(old.ref()))
 }
 
 // putContent adds a reference to the content h, and removes the reference to the replaced content `old`, if
@@ -102,7 +102,7 @@ func (t *tx) dropContent(h heldContent) {
 // markTakenDown records in a bin, version or schema doc that its content was taken down
 // for good. The record stays, without content. The caller removes the reference.
 func (t *tx) markTakenDown(holder string) {
-	damagedIf(holder == "", "reference without a holder")
+	abortDamagedIf(holder == "", "reference without a holder")
 	switch id := holder[1:]; holder[0] {
 	case holderBase:
 		change(t, binKey(id), func(b *Bin) { b.BaseTaken = true })
@@ -119,7 +119,7 @@ func (t *tx) markTakenDown(holder string) {
 // record must exist.
 func change[T any](t *tx, k []byte, by func(*T)) {
 	v, ok := table.Get[T](t, k)
-	damagedIf(!ok, fmt.Sprintf("no record under key %x", k))
+	abortDamagedIf(!ok, fmt.Sprintf("no record under key %x", k))
 	by(&v)
 	table.Put(t, k, v)
 }

@@ -40,7 +40,7 @@ func binsAt(r table.Reader, l BinList) (bins []Bin) {
 	ids := mergedIDs(r, prefixes, l)
 	for _, id := range ids {
 		b, ok := binAt(r, id)
-		damagedIf(!ok, "list of a bin that is not there")
+		abortDamagedIf(!ok, "list of a bin that is not there")
 		bins = append(bins, b)
 	}
 	return bins
@@ -60,7 +60,7 @@ func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	created, malformed := strconv.ParseInt(l.After[:min(len(l.After), idTimeDigits)], 16, 64)
 	b, known := bins.Get(r, l.After)
 	unknown := malformed != nil || !has.Imported && (created < owner.Created || created > has.Created) || known && b.Account != l.Account
-	invalidIf(unknown, "after", "the id of the last bin on the page before")
+	refuseInvalidIf(unknown, "after", "the id of the last bin on the page before")
 }
 
 // mergedIDs merges several sorted lists of bin ids, and returns the part that l
@@ -117,23 +117,23 @@ func openIDs(r table.Reader, prefix []byte, l BinList) *idList {
 	}
 	one := &idList{it: table.Iterate(r, from, to), prefix: len(prefix), ascending: l.Ascending}
 	if l.Ascending {
-		one.stand(one.it.First())
+		one.update(one.it.First())
 	} else {
-		one.stand(one.it.Last())
+		one.update(one.it.Last())
 	}
 	return one
 }
 
 func (l *idList) advance() {
 	if l.ascending {
-		l.stand(l.it.Next())
+		l.update(l.it.Next())
 	} else {
-		l.stand(l.it.Prev())
+		l.update(l.it.Prev())
 	}
 }
 
-// stand updates l.ok and l.id after the iterator has moved. ok is false if the iterator is exhausted.
-func (l *idList) stand(ok bool) {
+// update updates l.ok and l.id after the iterator has moved. ok is false if the iterator is exhausted.
+func (l *idList) update(ok bool) {
 	if l.ok = ok; ok {
 		k := l.it.Key()
 		l.id = string(k[l.prefix : len(k)-1])

@@ -64,15 +64,15 @@ func (t *tx) schemaDoc(account, id string) SchemaDoc {
 }
 
 func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	a, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	content, known := t.admitContent(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
-	withinCount(has.SchemaDocs, schemaDocsMax)
+	requireWithinCount(has.SchemaDocs, schemaDocsMax)
 	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
-	t.idUnused(schemaDocKey(id))
+	t.requireIDUnused(schemaDocKey(id))
 	has.SchemaDocs++
 	d := SchemaDoc{ID: id, Account: c.Account, Name: c.Name, Created: created, CID: c.CID, Revision: 1}
 	t.putContent(d.content(), content, known, nil)
@@ -82,7 +82,7 @@ func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 }
 
 func (t *tx) updateSchemaDoc(h Header, c UpdateSchemaDoc) SchemaDoc {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	d := t.schemaDoc(c.Account, c.ID)
 	if c.CID != nil {
 		d = t.replaceSchema(d, *c.CID, c.Receipts)

@@ -71,7 +71,7 @@ func (b Bin) contentAt(r table.Reader, n int64) heldContent {
 		return b.base()
 	}
 	rec, ok := table.Get[versionRecord](r, b.version(n).key())
-	damagedIf(!ok, "bin without its version")
+	abortDamagedIf(!ok, "bin without its version")
 	return b.versionContent(n, rec)
 }
 
@@ -178,11 +178,11 @@ func (t *tx) removeDetachedVersions(row, id []byte, limit int) int {
 func (t *tx) removeDetachedVersion(k []byte) {
 	v := splitVersionKey(k)
 	r, ok := table.Get[versionRecord](t, k)
-	damagedIf(!ok, "version that is not there")
+	abortDamagedIf(!ok, "version that is not there")
 	if !r.TakenDown {
 		id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
 		ref, ok := t.reference(id)
-		damagedIf(!ok, "version without its reference")
+		abortDamagedIf(!ok, "version without its reference")
 		t.dropRef(id, ref)
 	}
 	t.Del(k)
@@ -235,9 +235,9 @@ func blockedAt(r table.Reader, cid storage.CID) bool {
 	return b.Blocked
 }
 
-// versions checks that the reference to the content of each version exists. Each
+// checkVersions checks that the reference to the content of each version exists. Each
 // version must belong to its bin, or its removal must be scheduled.
-func (c *check) versions() {
+func (c *check) checkVersions() {
 	each(c, tableBinVersions, func(k []byte, r versionRecord) {
 		v := splitVersionKey(k)
 		if !r.TakenDown {

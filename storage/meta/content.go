@@ -30,10 +30,10 @@ func (t *tx) uploadTime(a Account) int64 {
 // commitUpload records that an account has uploaded content, and charges the account in the same
 // log entry (invariant I7). The receipts must prove that enough nodes have stored the content.
 func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
-	ownAccount(h, c.Account)
-	invalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
+	requireOwnAccount(h, c.Account)
+	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
 	a, ok := t.holder(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	b, known := t.admitContent(c.CID, c.Receipts)
 	old, held := t.upload(c.CID, c.Account)
 	live := held && old.Expires > t.now.Date
@@ -44,7 +44,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 		next = old.extended(days)
 	}
 	cost := t.price(a, c.CID, days)
-	affordable(a, cost)
+	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindUpload, AmountCents: cost, CID: &c.CID, Days: int64(days)}
 	if storage.BugEnabled(storage.BugChargeFirst) {
 		t.charge(&a, entry)
@@ -52,7 +52,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 		entry.AmountCents = 0
 	}
 	if !held {
-		t.withinQuota(a, c.CID, cost == 0, nil)
+		t.requireWithinQuota(a, c.CID, cost == 0, nil)
 	}
 	var named filenameRecord
 	if c.Filename != "" {
@@ -102,26 +102,26 @@ func (t *tx) price(a Account, cid storage.CID, days int) int64 {
 }
 
 func (t *tx) extend(h Header, c Extend) ExtendResult {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	old, held := t.upload(c.CID, c.Account)
-	missingIf(!held || old.Expires <= t.now.Date)
+	refuseMissingIf(!held || old.Expires <= t.now.Date)
 	b, _ := blobIn(t, c.CID)
-	missingIf(b.Blocked)
+	refuseMissingIf(b.Blocked)
 	next := old.extended(c.Days)
-	invalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
+	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
 	a, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	cost := t.price(a, c.CID, c.Days)
-	affordable(a, cost)
+	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindExtension, AmountCents: cost, CID: &c.CID, Days: int64(c.Days)}
 	t.addReference(&a, uploadRef(c.CID, c.Account), b, true, &old, next, entry)
 	return ExtendResult{CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Expires: next.Expires, Days: c.Days}
 }
 
 func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	old, held := t.upload(c.CID, c.Account)
-	missingIf(!held || old.Expires <= t.now.Date)
+	refuseMissingIf(!held || old.Expires <= t.now.Date)
 	if c.Filename == "" || !t.takeFilename(c.Account, c.Filename, old.Filenames) && !old.Unnamed {
 		t.dropRef(uploadRef(c.CID, c.Account), old)
 	}

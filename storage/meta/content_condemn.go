@@ -107,7 +107,7 @@ func due(r table.Reader, letter byte, until int64, limit int) (cids []storage.CI
 }
 
 func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
-	invalidIf(len(c.CIDs) > condemnMax, "cids", "at most 500")
+	refuseInvalidIf(len(c.CIDs) > condemnMax, "cids", "at most 500")
 	var res CondemnResult
 	for _, cid := range c.CIDs {
 		b, known := blobIn(t, cid)
@@ -153,12 +153,12 @@ func (t *tx) dropReferences(cid storage.CID, limit int) (b blobRecord, kept bool
 			continue
 		}
 		r, ok := t.reference(id)
-		damagedIf(!ok, "reference that is not there")
+		abortDamagedIf(!ok, "reference that is not there")
 		t.removeFromHolder(id)
 		t.dropRef(id, r)
 	}
 	b, known := blobIn(t, cid)
-	damagedIf(!known, "reference without its blob")
+	abortDamagedIf(!known, "reference without its blob")
 	return b, kept
 }
 
@@ -209,7 +209,7 @@ func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	floor, _ := table.Get[uint64](t, single(singleFloor))
 	for _, cid := range cids {
 		b, known := blobIn(t, cid)
-		damagedIf(!known, "condemned blob without its record")
+		abortDamagedIf(!known, "condemned blob without its record")
 		floor = max(floor, b.Condemned)
 		t.requeue(cid, b, blobRecord{})
 		t.Del(key(tableBlobs).cid(cid))
@@ -253,7 +253,7 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 		for i, cid := range cids {
 			all[i] = s.standing(self, cid)
 			if k := key(tableBlobs).cid(cid); it.SeekGE(k) && string(it.Key()) == string(k) {
-				table.Decode[blobRecord](k, it.Value()).stand(&all[i])
+				table.Decode[blobRecord](k, it.Value()).fillStanding(&all[i])
 			}
 		}
 	})
@@ -261,7 +261,7 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 }
 
 // standing collects the facts that decide whether the node `self` may erase its copy of cid. It fills in those that
-// come from the clock, the settings and the placement rings; [blobRecord.stand] adds the rest.
+// come from the clock, the settings and the placement rings; [blobRecord.fillStanding] adds the rest.
 func (s *state) standing(self storage.NodeID, cid storage.CID) storage.Standing {
 	st := storage.Standing{Now: s.now.Running, Grace: s.settings.graceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epoch.Time}
 	if s.ring == nil {
@@ -275,14 +275,14 @@ func (s *state) standing(self storage.NodeID, cid storage.CID) storage.Standing 
 	return st
 }
 
-// stand copies into st whether the blob is referenced, waiting for erasure, or already marked for erasure.
-func (b blobRecord) stand(st *storage.Standing) {
+// fillStanding copies into st whether the blob is referenced, waiting for erasure, or already marked for erasure.
+func (b blobRecord) fillStanding(st *storage.Standing) {
 	st.Referenced, st.Waiting, st.Condemned = b.References > 0, b.Unreferenced != 0, b.Condemned
 }
 
-// queued checks one of the queues of deleted content, tableUnreferenced or tableCondemned. Each queued blob must have a
+// checkQueue checks one of the queues of deleted content, tableUnreferenced or tableCondemned. Each queued blob must have a
 // record, with the same time as in the queue.
-func queued(r table.Reader, letter byte) {
+func checkQueue(r table.Reader, letter byte) {
 	table.Scan(r, []byte{letter}, func(k, _ []byte) bool {
 		cid := splitQueueKey(k)
 		b, found := blobIn(r, cid)

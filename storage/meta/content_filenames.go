@@ -77,8 +77,8 @@ func levelOfFilename(name string) Level {
 // A filename is stored in two database keys, so its bytes count twice towards the quota. As with an S3 object's name,
 // the upload's own cost covers one quota unit (a reference) of its first filename.
 func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) filenameRecord {
-	invalidIf(c.Account == anonymous || !ValidFilename(c.Filename), "filename", "a relative path")
-	invalidIf(strings.HasSuffix(c.Filename, "/") && c.CID.Size() > 0, "filename", "ends with a slash only if the content is empty")
+	refuseInvalidIf(c.Account == anonymous || !ValidFilename(c.Filename), "filename", "a relative path")
+	refuseInvalidIf(strings.HasSuffix(c.Filename, "/") && c.CID.Size() > 0, "filename", "ends with a slash only if the content is empty")
 	old, taken := table.Get[filenameRecord](t, filenameKey(c.Account, c.Filename))
 	if taken && old.Set == set {
 		return old
@@ -93,7 +93,7 @@ func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) fil
 		if !held {
 			more++
 		}
-		t.withinQuotas(a, 0, more, true)
+		t.requireWithinQuotas(a, 0, more, true)
 	}
 	return f
 }
@@ -123,7 +123,7 @@ func (t *tx) giveFilename(account, name string, f filenameRecord, first bool) (f
 // dropFilename removes a filename that must exist.
 func (t *tx) dropFilename(account, name string) {
 	f, ok := table.Get[filenameRecord](t, filenameKey(account, name))
-	damagedIf(!ok, "filename of a set without its record")
+	abortDamagedIf(!ok, "filename of a set without its record")
 	t.Del(filenameKey(account, name))
 	t.Del(filenameSet(f.Set).str(name))
 	t.countReferences(account, -f.References)
@@ -132,7 +132,7 @@ func (t *tx) dropFilename(account, name string) {
 // takeFilename removes one filename of an upload. It reports whether the upload has others.
 func (t *tx) takeFilename(account, name string, set uint64) (others bool) {
 	f, ok := table.Get[filenameRecord](t, filenameKey(account, name))
-	missingIf(!ok || f.Set != set)
+	refuseMissingIf(!ok || f.Set != set)
 	t.dropFilename(account, name)
 	return len(filenamesIn(t, set, 1)) > 0
 }
@@ -152,7 +152,7 @@ func (t *tx) dropFilenames(account string, set uint64) {
 // removeFilenameSet removes up to limit filenames of a set. After the last one it also removes `row`,
 // the row of tableDue that scheduled the removal.
 func (t *tx) removeFilenameSet(row, id []byte, limit int) int {
-	damagedIf(len(id) <= 8, "removal of filenames without their account")
+	abortDamagedIf(len(id) <= 8, "removal of filenames without their account")
 	names := filenamesIn(t, binary.BigEndian.Uint64(id), limit)
 	for _, name := range names {
 		t.dropFilename(string(id[8:]), name)
@@ -195,8 +195,8 @@ func splitFilenameKey(k []byte) (account, name string) {
 	return parts[0], parts[1]
 }
 
-// filenames adds the quota cost of each stored filename to the usage that the audit recomputes for its account.
-func (a *audit) filenames(r table.Reader) {
+// countFilenames adds the quota cost of each stored filename to the usage that the audit recomputes for its account.
+func (a *audit) countFilenames(r table.Reader) {
 	table.Scan(r, []byte{tableFilenames}, func(k, v []byte) bool {
 		account, _ := splitFilenameKey(k)
 		a.countUsage(account, func(u *Account) { u.Free.References += table.Decode[filenameRecord](k, v).References })
@@ -204,9 +204,9 @@ func (a *audit) filenames(r table.Reader) {
 	})
 }
 
-// filenames checks that each filename is indexed in its upload's set of filenames. It also checks that
+// checkFilenames checks that each filename is indexed in its upload's set of filenames. It also checks that
 // the upload exists, or else that the removal of the set is scheduled.
-func (c *check) filenames() {
+func (c *check) checkFilenames() {
 	each(c, tableFilenames, func(k []byte, f filenameRecord) {
 		account, name := splitFilenameKey(k)
 		c.must(filenameSet(f.Set).str(name), nil, "the row of a filename of %s in its set", f.CID)

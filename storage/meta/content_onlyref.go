@@ -57,9 +57,9 @@ func (t *tx) putRow(id refID, r refRecord, old *refRecord) {
 	t.addAll(id.contentIndexes(r))
 }
 
-// eachReference calls each for every reference: first for those in tableRefs, then for
+// forEachReference calls each for every reference: first for those in tableRefs, then for
 // those in records of content.
-func eachReference(r table.Reader, each func(id refID, ref refRecord)) {
+func forEachReference(r table.Reader, each func(id refID, ref refRecord)) {
 	table.Scan(r, []byte{tableRefs}, func(k, v []byte) bool {
 		each(splitRefID(k[1:]), table.Decode[refRecord](k, v))
 		return true

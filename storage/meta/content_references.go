@@ -159,7 +159,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 		return
 	}
 	if len(receipts) > receiptsMax {
-		table.Ensure(as(opCheckReceipts, invalid("receipts", "too many")))
+		table.Ensure(labelRefusal(opCheckReceipts, invalid("receipts", "too many")))
 	}
 	floor, _ := table.Get[uint64](t, single(singleFloor))
 	good := map[storage.NodeID]bool{}
@@ -172,7 +172,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	enough := func(got, wanted int) {
 		if got < wanted {
 			details := map[string]any{"wanted": int64(wanted), "got": int64(got)}
-			table.Ensure(as(opCheckReceipts, refusal(storage.KindUnavailable, "not_enough_replicas", details)))
+			table.Ensure(labelRefusal(opCheckReceipts, refusal(storage.KindUnavailable, "not_enough_replicas", details)))
 		}
 	}
 	if t.cache.ring == nil {
@@ -213,9 +213,9 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 		t.counts.References++
 		a.UsedBytes += storedBytes(id.cid)
 	} else {
-		a.usage(was).refer(id.cid, -1)
+		a.usage(was).addReferences(id.cid, -1)
 	}
-	a.usage(now).refer(id.cid, 1)
+	a.usage(now).addReferences(id.cid, 1)
 	if !b.Blocked { // content that is taken down is still treated as deleted
 		b.Unreferenced, b.CondemnedAt = 0, 0
 	}
@@ -253,7 +253,7 @@ func (t *tx) dropAll(keys [][]byte) {
 // the content may be erased.
 func (t *tx) dropRef(id refID, r refRecord) {
 	b, ok := blobIn(t, id.cid)
-	damagedIf(!ok, "reference without its blob")
+	abortDamagedIf(!ok, "reference without its blob")
 	stored, _ := b.reference(t, id)
 	r.Class = stored.Class
 	if b.Only.is(id) {
@@ -300,7 +300,7 @@ func (t *tx) uncount(id refID, r refRecord, last bool) deletedBy {
 		a.Notes--
 	}
 	usage, by := a.usage(r.Class), deletedBy{}
-	usage.refer(id.cid, -1)
+	usage.addReferences(id.cid, -1)
 	if last && r.Class != classNone {
 		by = deletedBy{Account: account, Class: r.Class}
 		usage.remove(id.cid, 1)

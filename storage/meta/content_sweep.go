@@ -84,7 +84,7 @@ func (t *tx) sweepReferences(limit int) int {
 	for _, k := range due {
 		id := splitExpiryKey(k)
 		r, ok := t.reference(id)
-		damagedIf(!ok, "expiry without its reference")
+		abortDamagedIf(!ok, "expiry without its reference")
 		t.dropRef(id, r)
 		if id.kind == refNote {
 			t.noteExpired(id.holder)

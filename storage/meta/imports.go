@@ -40,8 +40,8 @@ func (t *tx) identify(h Header, account string, has *binAccount, random RandomID
 		return has.newID(t.now.Date, random)
 	}
 	checkImporter(h, account, true)
-	invalidIf(len(from.ID) != binIDDigits || strings.Trim(from.ID, "0123456789abcdef") != "", "id", "24 hexadecimal digits in lower case")
-	t.idFree(retiredBin(from.ID))
+	refuseInvalidIf(len(from.ID) != binIDDigits || strings.Trim(from.ID, "0123456789abcdef") != "", "id", "24 hexadecimal digits in lower case")
+	t.requireIDFree(retiredBin(from.ID))
 	has.Imported = true
 	return from.ID, from.Created
 }

@@ -40,7 +40,7 @@ func (t *tx) storedResult(id RequestID) (storedResult, bool) {
 			return parseResult(t.results[p.N].Data), true
 		}
 		s, ok := storedResultAt(t, id)
-		damagedIf(!ok, "request without its answer")
+		abortDamagedIf(!ok, "request without its answer")
 		return s, true
 	}
 	return storedResult{}, false
@@ -76,7 +76,7 @@ func (t *tx) remember(d decoded, r Result) {
 	t.forgetIdem(idem.Scope, idem.Key)
 	s.Forget, s.Fingerprint = t.now.Running+idemKept, idem.Fingerprint[:]
 	table.Put(t, idemKey(idem.Scope, idem.Key), s)
-	t.queues.idem.Added(s.Forget)
+	t.queues.idem.RecordAdded(s.Forget)
 	var counted []byte
 	if t.level() >= Level3 && t.countResult(idem.Scope, 1) {
 		counted = []byte{1}
@@ -102,7 +102,7 @@ func (t *tx) putResults() {
 		return
 	}
 	forget := t.now.Running + requestKept
-	t.queues.results.Added(forget)
+	t.queues.results.RecordAdded(forget)
 	t.Add(resultsKey(t.index), table.EncodeResults(forget, t.results))
 }
 

@@ -71,7 +71,7 @@ func (t *tx) carryOut(d decoded) Result {
 			return
 		}
 		if d.spec.needs(d.body) > t.level() {
-			table.Ensure(as(opCarryOut, refusal(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
+			table.Ensure(labelRefusal(opCarryOut, refusal(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
 		}
 		t.checkResultQuota(d.header)
 		value = d.spec.apply(t, d.header, d.body)
@@ -89,7 +89,7 @@ func (t *tx) carryOut(d decoded) Result {
 	if replay { // only with the injected bug: the command ran twice, and a refusal would hide that from the test
 		return known
 	}
-	return Result{Err: as(d.spec.name, refused)}
+	return Result{Err: labelRefusal(d.spec.name, refused)}
 }
 
 // storedOp is the name of the command or check that refused a request. It is part of the stored result, and so of
@@ -110,8 +110,8 @@ const (
 	opWithinQuota     storedOp = "withinQuota"
 )
 
-// as sets the Op of a refusal to "meta."+op, unless Op is already set.
-func as(op storedOp, refused *storage.Error) *storage.Error {
+// labelRefusal sets the Op of a refusal to "meta."+op, unless Op is already set.
+func labelRefusal(op storedOp, refused *storage.Error) *storage.Error {
 	refused.Op = cmp.Or(refused.Op, "meta."+string(op))
 	return refused
 }
@@ -121,7 +121,7 @@ func as(op storedOp, refused *storage.Error) *storage.Error {
 func (t *tx) admit(h Header) {
 	deny := func(is bool, kind storage.Kind, code string) {
 		if is {
-			table.Ensure(as(opAdmit, refusal(kind, code, nil)))
+			table.Ensure(labelRefusal(opAdmit, refusal(kind, code, nil)))
 		}
 	}
 	deny(h.NotAfter != 0 && t.now.Running > h.NotAfter, storage.KindUnavailable, "too_late")
@@ -148,7 +148,7 @@ func (t *tx) replay(d decoded) (Result, bool) {
 		return Result{}, false
 	}
 	if string(known.Fingerprint) != string(idem.Fingerprint[:]) || known.Type != d.spec.typ {
-		table.Ensure(as(opReplay, refusal(storage.KindMismatch, "idempotency_conflict", nil)))
+		table.Ensure(labelRefusal(opReplay, refusal(storage.KindMismatch, "idempotency_conflict", nil)))
 	}
 	r := known.result()
 	r.Replayed = true

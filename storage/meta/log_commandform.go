@@ -120,8 +120,8 @@ func define[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C)
 	}
 }
 
-// from sets the lowest feature level of the cluster at which a command may be proposed.
-func (s *spec) from(l Level) *spec {
+// fromLevel sets the lowest feature level of the cluster at which a command may be proposed.
+func (s *spec) fromLevel(l Level) *spec {
 	s.level = l
 	return s
 }

@@ -147,7 +147,7 @@ func TestFieldWaitsForItsLevel(t *testing.T) {
 func TestCommandWaitsForItsLevel(t *testing.T) {
 	t.Parallel()
 	w := above(t)
-	later := define(specOf(Tick{}).typ, "Tick", func(*tx, Header, Tick) string { return "done" }).from(3)
+	later := define(specOf(Tick{}).typ, "Tick", func(*tx, Header, Tick) string { return "done" }).fromLevel(3)
 	carryOut := func() (r Result) {
 		t.Helper()
 		w.poke(func(x *tx) {

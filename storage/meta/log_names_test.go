@@ -50,7 +50,7 @@ func TestRefusalStoresDeclaredName(t *testing.T) {
 	t.Parallel()
 	type renamed struct{}
 	s := define(1, "Original", func(*tx, Header, renamed) none {
-		missingIf(true)
+		refuseMissingIf(true)
 		return none{}
 	})
 	newWorld(t).poke(func(x *tx) {

@@ -160,7 +160,7 @@ func (m *model) compareBlobs(rt *rapid.T, w *world) {
 	}
 	err = w.f.view("test", func(r table.Reader) {
 		for letter, want := range map[byte]int64{tableUnreferenced: unreferenced, tableCondemned: condemned} {
-			queued(r, letter)
+			checkQueue(r, letter)
 			if n := len(table.Keys(r, []byte{letter}, []byte{letter + 1}, math.MaxInt)); int64(n) != want {
 				table.Ensure(fmt.Errorf("%d wait in table %x, want %d", n, letter, want))
 			}

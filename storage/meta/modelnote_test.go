@@ -489,7 +489,7 @@ func (m *noteModel) compare(t *testing.T, rt *rapid.T, w *world) {
 		}
 	}
 	var sealed, wantSealed []string
-	err := w.f.SealedNotes(func(n Note) error {
+	err := w.f.ForEachSealedNote(func(n Note) error {
 		sealed = append(sealed, n.Hash)
 		return nil
 	})

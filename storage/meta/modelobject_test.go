@@ -753,7 +753,7 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 func (w *world) references(account string) (n int64) {
 	w.t.Helper()
 	err := w.f.view("test", func(r table.Reader) {
-		eachReference(r, func(_ refID, ref refRecord) {
+		forEachReference(r, func(_ refID, ref refRecord) {
 			if ref.Account == account {
 				n++
 			}

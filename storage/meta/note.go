@@ -118,16 +118,16 @@ func (n Note) record() refRecord {
 
 // check refuses the command if any field of the note is invalid.
 func (n Note) check() {
-	invalidIf(len(n.Title) > noteTitleMax, "title", "at most 1020 bytes")
-	invalidIf(n.Language == "" || len(n.Language) > noteLanguageMax, "language", "1 to 64 bytes")
-	invalidIf(n.Privacy >= privacyEnd, "privacy", "public, unlisted or private")
-	invalidIf(len(n.Password) > notePasswordMax, "password", "a hash of at most 512 bytes")
-	invalidIf(!n.HasContent(), "content", "not empty")
-	invalidIf(n.Burn != (len(n.Sealed) > 0) || len(n.Sealed) > sealedMax, "sealed", "1 to 1024 bytes, of a note that burns only")
+	refuseInvalidIf(len(n.Title) > noteTitleMax, "title", "at most 1020 bytes")
+	refuseInvalidIf(n.Language == "" || len(n.Language) > noteLanguageMax, "language", "1 to 64 bytes")
+	refuseInvalidIf(n.Privacy >= privacyEnd, "privacy", "public, unlisted or private")
+	refuseInvalidIf(len(n.Password) > notePasswordMax, "password", "a hash of at most 512 bytes")
+	refuseInvalidIf(!n.HasContent(), "content", "not empty")
+	refuseInvalidIf(n.Burn != (len(n.Sealed) > 0) || len(n.Sealed) > sealedMax, "sealed", "1 to 1024 bytes, of a note that burns only")
 }
 
 func (t *tx) createNote(h Header, c CreateNote) Note {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	checkImporter(h, c.Account, c.Imported)
 	n := Note{
 		Hash: c.Hash, Code: c.Code, Account: c.Account, Title: c.Title, Language: c.Language, Privacy: c.Privacy, Burn: c.Burn,
@@ -140,10 +140,10 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 	t.noteIDsFree(n)
 	t.requireFutureExpiry(n.Expires)
 	a, ok := t.account(n.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	b, known := t.admitContent(n.CID, c.Receipts)
-	withinOwned(a.Notes)
-	t.withinQuota(a, n.CID, true, nil)
+	requireWithinOwned(a.Notes)
+	t.requireWithinQuota(a, n.CID, true, nil)
 	t.counts.Notes++
 	t.putNote(a, n, nil, b, known)
 	t.issue(n.Hash)
@@ -155,7 +155,7 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 // noteIDsFree refuses a note whose hash or code was ever used as a hash or a code.
 func (t *tx) noteIDsFree(n Note) {
 	for _, id := range []string{n.Hash, n.Code} {
-		t.idFree(id)
+		t.requireIDFree(id)
 	}
 	refuseIf(n.Hash == n.Code, storage.KindConflict, "id_taken")
 }
@@ -185,7 +185,7 @@ func (t *tx) noteOf(hash, account string, admin bool) Note {
 	own := admin || n.Account == account
 	switch {
 	case !ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays) || !own && n.Privacy == PrivacyPrivate:
-		missingIf(true)
+		refuseMissingIf(true)
 	case !own:
 		refuse(storage.KindForbidden, "not_owner", nil)
 	}
@@ -193,7 +193,7 @@ func (t *tx) noteOf(hash, account string, admin bool) Note {
 }
 
 func (t *tx) deleteNote(h Header, c DeleteNote) Note {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	n := t.noteOf(c.Hash, c.Account, c.Admin)
 	if n.HasContent() {
 		t.dropRef(n.ref(), n.record())

@@ -33,7 +33,7 @@ type ResealNote struct {
 // an error, so that the caller can see the reason.
 func (t *tx) burnNote(h Header, c BurnNote) Burn {
 	n, ok := noteAt(t, c.Hash)
-	missingIf(!ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays))
+	refuseMissingIf(!ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays))
 	if n.Burned != 0 || !n.Burn || n.Revision != c.Revision || n.Expired(t.now.Date) {
 		return Burn{Note: n.redacted(), Won: n.Burned != 0 && n.BurnedBy == h.ID}
 	}
@@ -49,9 +49,9 @@ func (t *tx) burnNote(h Header, c BurnNote) Burn {
 // down, because the operator might allow it again.
 func (t *tx) resealNote(_ Header, c ResealNote) Note {
 	n, ok := table.Get[Note](t, noteKey(c.Hash))
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	if !n.Burn || !n.HasContent() || n.Revision != c.Revision {
-		revisionChanged(n)
+		refuseStaleRevision(n)
 		return Note{}
 	}
 	n.Sealed = c.Sealed
@@ -60,11 +60,11 @@ func (t *tx) resealNote(_ Header, c ResealNote) Note {
 	return n.redacted()
 }
 
-// SealedNotes calls `each` for every note that has an encrypted content key, including notes whose
+// ForEachSealedNote calls `each` for every note that has an encrypted content key, including notes whose
 // content is taken down. The caller uses it to encrypt the keys again after the encryption key has
 // changed. It stops at the first error from the callback. The callback must not wait for a command
 // to be applied: that could block forever while a snapshot is restored.
-func (f *FSM) SealedNotes(each func(Note) error) error {
+func (f *FSM) ForEachSealedNote(each func(Note) error) error {
 	return f.view("SealedNotes", func(r table.Reader) {
 		table.Scan(r, []byte{tableNotes}, func(k, v []byte) bool {
 			if n := table.Decode[Note](k, v); len(n.Sealed) > 0 {

@@ -286,7 +286,7 @@ func TestResealNote(t *testing.T) {
 	w.must(w.note("plain", "ann", sized(1000, 4)))
 	w.burn(Header{}, "n2", 1)
 	sealed := func() (hashes []string) {
-		err := w.f.SealedNotes(func(n Note) error {
+		err := w.f.ForEachSealedNote(func(n Note) error {
 			hashes = append(hashes, n.Hash+" "+string(n.Sealed))
 			return nil
 		})
@@ -309,7 +309,7 @@ func TestResealNote(t *testing.T) {
 	w.refused(Header{}, ResealNote{Hash: "n1", Revision: 1}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, ResealNote{Hash: "n4", Revision: 1, Sealed: []byte("x")}, storage.KindNotFound, "not_found")
 	stop := errors.New("stop")
-	if err := w.f.SealedNotes(func(Note) error { return stop }); !errors.Is(err, stop) {
+	if err := w.f.ForEachSealedNote(func(Note) error { return stop }); !errors.Is(err, stop) {
 		t.Error(err)
 	}
 	w.sound(t)

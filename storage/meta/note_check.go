@@ -5,11 +5,11 @@ import (
 	"ringbin/storage/table"
 )
 
-// notes checks that the reference and the index rows of each note exist, and that
+// checkNotes checks that the reference and the index rows of each note exist, and that
 // burned notes have no content left.
-func (c *check) notes() {
+func (c *check) checkNotes() {
 	each(c, tableNotes, func(_ []byte, n Note) {
-		c.content(n)
+		c.checkContent(n)
 		c.checkNoteState(n)
 		c.must(noteCodeKey(n.Code), []byte(n.Hash), "the code of note %s", n.Hash)
 		c.must(key(tableIssued).str(n.Hash), nil, "the hash of note %s among those issued", n.Hash)
@@ -19,9 +19,9 @@ func (c *check) notes() {
 	c.rowsAre(tableNoteCodes, c.rows[tableNotes], "the index of notes by code")
 }
 
-// content checks that a note with content has the reference that keeps this content stored. The method
+// checkContent checks that a note with content has the reference that keeps this content stored. The method
 // noteHolderOf checks the other direction, from reference to note.
-func (c *check) content(n Note) {
+func (c *check) checkContent(n Note) {
 	if n.HasContent() {
 		c.mustRef(n.ref(), new(n.record()), "the reference of note %s", n.Hash)
 	}

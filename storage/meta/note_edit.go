@@ -38,16 +38,16 @@ func (t *tx) checkOpen(n Note) {
 	}
 }
 
-func revisionChanged(n Note) {
+func refuseStaleRevision(n Note) {
 	refuse(storage.KindConflict, "revision_changed", map[string]any{"revision": int64(n.Revision)})
 }
 
 func (t *tx) editNote(h Header, c EditNote) Note {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	was := t.noteOf(c.Hash, c.Account, c.Admin)
 	t.checkOpen(was)
 	if c.Revision != 0 && c.Revision != was.Revision {
-		revisionChanged(was)
+		refuseStaleRevision(was)
 		return Note{}
 	}
 	n := c.edit(t, was)
@@ -88,7 +88,7 @@ func (t *tx) putChanged(n, was Note, content *NoteContent) {
 	}
 	a := t.owner(n.Account)
 	if n.CID != was.CID {
-		t.withinQuota(a, n.CID, true, new(was.ref()))
+		t.requireWithinQuota(a, n.CID, true, new(was.ref()))
 	}
 	t.putNote(a, n, &was, b, known)
 }

@@ -21,9 +21,9 @@ import (
 // command has removed the note's reference to its content.
 func (t *tx) noteExpired(hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
-	damagedIf(!ok, "reference of a note that is not there")
+	abortDamagedIf(!ok, "reference of a note that is not there")
 	b, known := blobIn(t, n.CID)
-	damagedIf(!known, "note without its blob")
+	abortDamagedIf(!known, "note without its blob")
 	if b.Blocked { // an expired record would reveal that the note exists
 		t.removeNote(n)
 		return
@@ -44,7 +44,7 @@ func (t *tx) storeExpiredNote(n Note) {
 // waits longer.
 func (t *tx) removeExpiredNote(row []byte, hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
-	damagedIf(!ok, "end of a note that is not there")
+	abortDamagedIf(!ok, "end of a note that is not there")
 	if n.Forgotten(t.now.Settled, t.cache.settings.PasteWizard.ExpiredKeepDays) {
 		t.removeNote(n)
 		return
@@ -57,6 +57,6 @@ func (t *tx) removeExpiredNote(row []byte, hash string) {
 // caller drops its reference.
 func (t *tx) removeTakenDown(hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
-	damagedIf(!ok, fmt.Sprintf("reference of note %s, which is not there", hash))
+	abortDamagedIf(!ok, fmt.Sprintf("reference of note %s, which is not there", hash))
 	t.removeNote(n)
 }

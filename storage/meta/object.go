@@ -240,20 +240,20 @@ func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 		number, err = strconv.ParseInt(part, 10, 64)
 		row = partKey(upload, number)
 	}
-	damagedIf(err != nil, "holder "+strconv.Quote(holder))
+	abortDamagedIf(err != nil, "holder "+strconv.Quote(holder))
 	return row
 }
 
 // checkKey refuses the command if `name` is not a valid object key.
 func checkKey(name string) {
-	invalidIf(name == "" || len(name) > ObjectKeyMax || strings.IndexByte(name, 0) >= 0, "key", "1 to 1024 bytes without NUL")
+	refuseInvalidIf(name == "" || len(name) > ObjectKeyMax || strings.IndexByte(name, 0) >= 0, "key", "1 to 1024 bytes without NUL")
 }
 
 // checkObject refuses the command if an object's ETag is empty, or if its ETag, checksum or header is too long.
 func checkObject(etag string, h ObjectHeader, sum ObjectChecksum) {
-	invalidIf(etag == "" || len(etag) > objectFieldMax, "etag", "1 to 100 bytes")
-	invalidIf(len(sum.Algorithm)+len(sum.Value) > objectFieldMax, "checksum", "at most 100 bytes")
-	invalidIf(h.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
+	refuseInvalidIf(etag == "" || len(etag) > objectFieldMax, "etag", "1 to 100 bytes")
+	refuseInvalidIf(len(sum.Algorithm)+len(sum.Value) > objectFieldMax, "checksum", "at most 100 bytes")
+	refuseInvalidIf(h.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 }
 
 // check refuses a change if the object does not meet its condition. o is nil if there is
@@ -270,7 +270,7 @@ func (m ObjectMatch) Check(s ObjectState) error {
 	if s.Found {
 		o = &s.Object
 	}
-	return viewed("CheckObject", table.Try(func() { m.check(o) }))
+	return wrapReadError("CheckObject", table.Try(func() { m.check(o) }))
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
@@ -375,7 +375,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 }
 
 func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
-	invalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
+	refuseInvalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
 	b := t.bucketFor(h, ActionDelete|ActionLocks, c.Bucket)
 	t.mustReach(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
 	if _, ok := t.callResult(c.Call); ok {
@@ -400,7 +400,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 				t.mayErase(h, *o, c.Bypass)
 			}
 			if versions != nil && d.Version == "" && o == nil { // such a delete marker hides nothing and stays for ever
-				t.withinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
+				t.requireWithinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
 			}
 		})
 		if code := storage.CodeOf(err); code != "" {
@@ -456,7 +456,7 @@ func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
 	default:
 		t.subtractReference(&a, b.content(old.Key, *old).ref())
 	}
-	t.withinQuotas(a, size, 1+o.References, true)
+	t.requireWithinQuotas(a, size, 1+o.References, true)
 }
 
 // ObjectState is an object and its bucket, read from one consistent view of the metadata.

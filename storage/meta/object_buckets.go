@@ -165,11 +165,11 @@ func (t *tx) anyBucket(name string) Bucket {
 }
 
 func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	refuseIf(!t.objectRights(h).Enter(c.Name), storage.KindForbidden, codeDenied)
-	invalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
+	refuseInvalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
 	_, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	old, taken := buckets.Get(t, c.Name)
 	if taken {
 		refuseIf(old.Account == c.Account, storage.KindConflict, "bucket_owned")
@@ -209,14 +209,14 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		}
 	}
 	if c.Versioning != nil {
-		invalidIf(*c.Versioning != VersionsEnabled && *c.Versioning != VersionsSuspended, "versioning", "enabled or suspended")
+		refuseInvalidIf(*c.Versioning != VersionsEnabled && *c.Versioning != VersionsSuspended, "versioning", "enabled or suspended")
 		refuseIf(b.Lock.On && *c.Versioning != VersionsEnabled, storage.KindConflict, codeBucketState)
 		b.Versioning = *c.Versioning
 	}
 	if c.Lock != nil {
 		l := *c.Lock
 		refuseIf(b.Versioning != VersionsEnabled, storage.KindConflict, codeBucketState)
-		invalidIf(!l.On || l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Days == 0), "lock", "a mode with days")
+		refuseInvalidIf(!l.On || l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Days == 0), "lock", "a mode with days")
 		if days := t.cache.settings.LockDays(); l.Days < 0 || l.Days > days {
 			refuse(storage.KindInvalid, "retention_days", map[string]any{"days": days})
 		}
@@ -247,7 +247,7 @@ func (t *tx) abortBucketUploads(row, id []byte, limit int) int {
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)
 	for _, k := range keys {
 		u, ok := table.Get[Upload](t, uploadKey(uploadOfRow(k)))
-		damagedIf(!ok, "list of an upload that is not there")
+		abortDamagedIf(!ok, "list of an upload that is not there")
 		t.abortUploadNow(u)
 	}
 	if len(keys) == limit {

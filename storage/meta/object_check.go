@@ -18,10 +18,10 @@ type bucketCheck struct {
 	objects, bytes, uploads, versions, oldBytes, sequence int64
 }
 
-// objectsOf checks each bucket's counters of objects and uploads, and that the content of each
-// object has its reference. It fills c.objects, which check.declared later uses to check bucket
+// checkObjectsOf checks each bucket's counters of objects and uploads, and that the content of each
+// object has its reference. It fills c.objects, which check.checkDeclared later uses to check bucket
 // configurations.
-func (c *check) objectsOf() {
+func (c *check) checkObjectsOf() {
 	c.objects = objectCheck{buckets: map[int64]*bucketCheck{}, users: map[string]int64{}}
 	each(c, tableBuckets, func(_ []byte, b Bucket) { c.objects.buckets[b.Number] = &bucketCheck{Bucket: b} })
 	each(c, tableObjects, func(k []byte, o Object) {
@@ -37,9 +37,9 @@ func (c *check) objectsOf() {
 		if next := newestOld(c.r, b.Bucket, name); next != nil && next.Sequence >= o.Sequence {
 			c.report("object %q in bucket %s is current, and version %d is newer", name, b.Name, next.Sequence)
 		}
-		c.contentOf(b, name, o)
+		c.checkContentOf(b, name, o)
 	})
-	c.objectVersions()
+	c.checkObjectVersions()
 	table.Scan(c.r, []byte{tableUploadsOf}, func(k, _ []byte) bool {
 		id := k[1 : 1+8]
 		if b := c.objects.buckets[int64(binary.BigEndian.Uint64(id))]; b != nil {
@@ -63,9 +63,9 @@ func (c *check) objectsOf() {
 	}
 }
 
-// contentOf checks that the reference from an object version to its content exists. A multipart object has no reference
+// checkContentOf checks that the reference from an object version to its content exists. A multipart object has no reference
 // of its own, so contentOf instead counts it among the objects that use its upload's parts.
-func (c *check) contentOf(b *bucketCheck, name string, o Object) {
+func (c *check) checkContentOf(b *bucketCheck, name string, o Object) {
 	if o.Upload != "" {
 		c.objects.users[o.Upload]++
 		return
@@ -73,9 +73,9 @@ func (c *check) contentOf(b *bucketCheck, name string, o Object) {
 	c.referenceOf(b.content(name, o))
 }
 
-// objectVersions checks tableVersions, which holds old object versions and delete markers. An object's newest version
+// checkObjectVersions checks tableVersions, which holds old object versions and delete markers. An object's newest version
 // may be in that table only if it is a delete marker; otherwise it belongs in tableObjects.
-func (c *check) objectVersions() {
+func (c *check) checkObjectVersions() {
 	var name string
 	var number, nulls int64
 	each(c, tableVersions, func(k []byte, o Object) {
@@ -102,15 +102,15 @@ func (c *check) objectVersions() {
 			c.must(nullKey(in, o.Key), nil, "the null version of %q in bucket %s", o.Key, b.Name)
 		}
 		if !o.Marker {
-			c.contentOf(b, o.Key, o)
+			c.checkContentOf(b, o.Key, o)
 		}
 	})
 	c.rowsAre(tableNulls, nulls, "the index of null versions")
 }
 
-// uploads checks each multipart upload's count of the objects that use its parts. An upload that no object uses
+// checkUploads checks each multipart upload's count of the objects that use its parts. An upload that no object uses
 // must be scheduled for removal, and each part must have its reference. The method objectsOf must run first.
-func (c *check) uploads() {
+func (c *check) checkUploads() {
 	now := timesIn(c.r)
 	each(c, tableUploads, func(_ []byte, u Upload) {
 		used := c.objects.users[u.ID]
@@ -142,8 +142,8 @@ func (c *check) uploads() {
 	})
 }
 
-// calls checks that each result stored for retries of an S3 request is scheduled for removal.
-func (c *check) calls() {
+// checkCalls checks that each result stored for retries of an S3 request is scheduled for removal.
+func (c *check) checkCalls() {
 	each(c, tableCalls, func(k []byte, r callRecord) { c.requireRemoval(r.Expires, dueCall, k[1:], "an answer to a call") })
 }
 
@@ -166,8 +166,8 @@ func (c *check) objectHolderOf(id refID) {
 	}
 }
 
-// objects adds the extra quota cost of objects with long names and headers (Object.References) to each account's usage.
-func (a *audit) objects(r table.Reader) {
+// countObjects adds the extra quota cost of objects with long names and headers (Object.References) to each account's usage.
+func (a *audit) countObjects(r table.Reader) {
 	owners := map[int64]string{} // by the number of the bucket
 	table.Scan(r, []byte{tableBuckets}, func(k, v []byte) bool {
 		b := table.Decode[Bucket](k, v)
@@ -185,9 +185,9 @@ func (a *audit) objects(r table.Reader) {
 	}
 }
 
-// uploads adds the quota cost of unfinished multipart uploads, and of copies of multipart objects, to each account's
+// countUploads adds the quota cost of unfinished multipart uploads, and of copies of multipart objects, to each account's
 // usage. The original object is not added here, because its parts are already counted.
-func (a *audit) uploads(r table.Reader) {
+func (a *audit) countUploads(r table.Reader) {
 	table.Scan(r, []byte{tableUploads}, func(k, v []byte) bool {
 		u := table.Decode[Upload](k, v)
 		if u.References != 0 {

@@ -172,14 +172,14 @@ func eventKey(webhook int64, p EventPosition) []byte {
 func positionIn(k []byte) EventPosition { return EventPosition(table.ParseResultPosition(k[1+8:])) }
 
 func (t *tx) setWebhook(_ Header, c SetWebhook) none {
-	invalidIf(!IsWebhookName(c.Name), "name", "1 to 64 letters, digits, hyphens and underscores")
-	invalidIf(c.URL == "" || len(c.URL) > WebhookURLMax, "url", "1 to 1024 bytes")
-	invalidIf(len(c.Sealed) > sealedMax, "sealed", "at most 1024 bytes")
+	refuseInvalidIf(!IsWebhookName(c.Name), "name", "1 to 64 letters, digits, hyphens and underscores")
+	refuseInvalidIf(c.URL == "" || len(c.URL) > WebhookURLMax, "url", "1 to 1024 bytes")
+	refuseInvalidIf(len(c.Sealed) > sealedMax, "sealed", "at most 1024 bytes")
 	v, ok := webhooks.Get(t, c.Name)
 	refuseIf(len(c.Was) > 0 && !bytes.Equal(v.Sealed, c.Was), storage.KindConflict, "target_changed")
 	if !ok {
 		all := []byte{tableWebhooks}
-		invalidIf(len(table.Keys(t, all, table.Past(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")
+		refuseInvalidIf(len(table.Keys(t, all, table.Past(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")
 		v.Name, v.Number = c.Name, t.nextNumber(singleWebhookNumber)
 	}
 	v.URL, v.Sealed = c.URL, c.Sealed
@@ -189,7 +189,7 @@ func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 
 func (t *tx) removeWebhook(_ Header, c RemoveWebhook) none {
 	v, ok := webhooks.Get(t, c.Name)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	if v.Waiting > 0 {
 		t.scheduleRemoval(t.now.Settled, dueEvents, bucketID(v.Number))
 	}
@@ -278,11 +278,11 @@ func (t *tx) checkEventRules(rules []EventRule) {
 	text := 0
 	for _, r := range rules {
 		text += len(r.Target) + len(r.Prefix) + len(r.Suffix)
-		invalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
+		refuseInvalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
 		_, ok := webhooks.Get(t, r.Target)
 		refuseIf(!ok, storage.KindInvalid, "unknown_target")
 	}
-	invalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
+	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }
 
 // Webhooks returns all webhooks for S3 events, sorted by name.
@@ -316,8 +316,8 @@ func (f *FSM) Webhook(name string, limit int) (v Webhook, waiting []Event, err e
 	return v, waiting, err
 }
 
-// events checks each webhook's count of queued events, and that events of removed webhooks are scheduled for removal.
-func (c *check) events() {
+// checkEvents checks each webhook's count of queued events, and that events of removed webhooks are scheduled for removal.
+func (c *check) checkEvents() {
 	waiting := map[int64]int64{} // by the number of the webhook
 	c.scan(tableEvents, func(k, v []byte) {
 		table.Decode[Event](k, v)

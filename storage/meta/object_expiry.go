@@ -74,11 +74,11 @@ func checkRules(rules []ExpiryRule) {
 	for _, r := range rules {
 		text += len(r.ID) + len(r.Prefix)
 		for _, days := range []int64{r.Days, r.UploadDays, r.OldDays} {
-			invalidIf(days < 0 || days > daysAheadMax, "days", "0 to 36500")
+			refuseInvalidIf(days < 0 || days > daysAheadMax, "days", "0 to 36500")
 		}
-		invalidIf(r.OldKept < 0 || r.OldKept > OldKeptMax, "kept", "0 to 100")
+		refuseInvalidIf(r.OldKept < 0 || r.OldKept > OldKeptMax, "kept", "0 to 100")
 	}
-	invalidIf(len(rules) > RulesMax || text > RulesTextMax, "rules", "at most 100, with 4096 bytes of ids and prefixes")
+	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "rules", "at most 100, with 4096 bytes of ids and prefixes")
 }
 
 // midnightAfter returns the first midnight (UTC) after a time.
@@ -208,7 +208,7 @@ func (b Bucket) positionOf(r table.Reader, o Object) (p versionPosition) {
 func searchKey(at int64, bucket string) []byte { return key(tableExpirySearch).time(at).str(bucket) }
 
 func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
-	invalidIf(len(c.Keys)+len(c.Uploads)+len(c.Versions) > deletionsMax, "keys", "at most 1000")
+	refuseInvalidIf(len(c.Keys)+len(c.Uploads)+len(c.Versions) > deletionsMax, "keys", "at most 1000")
 	b, ok := buckets.Get(t, c.Bucket)
 	if !ok { // the bucket was deleted since the search
 		return none{}

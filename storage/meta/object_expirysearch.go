@@ -117,7 +117,7 @@ func (s *bucketScan) fill(p *expiryPage) (more bool) {
 func (p *expiryPage) addUploads() bool {
 	table.Scan(p.r, key(tableUploadsOf).u64(uint64(p.bucket.Number)), func(k, _ []byte) bool {
 		u, ok := table.Get[Upload](p.r, uploadKey(uploadOfRow(k)))
-		damagedIf(!ok, "list of an upload that is not there")
+		abortDamagedIf(!ok, "list of an upload that is not there")
 		if u.Ends > p.now && p.bucket.uploadExpired(u, p.now) {
 			p.Uploads = append(p.Uploads, u.ID)
 			p.text += len(u.ID)

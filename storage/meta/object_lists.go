@@ -118,7 +118,7 @@ func (f *FSM) Uploads(l UploadList) (b Bucket, uploads []Upload, more bool, err 
 		}
 		table.ScanRange(r, from, to, func(k, _ []byte) bool {
 			u, ok := table.Get[Upload](r, uploadKey(uploadOfRow(k)))
-			damagedIf(!ok, "list of an upload that is not there")
+			abortDamagedIf(!ok, "list of an upload that is not there")
 			if u.Ends <= now {
 				return true
 			}

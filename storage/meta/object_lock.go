@@ -30,7 +30,7 @@ func (l ObjectLock) keeps(settled int64) bool {
 // checkRetention refuses a lock that has only one of mode and retention date. It also refuses a date
 // in the past, or more than LockDays days ahead.
 func (t *tx) checkRetention(l ObjectLock) {
-	invalidIf(l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Until == 0), "lock", "a mode with a date")
+	refuseInvalidIf(l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Until == 0), "lock", "a mode with a date")
 	if l.Until == 0 {
 		return
 	}
@@ -73,7 +73,7 @@ func (t *tx) lockParts(upload string, was, now ObjectLock) {
 		return
 	}
 	u, ok := table.Get[Upload](t, uploadKey(upload))
-	damagedIf(!ok, "version without its upload")
+	abortDamagedIf(!ok, "version without its upload")
 	u.LockedUntil = max(u.LockedUntil, now.Until)
 	if now.Hold {
 		u.Holds++
@@ -144,7 +144,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	t.lockParts(o.Upload, was, o.Traits.Lock)
 	more := t.furtherReferences(*o) - o.References
 	if more > 0 {
-		t.withinQuotas(t.owner(b.Account), 0, more, true)
+		t.requireWithinQuotas(t.owner(b.Account), 0, more, true)
 	}
 	t.countReferences(b.Account, more)
 	o.References += more

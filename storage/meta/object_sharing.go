@@ -103,9 +103,9 @@ func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
 	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
-		return as(opCheckProperties, refusal(storage.KindForbidden, codeDenied, nil))
+		return labelRefusal(opCheckProperties, refusal(storage.KindForbidden, codeDenied, nil))
 	case b.refusesPublic(s.Access == AccessPublic):
-		return as(opCheckProperties, refusal(storage.KindForbidden, codePublicBlocked, nil))
+		return labelRefusal(opCheckProperties, refusal(storage.KindForbidden, codePublicBlocked, nil))
 	}
 	return nil
 }

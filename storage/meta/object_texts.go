@@ -61,14 +61,14 @@ var bucketTexts = declare(records[BucketText]{
 func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	b := t.bucket(h, c.Bucket)
 	refuseIf(t.onlyAdds(h), storage.KindForbidden, codeAppendOnly)
-	invalidIf(c.Kind == "" || len(c.Kind) > 20 || strings.IndexByte(c.Kind, 0) >= 0, "kind", "1 to 20 bytes without NUL")
-	invalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants) > 0), "grants", "those of a policy")
+	refuseInvalidIf(c.Kind == "" || len(c.Kind) > 20 || strings.IndexByte(c.Kind, 0) >= 0, "kind", "1 to 20 bytes without NUL")
+	refuseInvalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants) > 0), "grants", "those of a policy")
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)
 		b.Grants = c.Grants
 		t.putBucket(b)
 	}
-	invalidIf((c.Kind == TextEvents && len(c.Text) > 0) != (len(c.Events) > 0), "events", "those of a configuration of events")
+	refuseInvalidIf((c.Kind == TextEvents && len(c.Text) > 0) != (len(c.Events) > 0), "events", "those of a configuration of events")
 	if c.Kind == TextEvents {
 		t.checkEventRules(c.Events)
 		b.Events = c.Events
@@ -80,7 +80,7 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 
 // putBucketText writes a configuration, or removes it if its text is empty.
 func (t *tx) putBucketText(v BucketText) {
-	invalidIf(len(v.Text) > bucketTextMax, "text", "at most 20480 bytes")
+	refuseInvalidIf(len(v.Text) > bucketTextMax, "text", "at most 20480 bytes")
 	if len(v.Text) > 0 {
 		bucketTexts.put(t, v)
 	} else if _, ok := bucketTexts.Get(t, v.id()); ok {

@@ -30,7 +30,7 @@ func (s ObjectProperties) tagBytes() (n int) {
 const objectTagsMax = 16 << 10
 
 func (s ObjectProperties) checkTags() {
-	invalidIf(s.tagBytes() > objectTagsMax, "tags", "at most 16384 bytes")
+	refuseInvalidIf(s.tagBytes() > objectTagsMax, "tags", "at most 16384 bytes")
 }
 
 // needs returns the lowest feature level of the cluster at which a command may set this lock, these tags and this ACL.

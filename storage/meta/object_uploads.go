@@ -190,7 +190,7 @@ func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || is
 // no object uses its parts.
 func (t *tx) completed(id string) Upload {
 	u, ok := table.Get[Upload](t, uploadKey(id))
-	damagedIf(!ok || u.Objects == 0, "object without its upload")
+	abortDamagedIf(!ok || u.Objects == 0, "object without its upload")
 	return u
 }
 
@@ -198,13 +198,13 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	checkKey(c.Key)
 	table.Ensure(b.CheckTraits(h.Actor, c.Properties))
-	invalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
-	invalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
+	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
+	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 	c.Properties.checkTags()
 	t.checkLock(b, c.Properties.Lock)
-	invalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
-	withinCount(b.Uploads, uploadsMax)
-	t.idUnused(uploadKey(c.ID))
+	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
+	requireWithinCount(b.Uploads, uploadsMax)
+	t.requireIDUnused(uploadKey(c.ID))
 	u := Upload{
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Properties, Sums: c.Sums,
 		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis,
@@ -229,7 +229,7 @@ func (t *tx) countUpload(u *Upload) {
 		refuse(storage.KindForbidden, "too_many_uploads", map[string]any{"limit": int64(UploadsMax)})
 	}
 	u.References = referencesFor(len(u.Key) + u.Header.Bytes() + u.Traits.tagBytes())
-	t.withinQuotas(a, 0, u.References, true)
+	t.requireWithinQuotas(a, 0, u.References, true)
 	a.Free.Uploads++
 	a.Free.References += u.References
 	t.putAccount(a)
@@ -250,7 +250,7 @@ func (t *tx) unlist(u *Upload) {
 
 func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 	u, _ := t.unfinished(h, c.Upload, ActionAdd)
-	invalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
+	refuseInvalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	content, known := t.admitContent(c.CID, c.Receipts)
 	var was *heldContent
@@ -271,7 +271,7 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 
 func (t *tx) dropParts(h Header, c DropParts) none {
 	u, _ := t.unfinished(h, c.Upload, ActionAdd)
-	invalidIf(len(c.Numbers) > DropPartsMax, "numbers", "at most 1000")
+	refuseInvalidIf(len(c.Numbers) > DropPartsMax, "numbers", "at most 1000")
 	for _, n := range c.Numbers {
 		t.dropPart(u, n)
 	}
@@ -300,7 +300,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 		return b.written(*seen)
 	}
 	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
-	invalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
+	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	c.Match.check(seen)
 	t.mayReplace(h, seen)
@@ -357,9 +357,9 @@ func (a *Account) countCopies(u Upload, n int64) {
 	a.Free.Bytes += n * u.Size
 }
 
-// copied adds n, which is 1 or -1, to the number of objects that use an upload's parts, and updates
+// countUploadUse adds n, which is 1 or -1, to the number of objects that use an upload's parts, and updates
 // the account. At least one such object must be left.
-func (t *tx) copied(u Upload, n int64) {
+func (t *tx) countUploadUse(u Upload, n int64) {
 	a := t.owner(u.Account)
 	u.Objects += n
 	a.countCopies(u, n)
@@ -371,7 +371,7 @@ func (t *tx) copied(u Upload, n int64) {
 // that the new object overwrites, and retainUpload removes the reference to it.
 func (t *tx) retainUpload(id string, was *heldContent) {
 	u := t.completed(id)
-	t.copied(u, 1)
+	t.countUploadUse(u, 1)
 	if was == nil {
 		return
 	}
@@ -383,7 +383,7 @@ func (t *tx) retainUpload(id string, was *heldContent) {
 func (t *tx) leaveUpload(id string) {
 	u := t.completed(id)
 	if u.Objects > 1 {
-		t.copied(u, -1)
+		t.countUploadUse(u, -1)
 		return
 	}
 	u.Objects, u.Ends = 0, t.now.Settled
@@ -396,7 +396,7 @@ func (t *tx) leaveUpload(id string) {
 // that scheduled the removal.
 func (t *tx) removeUploadParts(row []byte, id string, limit int) int {
 	u, ok := table.Get[Upload](t, uploadKey(id))
-	damagedIf(!ok, "end of an upload that is not there")
+	abortDamagedIf(!ok, "end of an upload that is not there")
 	prefix := partsOf(id)
 	keys := table.Keys(t, prefix, table.Past(prefix), limit)
 	for _, k := range keys {

@@ -140,7 +140,7 @@ func nullVersion(r table.Reader, b Bucket, name string, current *Object) *Object
 	}
 	k := versionKey(b.Number, name, sequence)
 	o, ok := table.Get[Object](r, k)
-	damagedIf(!ok, "null version that is not there")
+	abortDamagedIf(!ok, "null version that is not there")
 	o.Key = name
 	return &o
 }

@@ -75,15 +75,15 @@ func (p Paste) record() refRecord {
 func (p Paste) live(now int64) bool { return p.Expires == 0 || p.Expires > now }
 
 func (t *tx) createPaste(h Header, c CreatePaste) Paste {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	checkImporter(h, c.Account, c.Imported)
-	t.idFree(c.ID)
+	t.requireIDFree(c.ID)
 	t.requireFutureExpiry(c.Expires)
 	a, ok := t.holder(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	b, known := t.admitContent(c.CID, c.Receipts)
-	withinOwned(a.Pastes)
-	t.withinQuota(a, c.CID, true, nil)
+	requireWithinOwned(a.Pastes)
+	t.requireWithinQuota(a, c.CID, true, nil)
 	p := Paste{
 		ID: c.ID, Filename: c.Filename, Extension: c.Extension, MediaType: c.MediaType, CID: c.CID, Account: c.Account,
 		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.made(),
@@ -105,7 +105,7 @@ func (t *tx) paste(id string) (Paste, bool) {
 
 func (t *tx) deletePaste(_ Header, c DeletePaste) Paste {
 	p, ok := t.paste(c.ID)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	t.dropRef(p.ref(), p.record())
 	return p
 }
@@ -114,7 +114,7 @@ func (t *tx) deletePaste(_ Header, c DeletePaste) Paste {
 // reference.
 func (t *tx) dropPaste(id string) Paste {
 	p, ok := table.Get[Paste](t, pasteKey(id))
-	damagedIf(!ok, "reference of a paste that is not there")
+	abortDamagedIf(!ok, "reference of a paste that is not there")
 	t.counts.Pastes--
 	t.Del(p.ownedKey())
 	t.Del(pasteKey(id))
@@ -123,12 +123,12 @@ func (t *tx) dropPaste(id string) Paste {
 
 func (t *tx) setPasteExpiry(_ Header, c SetPasteExpiry) Paste {
 	p, ok := t.paste(c.ID)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	b, known := blobIn(t, p.CID)
-	missingIf(!known || b.Blocked)
+	refuseMissingIf(!known || b.Blocked)
 	t.requireFutureExpiry(c.Expires)
 	a, ok := t.holder(p.Account)
-	damagedIf(!ok, "paste of an account that is not there")
+	abortDamagedIf(!ok, "paste of an account that is not there")
 	old := p.record()
 	p.Expires = c.Expires
 	t.addReference(&a, p.ref(), b, true, &old, p.record(), Entry{})
@@ -167,8 +167,8 @@ func pasteAt(r table.Reader, id string, now int64) (Paste, bool) {
 	return p, true
 }
 
-// pastes checks that the reference, the account and the index rows of each paste exist.
-func (c *check) pastes() {
+// checkPastes checks that the reference, the account and the index rows of each paste exist.
+func (c *check) checkPastes() {
 	each(c, tablePastes, func(_ []byte, p Paste) {
 		c.mustRef(p.ref(), new(p.record()), "the reference of paste %s", p.ID)
 		c.owner(p.Account, "paste "+p.ID)

@@ -99,7 +99,7 @@ func saltKey(day int32) []byte { return key(tableSalts).day(day) }
 func dayID(day int32) []byte { return keyBuilder(nil).day(day) }
 
 func (t *tx) addCounts(_ Header, c AddCounts) none {
-	invalidIf(max(len(c.Views), len(c.Clicks), len(c.Uses), len(c.Notes)) > CountsMax, "counts", "at most 1000 of each sort")
+	refuseInvalidIf(max(len(c.Views), len(c.Clicks), len(c.Uses), len(c.Notes)) > CountsMax, "counts", "at most 1000 of each sort")
 	for _, v := range c.Views {
 		t.addViews(v)
 	}
@@ -173,7 +173,7 @@ func (t *tx) addNames(d *dayRecord, c ClickCount) {
 }
 
 func (t *tx) setSalt(_ Header, c SetSalt) Salt {
-	invalidIf(!t.countable(c.Day) || t.now.Settled >= eraseAt(c.Day), "day", "one of now")
+	refuseInvalidIf(!t.countable(c.Day) || t.now.Settled >= eraseAt(c.Day), "day", "one of now")
 	s, known := table.Get[Salt](t, saltKey(c.Day))
 	if known {
 		return s

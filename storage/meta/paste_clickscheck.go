@@ -8,13 +8,13 @@ import (
 	"ringbin/storage/table"
 )
 
-// clicks checks each short link's counters: total clicks, the numbers of referrers, countries and
+// checkClicks checks each short link's counters: total clicks, the numbers of referrers, countries and
 // browsers, and the visitors that are not erased yet.
-func (c *check) clicks() {
+func (c *check) checkClicks() {
 	now := timesIn(c.r)
 	var rows int64
 	each(c, tableLinks, func(_ []byte, l Link) {
-		n := c.daysOf(l, now.Settled)
+		n := c.checkDaysOf(l, now.Settled)
 		rows += n
 	})
 	// Also count the rows of deleted links, whose removal is scheduled.
@@ -28,12 +28,12 @@ func (c *check) clicks() {
 		return true
 	})
 	c.rowsAre(tableClicks, rows, "the table of clicks")
-	c.visitors()
-	c.salts()
+	c.checkVisitors()
+	c.checkSalts()
 }
 
-// daysOf checks the daily click counters of a short link, and returns how many rows they take in tableClicks.
-func (c *check) daysOf(l Link, now int64) (rows int64) {
+// checkDaysOf checks the daily click counters of a short link, and returns how many rows they take in tableClicks.
+func (c *check) checkDaysOf(l Link, now int64) (rows int64) {
 	var days []countedDay
 	if err := table.Try(func() { days = countedDays(c.r, l.ID, 0, math.MaxInt32) }); err != nil {
 		c.report("short link %s: %v", l.ID, err)
@@ -72,9 +72,9 @@ func (c *check) below(prefix []byte) (n int64) {
 	return n
 }
 
-// visitors checks that the erasure of each visitor's hash is scheduled, and that the
+// checkVisitors checks that the erasure of each visitor's hash is scheduled, and that the
 // link has a dayRecord for that day.
-func (c *check) visitors() {
+func (c *check) checkVisitors() {
 	var last []byte
 	table.Scan(c.r, []byte{tableVisitors}, func(k, _ []byte) bool {
 		if len(k) < 1+4+1+1 || len(last) > 0 && bytes.HasPrefix(k, last) {
@@ -95,8 +95,8 @@ func (c *check) visitors() {
 	})
 }
 
-// salts checks that each daily salt, which is used to hash the visitors of short links, is scheduled for erasure.
-func (c *check) salts() {
+// checkSalts checks that each daily salt, which is used to hash the visitors of short links, is scheduled for erasure.
+func (c *check) checkSalts() {
 	each(c, tableSalts, func(_ []byte, s Salt) {
 		c.requireRemoval(eraseAt(s.Day), dueDay, dayID(s.Day), "a day with a salt")
 	})

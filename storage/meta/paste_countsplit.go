@@ -26,7 +26,7 @@ func (c AddCounts) Split() []AddCounts {
 		s.last.Uses = append(s.last.Uses, u)
 	}
 	for _, k := range c.Clicks {
-		s.clicks(k)
+		s.addClicks(k)
 	}
 	return s.all()
 }
@@ -63,8 +63,8 @@ func (s *splitter) all() []AddCounts {
 	return s.full
 }
 
-// clicks appends one link's clicks of one day to the current command, and continues in new commands if it fills up.
-func (s *splitter) clicks(k ClickCount) {
+// addClicks appends one link's clicks of one day to the current command, and continues in new commands if it fills up.
+func (s *splitter) addClicks(k ClickCount) {
 	part := func(n, last int64) *ClickCount {
 		s.last.Clicks = append(s.last.Clicks, ClickCount{ID: k.ID, Day: k.Day, N: n, Last: last})
 		return &s.last.Clicks[len(s.last.Clicks)-1]

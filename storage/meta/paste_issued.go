@@ -13,16 +13,16 @@ const (
 	ownedMax  = 100_000 // pastes of one account; also its short links, and its notes. Includes expired ones that are not removed yet
 )
 
-// idFree refuses an id that a paste, short link or note has or ever had.
-func (t *tx) idFree(id string) {
-	invalidIf(id == "" || len(id) > issuedMax || strings.ContainsRune(id, 0), "id", "1 to 64 bytes without a zero")
+// requireIDFree refuses an id that a paste, short link or note has or ever had.
+func (t *tx) requireIDFree(id string) {
+	refuseInvalidIf(id == "" || len(id) > issuedMax || strings.ContainsRune(id, 0), "id", "1 to 64 bytes without a zero")
 	refuseIf(table.Has(t, key(tableIssued).str(id)), storage.KindConflict, "id_taken")
 }
 
 // issue marks an id as used, for ever.
 func (t *tx) issue(id string) { t.Set(key(tableIssued).str(id), nil) }
 
-func withinOwned(owned int64) {
+func requireWithinOwned(owned int64) {
 	if owned < ownedMax {
 		return
 	}

@@ -94,20 +94,20 @@ func (t *tx) countLink(l Link, n int64) {
 func (l Link) live(now int64) bool { return l.Expires == 0 || l.Expires > now }
 
 func (t *tx) createLink(h Header, c CreateLink) Link {
-	ownAccount(h, c.Account)
+	requireOwnAccount(h, c.Account)
 	checkImporter(h, c.Account, c.Imported)
-	t.idFree(c.ID)
+	t.requireIDFree(c.ID)
 	t.requireFutureExpiry(c.Expires)
 	a, ok := t.account(c.Account)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	refuseIf(destinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
-	withinOwned(a.Links)
+	requireWithinOwned(a.Links)
 	l := Link{
 		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.made(),
 	}
 	if t.level() >= Level3 {
 		l.References = referencesFor(len(l.Target) + len(l.Title))
-		t.withinQuotas(a, 0, l.References, true)
+		t.requireWithinQuotas(a, 0, l.References, true)
 	}
 	t.countLink(l, 1)
 	t.issue(l.ID)
@@ -123,14 +123,14 @@ func (t *tx) link(id string) (Link, bool) {
 
 func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
 	l, ok := t.link(c.ID)
-	missingIf(!ok)
+	refuseMissingIf(!ok)
 	links.remove(t, l.ID)
 	return l
 }
 
 func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	l, ok := t.link(c.ID)
-	missingIf(!ok || destinationBlocked(t, l.Target))
+	refuseMissingIf(!ok || destinationBlocked(t, l.Target))
 	t.countLink(l, -1)
 	if c.Target != nil && *c.Target != l.Target {
 		refuseIf(destinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
@@ -149,7 +149,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	}
 	a := t.owner(l.Account)
 	l.References = referencesFor(len(l.Target) + len(l.Title))
-	t.withinQuotas(a, 0, l.References, true)
+	t.requireWithinQuotas(a, 0, l.References, true)
 	t.countLink(l, 1)
 	links.put(t, l)
 	return l
@@ -157,7 +157,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 
 func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
 	l, ok := t.link(c.ID)
-	missingIf(!ok || destinationBlocked(t, l.Target))
+	refuseMissingIf(!ok || destinationBlocked(t, l.Target))
 	t.requireFutureExpiry(c.Expires)
 	l.Expires = c.Expires
 	links.put(t, l)

@@ -146,8 +146,8 @@ func takedownTags(r table.Reader) map[uint64]*bool {
 	return tags
 }
 
-// lists checks that the local list index matches the records.
-func (c *check) lists() {
+// checkLists checks that the local list index matches the records.
+func (c *check) checkLists() {
 	if !lists.Complete(c.r) {
 		return // the node will build it
 	}

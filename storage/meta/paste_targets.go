@@ -63,8 +63,8 @@ func destinationBlocked(r table.Reader, destination string) bool {
 
 // blockDestination blocks or unblocks short links to a URL, and records the decision in tableTakedowns.
 func (t *tx) blockDestination(_ Header, c BlockDestination) none {
-	invalidIf(c.Target == "" || len(c.Target) > destinationMax, "target", "1 to 8192 bytes")
-	invalidIf(len(c.Reason) > reasonMax, "reason", "at most 4000 bytes")
+	refuseInvalidIf(c.Target == "" || len(c.Target) > destinationMax, "target", "1 to 8192 bytes")
+	refuseInvalidIf(len(c.Reason) > reasonMax, "reason", "at most 4000 bytes")
 	k := destinationKey(c.Target)
 	if !c.Block {
 		t.Del(k)

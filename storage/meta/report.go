@@ -74,17 +74,17 @@ func isReportRow(b []byte) bool {
 }
 
 func (c AddReport) check() {
-	invalidIf(c.Item.ID == "" || len(c.Item.ID) > itemIDMax, "item", "an id of 1 to 128 bytes")
-	invalidIf(c.Reason == "" || len(c.Reason) > reportReasonMax, "reason", "1 to 4000 bytes")
-	invalidIf(len(c.Contact) > reportContactMax, "contact", "at most 800 bytes")
+	refuseInvalidIf(c.Item.ID == "" || len(c.Item.ID) > itemIDMax, "item", "an id of 1 to 128 bytes")
+	refuseInvalidIf(c.Reason == "" || len(c.Reason) > reportReasonMax, "reason", "1 to 4000 bytes")
+	refuseInvalidIf(len(c.Contact) > reportContactMax, "contact", "at most 800 bytes")
 }
 
 func (t *tx) addReport(_ Header, c AddReport) none {
 	c.check()
 	s, ok := detailsAt(t, c.Item, t.now.Date)
-	missingIf(!ok || s.Item != c.Item || s.Private || s.Blocked)
+	refuseMissingIf(!ok || s.Item != c.Item || s.Private || s.Blocked)
 	r, _ := table.Get[Reported](t, c.Item.reportKey())
-	missingIf(t.cache.settings.hides(r))
+	refuseMissingIf(t.cache.settings.hides(r))
 	if len(r.Reports) == 0 {
 		refuseIf(t.counts.Reports >= ReportedMax, storage.KindUnavailable, "reports_full")
 		t.counts.Reports++
@@ -107,7 +107,7 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 func (s Settings) hides(r Reported) bool { return r.Hidden && s.HideAfterReports > 0 }
 
 func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
-	invalidIf(len(c.Items) > DismissMax, "items", "at most 200")
+	refuseInvalidIf(len(c.Items) > DismissMax, "items", "at most 200")
 	var dismissed int64
 	for _, i := range c.Items {
 		r, ok := table.Get[Reported](t, i.reportKey())
@@ -194,8 +194,8 @@ func (f *FSM) GoneReports(now int64) (gone []Item, err error) {
 	return gone, err
 }
 
-// reports checks the counters of reported and hidden items.
-func (c *check) reports() {
+// checkReports checks the counters of reported and hidden items.
+func (c *check) checkReports() {
 	var waiting, hidden int64
 	each(c, tableReports, func(k []byte, r Reported) {
 		if len(r.Reports) > 0 {

@@ -133,10 +133,10 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	return none{}
 }
 
-// ringSynced records a node's report that it has copied all content that the next placement ring assigns to
+// recordRingSynced records a node's report that it has copied all content that the next placement ring assigns to
 // it. When all nodes have reported, that ring becomes current. Only older versions send this command; newer
 // ones send [PartitionsSynced].
-func (t *tx) ringSynced(_ Header, c RingSynced) none {
+func (t *tx) recordRingSynced(_ Header, c RingSynced) none {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
 	if n, ok := next.Node(c.Node); !ok || n.Incarnation != c.Incarnation {
@@ -158,15 +158,15 @@ func (t *tx) ringSynced(_ Header, c RingSynced) none {
 	return none{}
 }
 
-// partitionsSynced records which partitions a node has finished copying during a ring change. Each partition that
+// recordPartitionsSynced records which partitions a node has finished copying during a ring change. Each partition that
 // enough of its new owners have copied is then assigned to them in the current ring.
-func (t *tx) partitionsSynced(_ Header, c PartitionsSynced) Handover {
+func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
 	if n, ok := t.cache.nodes[c.Node]; !ok || n.Incarnation != c.Incarnation {
 		refuse(storage.KindConflict, "ring_names_stranger", nil)
 	}
-	invalidIf(len(c.Partitions) != 0 && len(c.Partitions) != partitionSetBytes, "partitions", "one bit for each partition")
+	refuseInvalidIf(len(c.Partitions) != 0 && len(c.Partitions) != partitionSetBytes, "partitions", "one bit for each partition")
 	if len(c.Partitions) > 0 {
 		t.addSynced(c)
 	}

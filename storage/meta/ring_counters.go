@@ -15,10 +15,10 @@ type counters struct {
 	since [storage.Partitions]uint64         // log index that appointed the member, or at which this node loaded its state
 }
 
-// appoint chooses, for each partition, the member that counts requests for rate limits. It runs after the ring or the
+// assignCounters chooses, for each partition, the member that counts requests for rate limits. It runs after the ring or the
 // members change. It prefers the partition's owners in ring order, and falls back to the member with the lowest id.
 // Nodes that are leaving or have left are skipped. If nothing changes, it returns `was`, the previous assignment.
-func (c *cached) appoint(was *counters, index uint64) *counters {
+func (c *cached) assignCounters(was *counters, index uint64) *counters {
 	stays := func(id storage.NodeID) bool {
 		_, known := c.nodes[id]
 		_, leaves := c.draining[id]

@@ -33,7 +33,7 @@ func (c *cached) readLeaving(r table.Reader) {
 // At least one member must stay.
 func (t *tx) drainNode(_ Header, c DrainNode) none {
 	_, known := t.cache.nodes[c.ID]
-	missingIf(!known)
+	refuseMissingIf(!known)
 	old, marked := t.cache.draining[c.ID]
 	switch {
 	case !c.Drain && !marked:
@@ -65,7 +65,7 @@ func (t *tx) drainNode(_ Header, c DrainNode) none {
 func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 	if c.Cancel {
 		if by, noted := t.cache.replaced[c.Old]; !noted || by != c.New {
-			missingIf(true)
+			refuseMissingIf(true)
 		}
 		t.Del(replaceKey(c.Old))
 		t.reload()
@@ -75,7 +75,7 @@ func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 	replacement, also := t.cache.nodes[c.New]
 	switch {
 	case !known:
-		missingIf(true)
+		refuseMissingIf(true)
 	case c.Old == c.New || also && dead.Name != replacement.Name:
 		refuse(storage.KindConflict, "other_name", nil)
 	}

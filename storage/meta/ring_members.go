@@ -35,7 +35,7 @@ func cachedIn(r table.Reader, was *counters, index uint64) *cached {
 		ring: ringIn(r, singleRing), next: ringIn(r, singleNextRing),
 	}
 	settings, ok := table.Get[Settings](r, single(singleSettings))
-	c.settings, c.whole = completed(settings, ok)
+	c.settings, c.whole = withDefaults(settings, ok)
 	c.level, _ = table.Get[Level](r, single(singleLevel))
 	c.graceSince, _ = table.Get[int64](r, single(singleGraceSince))
 	c.epoch, _ = table.Get[Epoch](r, single(singleEpoch))
@@ -46,7 +46,7 @@ func cachedIn(r table.Reader, was *counters, index uint64) *cached {
 		return true
 	})
 	c.readLeaving(r)
-	c.counters = c.appoint(was, index)
+	c.counters = c.assignCounters(was, index)
 	return c
 }
 
@@ -61,7 +61,7 @@ func nodeKey(id storage.NodeID) []byte { return key(tableNodes).str(string(id)) 
 
 func (t *tx) putNode(_ Header, c PutNode) Node {
 	n := c.Node
-	invalidIf(n.ID == "" || n.Incarnation == 0, "id", "a node has an id and an incarnation")
+	refuseInvalidIf(n.ID == "" || n.Incarnation == 0, "id", "a node has an id and an incarnation")
 	refuseIf(table.Has(t, key(tableRemoved).str(string(n.ID))), storage.KindForbidden, "node_removed")
 	old, known := t.cache.nodes[n.ID]
 	refuseIf(!known && n.Level < t.level(), storage.KindForbidden, "old_version")
@@ -82,7 +82,7 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 
 func (t *tx) removeNode(_ Header, c RemoveNode) none {
 	n, known := t.cache.nodes[c.ID]
-	missingIf(!known)
+	refuseMissingIf(!known)
 	t.record(Activity{Kind: ActivityRemoved, Subject: n.Name})
 	t.Del(nodeKey(c.ID))
 	table.Put(t, key(tableRemoved).str(string(c.ID)), t.now.Date)

@@ -199,7 +199,7 @@ func (s *search) intern(x *tx) *searchState {
 				if err := table.Unmarshal([]byte(v), &b); err != nil {
 					s.t.Fatal(err)
 				}
-				b.stand(&st.stands[n][c])
+				b.fillStanding(&st.stands[n][c])
 			}
 		}
 	}
@@ -299,7 +299,7 @@ func (s *search) synced(w searchWorld, n int) (searchWorld, bool) {
 		w.nodes[n].copies[c] = copyAt{held: true, gen: uint8(at.index), time: uint8(at.time)}
 	}
 	return s.propose(w, fmt.Sprintf("synced %d of %d", n, next.Version), 0, func(t *tx) {
-		t.ringSynced(Header{}, RingSynced{Node: searchIDs[n], Incarnation: 1, Version: next.Version})
+		t.recordRingSynced(Header{}, RingSynced{Node: searchIDs[n], Incarnation: 1, Version: next.Version})
 	})
 }
 

@@ -157,9 +157,9 @@ func recode(from, to any) {
 	}
 }
 
-// completed fills the settings that are missing in s with the defaults of the first release. It
+// withDefaults fills the settings that are missing in s with the defaults of the first release. It
 // reports whether s was complete already. `stored` is false if the state has no settings.
-func completed(s Settings, stored bool) (Settings, bool) {
+func withDefaults(s Settings, stored bool) (Settings, bool) {
 	released := ReleasedSettings()
 	if !stored {
 		return released, false

@@ -58,7 +58,7 @@ func (f *FSM) Audit(ctx context.Context) (AuditReport, error) {
 			step(r)
 		}
 		for _, letter := range []byte{tableUnreferenced, tableCondemned} {
-			queued(r, letter)
+			checkQueue(r, letter)
 		}
 	})
 	switch {
@@ -71,10 +71,10 @@ func (f *FSM) Audit(ctx context.Context) (AuditReport, error) {
 }
 
 func (a *audit) steps() []func(table.Reader) {
-	return []func(table.Reader){a.entries, a.references, a.deleted, a.objects, a.uploads, a.links, a.filenames, a.countResults, a.accounts, a.anonymous, a.bins}
+	return []func(table.Reader){a.checkEntries, a.countReferences, a.countDeleted, a.countObjects, a.countUploads, a.countLinks, a.countFilenames, a.countResults, a.checkAccounts, a.checkAnonymous, a.checkBins}
 }
 
-func (a *audit) entries(r table.Reader) {
+func (a *audit) checkEntries(r table.Reader) {
 	table.Scan(r, []byte{tableEntries}, func(k, v []byte) bool {
 		e := table.Decode[Entry](k, v)
 		if e.AmountCents <= 0 || e.Debit == e.Credit {
@@ -105,8 +105,8 @@ func (a *audit) entries(r table.Reader) {
 	})
 }
 
-func (a *audit) references(r table.Reader) {
-	eachReference(r, func(id refID, ref refRecord) {
+func (a *audit) countReferences(r table.Reader) {
+	forEachReference(r, func(id refID, ref refRecord) {
 		a.report.References++
 		account := id.holder
 		if id.kind == refPaste {
@@ -125,7 +125,7 @@ func (a *audit) references(r table.Reader) {
 		}
 		a.used[account] += storedBytes(id.cid)
 		if ref.Class != classNone {
-			a.countUsage(account, func(u *Account) { u.usage(ref.Class).refer(id.cid, 1) })
+			a.countUsage(account, func(u *Account) { u.usage(ref.Class).addReferences(id.cid, 1) })
 		}
 		b, ok := blobIn(r, id.cid)
 		if !ok || b.References < 1 {
@@ -134,7 +134,7 @@ func (a *audit) references(r table.Reader) {
 	})
 }
 
-func (a *audit) links(r table.Reader) {
+func (a *audit) countLinks(r table.Reader) {
 	table.Scan(r, []byte{tableLinks}, func(k, v []byte) bool {
 		l := table.Decode[Link](k, v)
 		a.linked[l.Account]++
@@ -143,7 +143,7 @@ func (a *audit) links(r table.Reader) {
 	})
 }
 
-func (a *audit) accounts(r table.Reader) {
+func (a *audit) checkAccounts(r table.Reader) {
 	level, _ := table.Get[Level](r, single(singleLevel))
 	table.Scan(r, []byte{tableAccounts}, func(k, v []byte) bool {
 		acc := table.Decode[Account](k, v)
@@ -169,8 +169,8 @@ func (a *audit) accounts(r table.Reader) {
 	})
 }
 
-// anonymous checks the counters of content that was uploaded without an account.
-func (a *audit) anonymous(r table.Reader) {
+// checkAnonymous checks the counters of content that was uploaded without an account.
+func (a *audit) checkAnonymous(r table.Reader) {
 	all := anonymousAt(r)
 	if all.UsedBytes != a.used[anonymous] {
 		table.Ensure(fmt.Errorf("anonymous references use %d bytes, they say %d", all.UsedBytes, a.used[anonymous]))

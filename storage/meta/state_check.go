@@ -57,9 +57,9 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 	err := f.db.ViewAtOnce(func(r table.Reader) {
 		c := &check{r: r, problem: problem, refs: map[storage.CID]int64{}}
 		for _, step := range []func(){
-			c.hashes, c.queue, c.accounts, c.references, c.blobs, c.entries, c.remembered, c.members, c.counts,
-			c.pastes, c.lists, c.clicks, c.checkRemovals, c.objectsOf, c.declared, c.versions, c.binAccounts,
-			c.notes, c.tokens, c.numbers, c.reports, c.uploads, c.calls, c.events, c.filenames,
+			c.checkHashes, c.queue, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkEntries, c.checkRemembered, c.checkMembers, c.checkCounts,
+			c.checkPastes, c.checkLists, c.checkClicks, c.checkRemovals, c.checkObjectsOf, c.checkDeclared, c.checkVersions, c.checkBinAccounts,
+			c.checkNotes, c.checkTokens, c.checkNumbers, c.checkReports, c.checkUploads, c.checkCalls, c.checkEvents, c.checkFilenames,
 		} {
 			table.Ensure(ctx.Err())
 			c.try(step)
@@ -112,8 +112,8 @@ func (c *check) rowsAre(letter byte, want int64, what string) {
 	}
 }
 
-// hashes recomputes the hash of each table and counts its rows.
-func (c *check) hashes() {
+// checkHashes recomputes the hash of each table and counts its rows.
+func (c *check) checkHashes() {
 	var wrong []byte
 	c.rows, wrong = table.Rehash(c.r, func() error { return nil })
 	for _, letter := range wrong {
@@ -134,13 +134,13 @@ func each[T any](c *check, letter byte, visit func(k []byte, v T)) {
 	c.scan(letter, func(k, v []byte) { visit(k, table.Decode[T](k, v)) })
 }
 
-func (c *check) declared() {
+func (c *check) checkDeclared() {
 	for _, d := range declaredRecords {
 		d.check(c)
 	}
 }
 
-func (c *check) accounts() {
+func (c *check) checkAccounts() {
 	var n int64
 	each(c, tableAccounts, func(_ []byte, a Account) {
 		if a.Email == "" {
@@ -152,7 +152,7 @@ func (c *check) accounts() {
 	c.rowsAre(tableEmails, n, "the index of addresses")
 }
 
-func (c *check) references() {
+func (c *check) checkReferences() {
 	rows := map[byte]int64{}
 	must := func(id refID, indexes [][]byte) {
 		for _, index := range indexes {
@@ -170,7 +170,7 @@ func (c *check) references() {
 	each(c, tableBlobs, func(k []byte, b blobRecord) {
 		cid, err := storage.CIDFromBinary(k[1:])
 		if err != nil || b.Only.Kind == 0 {
-			return // check.blobs reports an invalid key
+			return // check.checkBlobs reports an invalid key
 		}
 		id := b.Only.id(cid)
 		c.refs[cid]++
@@ -221,7 +221,7 @@ var refIndexNames = map[byte]string{
 	tableRefsExpiring: "references by expiry", tableExpiry: "expiry",
 }
 
-func (c *check) blobs() {
+func (c *check) checkBlobs() {
 	var unreferenced, condemned int64
 	each(c, tableBlobs, func(k []byte, b blobRecord) {
 		cid, err := storage.CIDFromBinary(k[1:])
@@ -266,9 +266,9 @@ func (c *check) blobs() {
 	c.rowsAre(tableCondemned, condemned, "the queue of condemned blobs")
 }
 
-// entries checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must
+// checkEntries checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must
 // match their records, and debits must equal credits.
-func (c *check) entries() {
+func (c *check) checkEntries() {
 	var sides, deposits int64
 	each(c, tableEntries, func(_ []byte, e Entry) {
 		if e.isDeposit() {
@@ -301,9 +301,9 @@ func (c *check) entries() {
 	}
 }
 
-// remembered checks the command results that are stored for retries. Each must be indexed by its request id, and each
+// checkRemembered checks the command results that are stored for retries. Each must be indexed by its request id, and each
 // result under an Idempotency-Key must be in the index that expires it.
-func (c *check) remembered() {
+func (c *check) checkRemembered() {
 	var requests int64
 	table.Scan(c.r, []byte{tableResults}, func(k, v []byte) bool {
 		_, results := table.DecodeResults(v)
@@ -324,8 +324,8 @@ func (c *check) remembered() {
 	c.rowsAre(tableIdemAge, c.rows[tableIdem], "the index of Idempotency-Keys by age")
 }
 
-// members checks that no member of the cluster is also marked as removed, and that the placement rings are valid.
-func (c *check) members() {
+// checkMembers checks that no member of the cluster is also marked as removed, and that the placement rings are valid.
+func (c *check) checkMembers() {
 	each(c, tableNodes, func(_ []byte, n Node) {
 		_, gone := table.Get[int64](c.r, key(tableRemoved).str(string(n.ID)))
 		if gone {
@@ -341,7 +341,7 @@ func (c *check) members() {
 	}
 }
 
-func (c *check) counts() {
+func (c *check) checkCounts() {
 	counts, _ := table.Get[Counts](c.r, single(singleCounts))
 	for _, t := range []struct {
 		what  string

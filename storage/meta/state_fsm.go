@@ -213,7 +213,7 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 	for _, a := range results {
 		f.results.Resolve(a.id, a.result)
 	}
-	f.waiters.Reached(at.Index)
+	f.waiters.WakeUpTo(at.Index)
 	if t.cacheChanged {
 		f.watch.Tick()
 	}
@@ -223,7 +223,7 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 // commit writes the batch to the database and publishes the new state.
 func (f *FSM) commit(t *tx, at table.Position, check Checkpoint) error {
 	var changed changedRecords
-	if err := table.Try(func() { t.Changed(changed.add) }); err != nil {
+	if err := table.Try(func() { t.ForEachChanged(changed.add) }); err != nil {
 		return err
 	}
 	hash, err := f.db.Commit(t.Tx, at)
@@ -296,7 +296,7 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 	}
 	f.halted = nil
 	f.results.Settle(f.remembered)
-	f.waiters.Reached(f.AppliedIndex())
+	f.waiters.WakeUpTo(f.AppliedIndex())
 	f.watch.Tick()
 	if f.opts.OnCommitted != nil {
 		f.opts.OnCommitted(nil)

@@ -13,16 +13,18 @@ import (
 )
 
 // view calls `read` to read from the database. It takes no snapshot: log entries can be applied between two reads.
-func (f *FSM) view(op string, read func(r table.Reader)) error { return viewed(op, f.db.View(read)) }
+func (f *FSM) view(op string, read func(r table.Reader)) error {
+	return wrapReadError(op, f.db.View(read))
+}
 
 // viewAtOnce is like view, but all reads see the same state.
 func (f *FSM) viewAtOnce(op string, read func(r table.Reader)) error {
-	return viewed(op, f.db.ViewAtOnce(read))
+	return wrapReadError(op, f.db.ViewAtOnce(read))
 }
 
-func viewed(op string, err error) error {
+func wrapReadError(op string, err error) error {
 	if refused, ok := errors.AsType[*storage.Error](err); ok {
-		return as(storedOp(op), refused)
+		return labelRefusal(storedOp(op), refused)
 	}
 	return failed(op, err)
 }
@@ -321,7 +323,7 @@ func history(r table.Reader, account, cursor string, limit int) ([]HistoryEntry,
 			break
 		}
 		e, found := table.Get[Entry](r, key(tableEntries).str(string(it.Value())))
-		damagedIf(!found, "history names no entry")
+		abortDamagedIf(!found, "history names no entry")
 		page = append(page, e.asHistory(account))
 		last = append(last[:0], it.Key()[len(prefix):]...)
 	}

@@ -63,12 +63,12 @@ func refuseIf(is bool, kind storage.Kind, code string) {
 	}
 }
 
-// missingIf refuses the current command with the error not_found if the condition is true.
-func missingIf(is bool) { refuseIf(is, storage.KindNotFound, "not_found") }
+// refuseMissingIf refuses the current command with the error not_found if the condition is true.
+func refuseMissingIf(is bool) { refuseIf(is, storage.KindNotFound, "not_found") }
 
-// invalidIf refuses the current command with the error invalid_parameter if the condition is true.
+// refuseInvalidIf refuses the current command with the error invalid_parameter if the condition is true.
 // The error names the field, and includes `want` as the description of a valid value.
-func invalidIf(is bool, field, want string) {
+func refuseInvalidIf(is bool, field, want string) {
 	if is {
 		table.Ensure(invalid(field, want))
 	}
@@ -78,9 +78,9 @@ func invalid(field, want string) *storage.Error {
 	return storage.Invalid("", "invalid_parameter", field, want)
 }
 
-// damagedIf aborts the current command or read with table.ErrDamaged if the condition is true.
+// abortDamagedIf aborts the current command or read with table.ErrDamaged if the condition is true.
 // Callers use it when the stored state is inconsistent. In a command, this error halts the node.
-func damagedIf(is bool, what string) {
+func abortDamagedIf(is bool, what string) {
 	if is {
 		table.Damaged("%s", what)
 	}

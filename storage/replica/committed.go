@@ -19,11 +19,11 @@ const (
 	settleFirst = 100 * time.Millisecond
 )
 
-// Committed must be called when this node has applied a command that adds references to the given blobs.
+// OnCommit must be called when this node has applied a command that adds references to the given blobs.
 // After settleFor, the node fetches those that it should store but lacks. It lacks a blob if the upload did not
-// wait for this node, or if the node was down. If cids is nil or the queue is full, Committed schedules a full
+// wait for this node, or if the node was down. If cids is nil or the queue is full, OnCommit schedules a full
 // repair pass instead. It does not block.
-func (r *Replicator) Committed(cids []storage.CID) {
+func (r *Replicator) OnCommit(cids []storage.CID) {
 	if cids == nil || !r.commits.add(cids) {
 		r.ScheduleReconcile()
 	}

@@ -60,10 +60,10 @@ func notify(ch chan struct{}) {
 	}
 }
 
-// Condemned must be called when this node has applied a command that marks the given blobs for erasure. It
+// OnCondemn must be called when this node has applied a command that marks the given blobs for erasure. It
 // queues them for RunCollect, which checks and erases the copies soon. If cids is nil or the queue is full,
 // Condemned schedules a garbage collection of all copies instead. It does not block.
-func (r *Replicator) Condemned(cids []storage.CID) {
+func (r *Replicator) OnCondemn(cids []storage.CID) {
 	if cids == nil || !r.collector.condemned.add(cids) {
 		r.ScheduleCollect()
 	}
@@ -86,7 +86,7 @@ func (r *Replicator) awaitErasing() {
 
 // RunCollect garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
 // soon after the start, after ScheduleCollect, and every ten minutes. In between, it checks only the blobs
-// that were passed to [Replicator.Condemned].
+// that were passed to [Replicator.OnCondemn].
 //
 // RunCollect must not run before this node has applied everything that was committed when it
 // started. Before a crash, the node may have reported that it has all copies for a new ring. Its
@@ -200,7 +200,7 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 		return err
 	}
 	fate := before.Fate(held)
-	if fate == storage.FateKeep || fate == storage.FateMoved && !r.ownersShow(ctx, cid, before.Owners) {
+	if fate == storage.FateKeep || fate == storage.FateMoved && !r.ownersHaveCopies(ctx, cid, before.Owners) {
 		return nil
 	}
 	if err := r.collector.erases.Wait(ctx); err != nil {
@@ -220,7 +220,7 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 			return false, nil
 		case storage.FateOrphan:
 			return !r.o.Owner.receives(cid), nil
-		case storage.FateMoved: // erase only if the owners that ownersShow asked are still the owners
+		case storage.FateMoved: // erase only if the owners that ownersHaveCopies asked are still the owners
 			return slices.Equal(now.Owners, before.Owners), nil
 		case storage.FateCondemned:
 		}
@@ -235,9 +235,9 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 	return nil
 }
 
-// ownersShow asks every owner of a CID, and reports whether all of them have a good copy. A copy does
+// ownersHaveCopies asks every owner of a CID, and reports whether all of them have a good copy. A copy does
 // not count if it is in an old database that its owner is replacing (BlobInfo.Old).
-func (r *Replicator) ownersShow(ctx context.Context, cid storage.CID, owners []storage.NodeID) bool {
+func (r *Replicator) ownersHaveCopies(ctx context.Context, cid storage.CID, owners []storage.NodeID) bool {
 	for _, id := range owners {
 		if err := r.collector.asks.Wait(ctx); err != nil {
 			return false

@@ -253,19 +253,19 @@ func TestCondemnedGoesAtOnce(t *testing.T) {
 			}
 		}
 		condemn(dead)
-		c.r.Condemned(dead[1:])
+		c.r.OnCondemn(dead[1:])
 		time.Sleep(time.Second)
 		if got := c.r.Erased(storage.FateCondemned).Blobs; got != int64(len(dead)-1) {
 			t.Errorf("%d erased, want %d", got, len(dead)-1)
 		}
 		c.mustHold(dead[0], "n1")
-		c.r.Condemned(nil)
+		c.r.OnCondemn(nil)
 		time.Sleep(time.Second)
 		c.mustHold(dead[0])
 		c.mustHold(live, "n1")
 		last := c.holdAt(content(1_000_000, 100), blob.Mark{Generation: 1})
 		condemn([]storage.CID{last})
-		c.r.Condemned(slices.Repeat([]storage.CID{last}, queueMax+1))
+		c.r.OnCondemn(slices.Repeat([]storage.CID{last}, queueMax+1))
 		time.Sleep(time.Second)
 		c.mustHold(last)
 		orphan := c.holdAt(content(1_000_001, 100), blob.Mark{Generation: 1})
@@ -347,7 +347,7 @@ func TestDeadIsNotFetched(t *testing.T) {
 		l.set(live, storage.Standing{Referenced: true, Owned: true})
 		c.run()
 		synctest.Wait()
-		c.r.Committed([]storage.CID{dead, live})
+		c.r.OnCommit([]storage.CID{dead, live})
 		c.r.OnCorrupt(dead)
 		time.Sleep(2 * settleFor)
 		c.mustHold(dead, "n2", "n3")

@@ -48,8 +48,8 @@ func (l *lateOwners) forUploads(id storage.NodeID) bool {
 	return l.seen[id].upload
 }
 
-// last moves the nodes that timed out recently (within lateAgain) to the end of ids.
-func (l *lateOwners) last(ids []storage.NodeID) []storage.NodeID {
+// sortLateLast moves the nodes that timed out recently (within lateAgain) to the end of ids.
+func (l *lateOwners) sortLateLast(ids []storage.NodeID) []storage.NodeID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.seen) == 0 {

@@ -58,8 +58,8 @@ func (r *Replicator) RebalanceLeft() RingChangeBacklog {
 	return RingChangeBacklog{Blobs: r.left.blobs.Load(), Bytes: r.left.bytes.Load()}
 }
 
-// RingChanged schedules a check of which copies the rings assign to this node. It does not block.
-func (r *Replicator) RingChanged() { notify(r.ringChanged) }
+// OnRingChange schedules a check of which copies the rings assign to this node. It does not block.
+func (r *Replicator) OnRingChange() { notify(r.ringChanged) }
 
 // runRebalancer runs until ctx ends. During a ring change it fetches the blobs that the next ring assigns to this
 // node, partition by partition. It records each finished partition in the metadata, so after a restart the
@@ -70,7 +70,7 @@ func (r *Replicator) runRebalancer(ctx context.Context) {
 	}
 	retry := retryFirst
 	for {
-		wait := reconcileEvery // RingChanged ends this wait early
+		wait := reconcileEvery // OnRingChange ends this wait early
 		if err := r.rebalance(ctx); err != nil {
 			if ctx.Err() == nil {
 				r.o.Logger.Info("not all copies for the new ring fetched, trying again", "in", retry, "err", err)

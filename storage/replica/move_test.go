@@ -109,7 +109,7 @@ func TestRebalanceByPartition(t *testing.T) {
 		synctest.Wait()
 		c.mustHold(cids[0], "n3")
 		c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n3", "n4"))
-		c.r.RingChanged()
+		c.r.OnRingChange()
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		for _, cid := range cids {

@@ -48,10 +48,10 @@ func (r *Replicator) Pulled() Pulled {
 	return Pulled{Blobs: r.pulls.blobs.Load(), Bytes: r.pulls.bytes.Load()}
 }
 
-// alone acquires a per-CID lock for fetching a blob; calling `done` releases it. The lock keeps concurrent
+// lock acquires a per-CID lock for fetching a blob; calling `done` releases it. The lock keeps concurrent
 // jobs, such as repair and a ring change, from fetching the same blob twice. The previous holder of the lock
 // may have fetched the blob already.
-func (p *pulls) alone(ctx context.Context, cid storage.CID) (done func(), err error) {
+func (p *pulls) lock(ctx context.Context, cid storage.CID) (done func(), err error) {
 	for {
 		p.mu.Lock()
 		other, busy := p.flight[cid]

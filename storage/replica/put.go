@@ -175,7 +175,7 @@ func (p *put) feed(ctx context.Context, body io.Reader) error {
 			return err
 		}
 		if last {
-			return p.verdict()
+			return p.verifyAndFinish()
 		}
 	}
 }
@@ -204,9 +204,9 @@ func (p *put) feedPiece(ctx context.Context, body io.Reader) (last bool, err err
 
 var errTooFew = errors.New("too few owners are left")
 
-// verdict compares the body's hash with the CID. If they match, it sends the end of the stream to all
+// verifyAndFinish compares the body's hash with the CID. If they match, it sends the end of the stream to all
 // owners. Otherwise the caller must call abort.
-func (p *put) verdict() error {
+func (p *put) verifyAndFinish() error {
 	if err := p.check.Err(); err != nil {
 		return err
 	}

@@ -51,9 +51,9 @@ func (q *queue) add(cids []storage.CID) bool {
 	return true
 }
 
-// due removes and returns the CIDs that have waited long enough. If there are none, the result `wait` is the time
+// popDue removes and returns the CIDs that have waited long enough. If there are none, the result `wait` is the time
 // until the next CID is due, or negative if the queue is empty.
-func (q *queue) due() (batch []queued, wait time.Duration) {
+func (q *queue) popDue() (batch []queued, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.checking = 0
@@ -95,7 +95,7 @@ func (q *queue) run(ctx context.Context, check func(context.Context, []queued)) 
 		wait := time.Duration(0)
 		for wait == 0 && ctx.Err() == nil {
 			var batch []queued
-			batch, wait = q.due()
+			batch, wait = q.popDue()
 			check(ctx, batch)
 		}
 		if wait > 0 {

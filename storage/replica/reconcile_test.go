@@ -20,7 +20,7 @@ func (c *testCluster) mustReconcile(want Status) {
 		c.t.Fatal(err)
 	}
 	for len(c.r.wants.queue) > 0 { // without Run nothing empties the queue
-		c.r.wants.done(<-c.r.wants.queue, true)
+		c.r.wants.release(<-c.r.wants.queue, true)
 	}
 	if st.Finished.IsZero() || c.r.Status() != st {
 		c.t.Errorf("status %+v after %+v", c.r.Status(), st)
@@ -330,13 +330,13 @@ func TestCommittedIsFetched(t *testing.T) {
 		for i := range 3 * queueBatch {
 			cids = append(cids, c.keep(content(uint64(i), 100), "n2"))
 		}
-		c.r.Committed(cids)
+		c.r.OnCommit(cids)
 		synctest.Wait()
 		if st := c.r.Status(); st.Unsettled != int64(len(cids)) || st.Settled() {
 			t.Errorf("%+v", st)
 		}
 		here := c.keep(content(9999, 100), "n1", "n2") // such a commit does not wait for settleFor
-		c.r.Committed([]storage.CID{here})
+		c.r.OnCommit([]storage.CID{here})
 		time.Sleep(settleFirst)
 		synctest.Wait()
 		if st := c.r.Status(); st.Unsettled != int64(len(cids)) || st.Settled() {
@@ -363,7 +363,7 @@ func TestCommittedIsNotForgotten(t *testing.T) {
 		synctest.Wait()
 		c.set("n2", fault{down: true})
 		cid := c.keep(content(1, 1000), "n2")
-		c.r.Committed([]storage.CID{cid})
+		c.r.OnCommit([]storage.CID{cid})
 		time.Sleep(settleFor)
 		synctest.Wait()
 		if st := c.r.Status(); st.Settled() || st.Missing == 0 {
@@ -378,7 +378,7 @@ func TestCommittedIsNotForgotten(t *testing.T) {
 		}
 		for _, many := range [][]storage.CID{nil, make([]storage.CID, queueMax+1)} {
 			cid := c.keep(content(uint64(2+len(many)), 1000), "n2")
-			c.r.Committed(many)
+			c.r.OnCommit(many)
 			synctest.Wait()
 			c.mustHold(cid, "n1", "n2")
 		}

@@ -226,7 +226,7 @@ func TestWantPauses(t *testing.T) {
 		t.Errorf("%d in the queue", len(w.queue))
 	}
 	<-w.queue
-	w.done(cid, false)
+	w.release(cid, false)
 	if !w.add(cid) || len(w.queue) != 0 {
 		t.Error("tried again at once")
 	}

@@ -55,9 +55,9 @@ func (w *wants) add(cid storage.CID) bool {
 	}
 }
 
-// done allows a copy to be requested again: at once if it was restored, otherwise
+// release allows a copy to be requested again: at once if it was restored, otherwise
 // after wantPause.
-func (w *wants) done(cid storage.CID, restored bool) {
+func (w *wants) release(cid storage.CID, restored bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if restored {
@@ -111,9 +111,9 @@ func (r *Replicator) runWants(ctx context.Context) {
 				r.regained(cid)
 			} else {
 				r.o.Logger.Warn("requested copy not restored yet", "blob", cid, "err", err)
-				r.fetchFailed() // before wants.done, so that Status never omits the missing copy
+				r.fetchFailed() // before wants.release, so that Status never omits the missing copy
 			}
-			r.wants.done(cid, err == nil)
+			r.wants.release(cid, err == nil)
 		}
 	}
 }

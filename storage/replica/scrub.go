@@ -88,7 +88,7 @@ func (r *Replicator) scrub(ctx context.Context) {
 	}
 	s.load()
 	for ctx.Err() == nil {
-		s.page(ctx)
+		s.scrubNextPage(ctx)
 	}
 	s.save()
 }
@@ -130,8 +130,8 @@ func (s *scrubber) save() {
 	}
 }
 
-// page verifies the next scrubPage copies. If none are left, it ends the current round over all copies.
-func (s *scrubber) page(ctx context.Context) {
+// scrubNextPage verifies the next scrubPage copies. If none are left, it ends the current round over all copies.
+func (s *scrubber) scrubNextPage(ctx context.Context) {
 	store := s.r.o.Owner.store
 	var after *storage.CID
 	if s.at.After != "" {

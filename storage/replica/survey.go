@@ -215,7 +215,7 @@ func (p *pass) fetch(l *missingCopy) {
 func (r *Replicator) pullOf(ctx context.Context, cid storage.CID, ids []storage.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, r.pulls.timeFor(cid))
 	defer cancel()
-	done, err := r.pulls.alone(ctx, cid)
+	done, err := r.pulls.lock(ctx, cid)
 	if err != nil {
 		return err
 	}

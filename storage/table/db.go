@@ -195,7 +195,7 @@ func (d *DB) View(read func(Reader)) error {
 func (d *DB) ViewAtOnce(read func(Reader)) error {
 	defer d.Hold()()
 	var snap *pebble.Snapshot
-	known := d.gaps.during(func() { snap = d.db.NewSnapshot() })
+	known := d.gaps.openWith(func() { snap = d.db.NewSnapshot() })
 	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
 }
 
@@ -212,7 +212,7 @@ func (d *DB) Begin() *Tx {
 func (t *Tx) Checkpoint(index uint64) (hash [32]byte) {
 	t.write()
 	hash = t.hashes.combine()
-	readable(t.b.Set(binary.BigEndian.AppendUint64(slices.Clip(historyKey), index), hash[:], nil))
+	abortIfUnreadable(t.b.Set(binary.BigEndian.AppendUint64(slices.Clip(historyKey), index), hash[:], nil))
 	return hash
 }
 
@@ -235,8 +235,8 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 	if err != nil {
 		return hash, fmt.Errorf("commit: %w", err)
 	}
-	d.gaps.committed(t.gaps.found)
-	d.memtables.committed(at.Index)
+	d.gaps.onCommit(t.gaps.found)
+	d.memtables.onCommit(at.Index)
 	d.hashes = *t.hashes
 	return d.hashes.combine(), nil
 }

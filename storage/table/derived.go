@@ -76,24 +76,24 @@ func (d *Derived) build(db *pebble.DB, logger *slog.Logger) error {
 		if !found || d.Complete(r) {
 			return
 		}
-		readable(db.DeleteRange(DerivedPrefix, Past(DerivedPrefix), pebble.NoSync))
+		abortIfUnreadable(db.DeleteRange(DerivedPrefix, Past(DerivedPrefix), pebble.NoSync))
 		b := db.NewBatch()
 		defer func() { _ = b.Close() }()
 		for _, table := range d.Tables {
 			Scan(r, []byte{table}, func(_, record []byte) bool {
 				if k, v := d.Row(table, record); k != nil {
 					rows++
-					readable(b.Set(k, v, nil))
+					abortIfUnreadable(b.Set(k, v, nil))
 				}
 				if b.Len() >= batchBytes {
-					readable(b.Commit(pebble.NoSync))
+					abortIfUnreadable(b.Commit(pebble.NoSync))
 					b.Reset()
 				}
 				return true
 			})
 		}
-		readable(b.Set(DerivedPrefix, d.row(applied), nil))
-		readable(b.Commit(pebble.NoSync))
+		abortIfUnreadable(b.Set(DerivedPrefix, d.row(applied), nil))
+		abortIfUnreadable(b.Commit(pebble.NoSync))
 	})
 	if err != nil {
 		return fmt.Errorf("build index: %w", err)

@@ -83,11 +83,11 @@ func (all gaps) replace(first, end int, by ...*gap) gaps {
 	return slices.DeleteFunc(next, func(g *gap) bool { return g == oldest })
 }
 
-// eachWritten calls `each` with the key of every row that the records of a Pebble batch set.
-func eachWritten(records batchrepr.Reader, each func(key []byte)) {
+// forEachWritten calls `each` with the key of every row that the records of a Pebble batch set.
+func forEachWritten(records batchrepr.Reader, each func(key []byte)) {
 	for {
 		kind, key, _, more, err := records.Next()
-		if readable(err); !more {
+		if abortIfUnreadable(err); !more {
 			return
 		}
 		if kind != pebble.InternalKeyKindDelete {
@@ -123,8 +123,8 @@ func (c *gapCache) load() gaps {
 	return nil
 }
 
-// during calls `open`, which must open an iterator or a snapshot, and returns the gaps that are valid for it.
-func (c *gapCache) during(open func()) knownGaps {
+// openWith calls `open`, which must open an iterator or a snapshot, and returns the gaps that are valid for it.
+func (c *gapCache) openWith(open func()) knownGaps {
 	known, before := knownGaps{visible: c.visible.Load()}, c.all.Load()
 	open()
 	if before != nil && before == c.all.Load() { // otherwise the opened state may have rows in them
@@ -137,7 +137,7 @@ func (c *gapCache) during(open func()) knownGaps {
 func (c *gapCache) admit(records batchrepr.Reader) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	eachWritten(records, func(key []byte) {
+	forEachWritten(records, func(key []byte) {
 		at := int(c.written % writesKept)
 		if at == len(c.recent) {
 			c.recent = append(c.recent, nil)
@@ -150,8 +150,8 @@ func (c *gapCache) admit(records batchrepr.Reader) {
 	})
 }
 
-// committed must be called after the commit of a batch, with the gaps that the batch has found.
-func (c *gapCache) committed(found gaps) {
+// onCommit must be called after the commit of a batch, with the gaps that the batch has found.
+func (c *gapCache) onCommit(found gaps) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.visible.Store(c.written)
@@ -189,7 +189,7 @@ type batchGaps struct {
 
 // follow splits the gaps at the rows that were added to the batch since the last call.
 func (b *batchGaps) follow(records batchrepr.Reader) {
-	eachWritten(records[b.checked:], func(key []byte) {
+	forEachWritten(records[b.checked:], func(key []byte) {
 		b.all, _ = b.all.without(key)
 		b.found, _ = b.found.without(key)
 	})

@@ -35,7 +35,7 @@ func Iterate(r Reader, from, to []byte) *Iterator {
 func (i *Iterator) openOn(r pebble.Reader) {
 	var err error
 	i.it, err = r.NewIter(&pebble.IterOptions{LowerBound: i.from, UpperBound: i.to})
-	readable(err)
+	abortIfUnreadable(err)
 }
 
 // Close closes an iterator. If one of its reads has failed, Close aborts with [ErrDamaged]; see [Try].
@@ -43,7 +43,7 @@ func Close(i *Iterator) {
 	if i.cache != nil {
 		i.cache.steps.Add(uint64(i.steps()))
 	}
-	readable(i.it.Close())
+	abortIfUnreadable(i.it.Close())
 }
 
 // Valid reports whether the iterator is at a row.
@@ -63,7 +63,7 @@ func (i *Iterator) Last() bool {
 	if i.to == nil {
 		return i.it.Last()
 	}
-	return i.backward(i.to, false)
+	return i.seekBackward(i.to, false)
 }
 
 // SeekGE moves to the first row at or after key.
@@ -81,7 +81,7 @@ func (i *Iterator) SeekLT(key []byte) bool {
 		key = i.to
 	}
 	i.origin = append(i.origin[:0], key...)
-	return i.backward(i.origin, false)
+	return i.seekBackward(i.origin, false)
 }
 
 // Next moves to the next row. The iterator must be at a row.
@@ -93,7 +93,7 @@ func (i *Iterator) Next() bool {
 // Prev moves to the previous row. The iterator must be at a row.
 func (i *Iterator) Prev() bool {
 	i.origin = append(i.origin[:0], i.Key()...)
-	return i.backward(i.origin, true)
+	return i.seekBackward(i.origin, true)
 }
 
 // forward moves to the first row at or after `origin`. If `adjacent` is true, the iterator is at the key just before
@@ -129,8 +129,8 @@ func (i *Iterator) forward(origin []byte, adjacent bool) bool {
 	return i.Valid()
 }
 
-// backward moves to the last row before `origin`. If `adjacent` is true, the iterator is at that key and need not seek.
-func (i *Iterator) backward(origin []byte, adjacent bool) bool {
+// seekBackward moves to the last row before `origin`. If `adjacent` is true, the iterator is at that key and need not seek.
+func (i *Iterator) seekBackward(origin []byte, adjacent bool) bool {
 	steps, jumps := i.steps(), 0
 	for at, n := origin, i.gaps.beginningBefore(origin); ; n-- {
 		var limit []byte // where the previous gap ends

@@ -35,7 +35,7 @@ func (v view) open(i *Iterator) {
 		i.openOn(v.Reader)
 		known = *v.fixed
 	default:
-		known = v.cache.during(func() { i.openOn(v.Reader) })
+		known = v.cache.openWith(func() { i.openOn(v.Reader) })
 	}
 	i.cache, i.gaps, i.record = v.cache, known.gaps, func(g gap) { v.cache.add(g, known.visible) }
 }
@@ -49,9 +49,9 @@ func (v view) value(key []byte) ([]byte, bool) {
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false
 	}
-	readable(err)
+	abortIfUnreadable(err)
 	b = append([]byte{}, b...) // a copy, made before Pebble reuses the memory
-	readable(closer.Close())
+	abortIfUnreadable(closer.Close())
 	return b, true
 }
 
@@ -78,7 +78,7 @@ func Get[T any](r Reader, key []byte) (v T, found bool) {
 	if v, ok := row.record.(T); ok {
 		return v, true
 	}
-	if t.present(row); row.now == nil {
+	if t.loadCurrent(row); row.now == nil {
 		return v, false
 	}
 	v = Decode[T](key, row.now)

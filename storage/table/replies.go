@@ -88,8 +88,8 @@ type Queue struct {
 // oldest row, and omits q.inBatch, which applies only to the current batch.
 func (q *Queue) Next() Queue { return Queue{from: q.from, at: q.at} }
 
-// Added records that a row was added to the queue's table. `forget` is the time at which the row expires.
-func (q *Queue) Added(forget int64) {
+// RecordAdded records that a row was added to the queue's table. `forget` is the time at which the row expires.
+func (q *Queue) RecordAdded(forget int64) {
 	q.at = min(q.at, forget)
 	if q.inBatch == 0 {
 		q.inBatch = forget

@@ -351,8 +351,8 @@ func (s sumReader) take(n uint64, limit int) ([]byte, error) {
 	return b, nil
 }
 
-// pair reads one key-value pair of a snapshot. A nil key marks the end.
-func (s sumReader) pair() (key, value []byte, err error) {
+// readPair reads one key-value pair of a snapshot. A nil key marks the end.
+func (s sumReader) readPair() (key, value []byte, err error) {
 	n, err := binary.ReadUvarint(s)
 	if err != nil || n == 0 {
 		return nil, nil, err
@@ -381,7 +381,7 @@ func readSnapshot(db *pebble.DB, from io.Reader) error {
 	var count uint64
 	var last []byte
 	for {
-		k, v, err := r.pair()
+		k, v, err := r.readPair()
 		if err != nil {
 			return fmt.Errorf("read snapshot: %w", err)
 		}
@@ -406,12 +406,12 @@ func readSnapshot(db *pebble.DB, from io.Reader) error {
 	if err := batch.Commit(pebble.NoSync); err != nil {
 		return fmt.Errorf("read snapshot: %w", err)
 	}
-	return r.trailer(db, count)
+	return r.readTrailer(db, count)
 }
 
-// trailer reads the snapshot's trailer and verifies its checksum, pair count and applied index.
+// readTrailer reads the snapshot's trailer and verifies its checksum, pair count and applied index.
 // This detects missing or changed data.
-func (s sumReader) trailer(db *pebble.DB, count uint64) error {
+func (s sumReader) readTrailer(db *pebble.DB, count uint64) error {
 	b, err := s.take(16, 16)
 	if err != nil {
 		return fmt.Errorf("read trailer: %w", err)

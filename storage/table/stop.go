@@ -38,8 +38,8 @@ func Damaged(format string, args ...any) {
 	Ensure(fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...))
 }
 
-// readable aborts the enclosing [Try] with [ErrDamaged] if err, the result of a read, is not nil.
-func readable(err error) {
+// abortIfUnreadable aborts the enclosing [Try] with [ErrDamaged] if err, the result of a read, is not nil.
+func abortIfUnreadable(err error) {
 	if err != nil {
 		Ensure(fmt.Errorf("%w: %w", ErrDamaged, err))
 	}

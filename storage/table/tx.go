@@ -137,9 +137,9 @@ func (r *row) encode() {
 	r.now, r.encoded = b, true
 }
 
-// present makes sure that r.now holds the row's current encoded value. It reads the value from the database,
+// loadCurrent makes sure that r.now holds the row's current encoded value. It reads the value from the database,
 // or encodes the cached record, if necessary.
-func (t *Tx) present(r *row) {
+func (t *Tx) loadCurrent(r *row) {
 	if !r.written {
 		t.load(r)
 	}
@@ -148,7 +148,7 @@ func (t *Tx) present(r *row) {
 
 func (t *Tx) value(key []byte) ([]byte, bool) {
 	r := t.row(key)
-	t.present(r)
+	t.loadCurrent(r)
 	return r.now, r.now != nil
 }
 
@@ -158,11 +158,11 @@ func (t *Tx) value(key []byte) ([]byte, bool) {
 func (t *Tx) before(key []byte) []byte {
 	it := t.source(key)
 	if !it.SeekPrefixGE(key) {
-		readable(it.Error())
+		abortIfUnreadable(it.Error())
 		return nil
 	}
 	v, err := it.ValueAndErr()
-	readable(err)
+	abortIfUnreadable(err)
 	return append([]byte{}, v...)
 }
 
@@ -175,7 +175,7 @@ func (t *Tx) source(key []byte) *pebble.Iterator {
 	if t.tables == nil {
 		var err error
 		t.tables, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true})
-		readable(err)
+		abortIfUnreadable(err)
 		if t.memtables.needsUpdate() {
 			t.memtables.update(t.tables)
 		}
@@ -191,7 +191,7 @@ func (t *Tx) iter() *pebble.Iterator {
 	if t.was == nil {
 		var err error
 		t.was, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
-		readable(err)
+		abortIfUnreadable(err)
 	}
 	return t.was
 }
@@ -327,7 +327,7 @@ func (t *Tx) rows() pebble.Reader {
 	t.write()
 	if !t.b.Indexed() {
 		indexed := t.db.NewIndexedBatch()
-		readable(errors.Join(indexed.Apply(t.b, nil), t.b.Close()))
+		abortIfUnreadable(errors.Join(indexed.Apply(t.b, nil), t.b.Close()))
 		t.b = indexed
 	}
 	return t.b
@@ -355,20 +355,20 @@ func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
 			continue
 		}
 		v, err := it.ValueAndErr()
-		readable(err)
+		abortIfUnreadable(err)
 		return append([]byte(nil), it.Key()...), append([]byte{}, v...)
 	}
-	readable(it.Error())
+	abortIfUnreadable(it.Error())
 	return nil, nil
 }
 
-// Changed calls the function `each` with the key of every row that the batch changes. The batch
+// ForEachChanged calls the function `each` with the key of every row that the batch changes. The batch
 // must not be changed afterwards.
-func (t *Tx) Changed(each func(key []byte)) {
+func (t *Tx) ForEachChanged(each func(key []byte)) {
 	t.write()
 	for r := t.b.Reader(); ; {
 		_, key, _, more, err := r.Next()
-		if readable(err); !more {
+		if abortIfUnreadable(err); !more {
 			return
 		}
 		each(key)
@@ -380,7 +380,7 @@ func Scratch(db *pebble.DB, state map[string]string) *Tx {
 	t := &Tx{db: db, b: db.NewIndexedBatch(), hashes: &hashes{}, memtables: &memtableFilter{}, known: map[string]*row{}, undoBuffer: []former{}}
 	for k, v := range state {
 		t.known[k] = &row{key: k, was: []byte(v), now: []byte(v), loaded: true, encoded: true}
-		readable(t.b.Set([]byte(k), []byte(v), nil))
+		abortIfUnreadable(t.b.Set([]byte(k), []byte(v), nil))
 	}
 	return t
 }

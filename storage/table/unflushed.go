@@ -91,19 +91,19 @@ func (m *memtableFilter) needsUpdate() bool {
 func (m *memtableFilter) update(it *pebble.Iterator) {
 	if it.SeekPrefixGE(appliedKey) {
 		v, err := it.ValueAndErr()
-		readable(err)
+		abortIfUnreadable(err)
 		m.flushed = parsePosition(v).Index
 	}
-	readable(it.Error())
+	abortIfUnreadable(it.Error())
 }
 
 // complete reports whether the filter contains the keys of every batch that may be
 // missing in sstables.
 func (m *memtableFilter) complete() bool { return m.ready && m.flushed >= m.floor }
 
-// committed must be called after the commit of each batch. It rotates the filters once m.young is full and
+// onCommit must be called after the commit of each batch. It rotates the filters once m.young is full and
 // all keys in m.old are flushed to sstables. Then m.young replaces m.old, and a new m.young starts empty.
-func (m *memtableFilter) committed(index uint64) {
+func (m *memtableFilter) onCommit(index uint64) {
 	if !m.ready || m.young.keys < m.youngMax || m.flushed < m.mid {
 		return
 	}

@@ -9,7 +9,7 @@ type Waiters struct {
 }
 
 // Add returns a channel that is closed once the given Raft log index is applied. The callback `applied` returns
-// the last applied index. No wake-up can be lost: Add calls `applied` while it holds w.mu, and Reached, which
+// the last applied index. No wake-up can be lost: Add calls `applied` while it holds w.mu, and WakeUpTo, which
 // closes the channels, takes w.mu only after the applied index has risen.
 func (w *Waiters) Add(index uint64, applied func() uint64) chan struct{} {
 	w.mu.Lock()
@@ -26,8 +26,8 @@ func (w *Waiters) Add(index uint64, applied func() uint64) chan struct{} {
 	return ch
 }
 
-// Reached wakes the callers that wait for this index or a lower one.
-func (w *Waiters) Reached(index uint64) {
+// WakeUpTo wakes the callers that wait for this index or a lower one.
+func (w *Waiters) WakeUpTo(index uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for ch, at := range w.all {

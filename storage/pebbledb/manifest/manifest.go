@@ -72,11 +72,11 @@ func torn(end []byte) bool {
 	// is corrupt.
 	whole := bytes.Clone(end)
 	binary.LittleEndian.PutUint16(whole[4:], uint16(len(end)-headerBytes))
-	if _, good := chunk(whole, 0); good {
+	if _, good := checkChunk(whole, 0); good {
 		return false
 	}
 	for at := 1; at+headerBytes <= len(end); at++ {
-		if _, good := chunk(end, at); good {
+		if _, good := checkChunk(end, at); good {
 			return false // a good chunk follows, so nothing was cut off
 		}
 	}
@@ -125,7 +125,7 @@ func intactEnd(b []byte) (at int, ok bool) {
 			at += left // too little room for a chunk
 			continue
 		}
-		n, good := chunk(b, at)
+		n, good := checkChunk(b, at)
 		if !good {
 			return at, false
 		}
@@ -134,9 +134,9 @@ func intactEnd(b []byte) (at int, ok bool) {
 	return at, true
 }
 
-// chunk checks the chunk at a position, and returns its length in bytes including the
+// checkChunk checks the chunk at a position, and returns its length in bytes including the
 // header.
-func chunk(b []byte, at int) (n int, good bool) {
+func checkChunk(b []byte, at int) (n int, good bool) {
 	if at+headerBytes > len(b) {
 		return 0, false
 	}
