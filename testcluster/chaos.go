@@ -103,14 +103,14 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 		if k > 0 && k%len(deck) == 0 {
 			r.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
-		run.fault(Faults[deck[k%len(deck)]], target(r))
+		run.injectFault(Faults[deck[k%len(deck)]], target(r))
 		if c.tb.Failed() {
 			break
 		}
 	}
 	rep.Seconds = w.Elapsed().Seconds()
 	c.Finish(w, o, &rep)
-	run.gaps()
+	run.reportGaps()
 	return rep
 }
 
@@ -155,7 +155,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	for i, f := range faults {
 		rep.Faults[f.Name]++
 		mends = append(mends, f.do(sites[i]))
-		sites[i].moment()
+		sites[i].pause()
 	}
 	time.Sleep(time.Duration(500+r.IntN(1500)) * time.Millisecond) // random, so that some faults outlast an election
 	for _, mend := range mends {
@@ -168,8 +168,8 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	return rep
 }
 
-// fault injects one fault, heals it, and returns once writes succeed again.
-func (run *chaosRun) fault(f Fault, t Target) {
+// injectFault injects one fault, heals it, and returns once writes succeed again.
+func (run *chaosRun) injectFault(f Fault, t Target) {
 	run.c.tb.Helper()
 	if f.Whole {
 		run.waitWhole()
@@ -217,9 +217,9 @@ func (run *chaosRun) waitWhole() {
 	run.pauses = append(run.pauses, workload.Span{from, run.w.Elapsed()})
 }
 
-// gaps adds outages to the report: the longest time without a successful write after each loss of a leader, and the
+// reportGaps adds outages to the report: the longest time without a successful write after each loss of a leader, and the
 // longest time without a successful read while nodes were up. It ignores periods in which the test paused the clients.
-func (run *chaosRun) gaps() {
+func (run *chaosRun) reportGaps() {
 	gaps := make([]Gap, 0, len(run.losses))
 	for _, l := range run.losses {
 		around := workload.Span{l.at, l.at + gapAfter}

@@ -250,7 +250,7 @@ func (c *Cluster) crash(i int, how stopMode) {
 	if c.Running(i) == nil {
 		return
 	}
-	c.environment.down(i, how)
+	c.environment.takeDown(i, how)
 	c.stop(cancelledContext(), i)
 }
 
@@ -273,7 +273,7 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	}
 	c.faulted.Store(true)
 	if disk := c.nodes[i].disk; disk != nil && disk.Stalled() {
-		c.environment.down(i, powerLost)
+		c.environment.takeDown(i, powerLost)
 		disk.Release()
 	}
 	if c.Sim() != nil && ctx.Err() == nil && !gone {
@@ -314,7 +314,7 @@ func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 	seeds := make(map[int]uint64, len(nodes))
 	for _, i := range nodes {
 		seeds[i] = rng.Uint64()
-		c.environment.down(i, powerLost) // before the disks are copied: a node must not acknowledge writes that its disk loses
+		c.environment.takeDown(i, powerLost) // before the disks are copied: a node must not acknowledge writes that its disk loses
 	}
 	began := time.Now()
 	together(nodes, func(i int) {

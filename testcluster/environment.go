@@ -18,8 +18,8 @@ type environment interface {
 	readdress(i int, c *node.Config)
 	// beforeOpen is called each time before node i is opened.
 	beforeOpen(i int, c *node.Config)
-	// down crashes node i: its machine or process ends without a clean shutdown.
-	down(i int, how stopMode)
+	// takeDown crashes node i: its machine or process ends without a clean shutdown.
+	takeDown(i int, how stopMode)
 	// set defines which kinds of traffic are cut from one node to another. It replaces earlier cuts
 	// in that direction.
 	set(from, to int, cut links.Cuts)
@@ -57,9 +57,9 @@ func (l *loopback) readdress(i int, c *node.Config) { l.configure(i, c) }
 
 func (*loopback) beforeOpen(int, *node.Config) {}
 
-// down simulates a crash of node i by breaking all its connections. The node's goroutines keep
+// takeDown simulates a crash of node i by breaking all its connections. The node's goroutines keep
 // running until it is closed, but they can no longer affect other nodes.
-func (l *loopback) down(i int, _ stopMode) { l.links.Sever(i) }
+func (l *loopback) takeDown(i int, _ stopMode) { l.links.Sever(i) }
 
 func (l *loopback) set(from, to int, cut links.Cuts) { l.links.Cut(from, to, cut) }
 

@@ -57,9 +57,9 @@ func (f *faultSite) others() (others []int) {
 	return others
 }
 
-// moment sleeps between the steps of a fault that has several steps. The time is random on purpose:
+// pause sleeps between the steps of a fault that has several steps. The time is random on purpose:
 // the next step may hit at any point of the recovery.
-func (f *faultSite) moment() {
+func (f *faultSite) pause() {
 	time.Sleep(time.Duration(100+f.r.IntN(400)) * time.Millisecond)
 }
 
@@ -168,7 +168,7 @@ var Faults = []Fault{
 	{Name: "leadership flaps", Single: true, do: func(f *faultSite) func() {
 		for range 3 {
 			f.c.HandOver()
-			f.moment()
+			f.pause()
 		}
 		return func() {}
 	}},

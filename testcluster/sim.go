@@ -163,12 +163,12 @@ func (s *Sim) UseLog(kind cluster.LogKind) {
 }
 
 // Note records a fault that the test injected by itself, so that it appears in the simulation's event log and report.
-func (s *Sim) Note(what string) { s.history.fault(what, simnet.ClientMachine) }
+func (s *Sim) Note(what string) { s.history.recordFault(what, simnet.ClientMachine) }
 
 // SetLinkFaults sets the delay, loss and connection failures of the whole network.
 func (s *Sim) SetLinkFaults(f LinkFaults) {
 	if f != (LinkFaults{}) {
-		s.history.fault("link faults", simnet.ClientMachine)
+		s.history.recordFault("link faults", simnet.ClientMachine)
 	}
 	s.net.SetFaults(f)
 }
@@ -177,7 +177,7 @@ func (s *Sim) SetLinkFaults(f LinkFaults) {
 // is 0, SlowDisk ends the delays.
 func (s *Sim) SlowDisk(i int, d time.Duration) {
 	if d > 0 {
-		s.history.fault("slow disk", i)
+		s.history.recordFault("slow disk", i)
 	}
 	s.machine(i).slow.Store(int64(d))
 }
@@ -186,7 +186,7 @@ func (s *Sim) SlowDisk(i int, d time.Duration) {
 // ENOSPC. If the argument `full` is false, FullDisk ends the fault.
 func (s *Sim) FullDisk(i int, full bool) {
 	if full {
-		s.history.fault("full disk", i)
+		s.history.recordFault("full disk", i)
 	}
 	m := s.machine(i)
 	m.full.Store(full)
@@ -196,7 +196,7 @@ func (s *Sim) FullDisk(i int, full bool) {
 // Clock sets how far a node's wall clock is ahead. Timers are not affected.
 func (s *Sim) Clock(i int, ahead time.Duration) {
 	if ahead != 0 {
-		s.history.fault("clock jump", i)
+		s.history.recordFault("clock jump", i)
 	}
 	s.machine(i).clock.Store(int64(ahead))
 }
@@ -274,9 +274,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// down crashes node i. It copies the node's disk at this moment, and the node restarts from that
+// takeDown crashes node i. It copies the node's disk at this moment, and the node restarts from that
 // copy. So anything that the old instance writes later is lost, even what it writes while closing.
-func (s *Sim) down(i int, how stopMode) {
+func (s *Sim) takeDown(i int, how stopMode) {
 	m := s.machine(i)
 	kept := 100
 	switch how {
@@ -284,9 +284,9 @@ func (s *Sim) down(i int, how stopMode) {
 		return
 	case powerLost:
 		kept = s.Rand(101)
-		s.history.fault("power loss", i)
+		s.history.recordFault("power loss", i)
 	case killed:
-		s.history.fault("kill", i)
+		s.history.recordFault("kill", i)
 	}
 	s.mu.Lock()
 	rng := rand.New(rand.NewPCG(s.rng.Uint64(), 3))
@@ -301,7 +301,7 @@ func (s *Sim) network() *links.Links { return s.net.Links }
 
 func (s *Sim) set(from, to int, cut links.Cuts) {
 	if was, _ := s.net.Links.Blocked(from, to); cut.Streams && !was {
-		s.history.fault("cut", from)
+		s.history.recordFault("cut", from)
 	}
 	s.net.Links.Cut(from, to, cut)
 }

@@ -527,8 +527,8 @@ func (n *logLines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestSimIdle measures how fast virtual time passes while a cluster is idle.
-func TestSimIdle(t *testing.T) {
+// TestSimSpeedOfIdleCluster measures how fast virtual time passes while a cluster is idle.
+func TestSimSpeedOfIdleCluster(t *testing.T) {
 	testenv.Long(t)
 	started := time.Now()
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {

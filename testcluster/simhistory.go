@@ -49,9 +49,9 @@ func (h *simHistory) add(e simEvent) {
 	h.events = append(h.events, e)
 }
 
-// fault records a fault on a node. If i is [simnet.ClientMachine], the fault belongs to no
+// recordFault records a fault on a node. If i is [simnet.ClientMachine], the fault belongs to no
 // particular node.
-func (h *simHistory) fault(what string, i int) {
+func (h *simHistory) recordFault(what string, i int) {
 	e := simEvent{At: time.Now(), Fault: what}
 	if i != simnet.ClientMachine {
 		e.Node = fmt.Sprintf("n%d", i)

@@ -32,8 +32,8 @@ var hostedResponses = map[string]string{
 	"/v3/b/65a1c0de1f5677401f1d0001/1":                  `{ "n": 2.0 }`,
 }
 
-// TestOtherHostsIDs: ids that ringbin would not draw work after an import.
-func TestOtherHostsIDs(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
+// TestImportKeepsForeignIDs: ids that ringbin would not draw work after an import.
+func TestImportKeepsForeignIDs(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
 	testenv.Long(t)
 	to := startHost(t, 0)
 	hosted := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

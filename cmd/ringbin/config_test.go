@@ -184,7 +184,7 @@ func TestOptionsOfRoot(t *testing.T) {
 	}
 }
 
-func TestOneLine(t *testing.T) {
+func TestErrorTextIsJoinedIntoOneLine(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ text, want string }{
 		{"a", "a"},

@@ -59,7 +59,7 @@ func (c *Complaints) Take() []string {
 	return all
 }
 
-func (c *Complaints) hear(event any) {
+func (c *Complaints) record(event any) {
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
 		c.add("exception: %s", e.ExceptionDetails.Text)
@@ -126,7 +126,7 @@ func Open(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
 // CollectComplaints starts collecting the errors and warnings that the browser reports.
 func CollectComplaints(ctx context.Context) (*Complaints, error) {
 	said := &Complaints{}
-	if err := chromedp.Listen(ctx, said.hear); err != nil {
+	if err := chromedp.Listen(ctx, said.record); err != nil {
 		return nil, err
 	}
 	return said, chromedp.Do(ctx, listening)

@@ -164,7 +164,7 @@ func (d *Dialect) Check(ctx context.Context, q Request, a Response) error {
 	}
 	route := c.route(q.Method, path)
 	if route == nil {
-		return undescribed(d, q, a)
+		return checkUndescribed(d, q, a)
 	}
 	if route.Operation.Responses.Status(a.Status) == nil {
 		return fmt.Errorf("%s does not describe status %d", route.Operation.OperationID, a.Status)
@@ -189,9 +189,9 @@ func (d *Dialect) Check(ctx context.Context, q Request, a Response) error {
 	return openapi3filter.ValidateResponse(ctx, in)
 }
 
-// undescribed checks the response to a request whose method or path is not in the OpenAPI
+// checkUndescribed checks the response to a request whose method or path is not in the OpenAPI
 // description.
-func undescribed(d *Dialect, q Request, a Response) error {
+func checkUndescribed(d *Dialect, q Request, a Response) error {
 	switch {
 	case a.Status == http.StatusNotFound && (q.Method == http.MethodHead || d.IsUnknown(a)):
 	case a.Status == http.StatusMethodNotAllowed && a.Header.Get("Allow") != "":

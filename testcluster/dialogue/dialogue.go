@@ -240,7 +240,7 @@ func (d *Dialect) RunFile(t *testing.T, r *Fixture, file string, vars map[string
 func (k *session) run(t *testing.T, ar *txtar.Archive) {
 	t.Helper()
 	for _, f := range ar.Files {
-		if !t.Run(f.Name, func(t *testing.T) { k.section(t, string(f.Data)) }) {
+		if !t.Run(f.Name, func(t *testing.T) { k.runSection(t, string(f.Data)) }) {
 			t.Fatal("the dialogue ends here")
 		}
 	}
@@ -248,9 +248,9 @@ func (k *session) run(t *testing.T, ar *txtar.Archive) {
 
 var timesLine = regexp.MustCompile(`(?m)^!times (\d+)$`)
 
-// section runs one section of a txtar test file: a request and its expected response. It repeats
+// runSection runs one section of a txtar test file: a request and its expected response. It repeats
 // the request if the section has a "!times" or "!eventually" line.
-func (k *session) section(t *testing.T, text string) {
+func (k *session) runSection(t *testing.T, text string) {
 	t.Helper()
 	ask, want, ok := strings.Cut("\n"+text, "\n=> ")
 	if !ok {

@@ -73,7 +73,7 @@ func (k *session) compareBody(t *testing.T, want string, a Response) error {
 		return nil
 	}
 	wanted, got := decode(t, want), decode(t, string(a.Body))
-	if err := k.same(t, "body", wanted, got); err != nil {
+	if err := k.compareJSON(t, "body", wanted, got); err != nil {
 		return fmt.Errorf("%w\nin %s", err, a.Body)
 	}
 	return nil
@@ -99,23 +99,23 @@ func decode(t *testing.T, s string) any {
 	return v
 }
 
-// same compares JSON values. Objects are compared member by member, sorted by
+// compareJSON compares JSON values. Objects are compared member by member, sorted by
 // name.
-func (k *session) same(t *testing.T, at string, want, got any) error {
+func (k *session) compareJSON(t *testing.T, at string, want, got any) error {
 	t.Helper()
 	switch w := want.(type) {
 	case map[string]any:
-		return k.sameObject(t, at, w, got)
+		return k.compareObject(t, at, w, got)
 	case []any:
 		g, ok := got.([]any)
 		if len(w) > 0 && w[0] == "<unordered>" {
-			return k.sameSet(t, at, w[1:], g)
+			return k.compareSet(t, at, w[1:], g)
 		}
 		if !ok || len(g) != len(w) {
 			return fmt.Errorf("%s is %v, want a list of %d", at, got, len(w))
 		}
 		for i := range w {
-			if err := k.same(t, fmt.Sprintf("%s[%d]", at, i), w[i], g[i]); err != nil {
+			if err := k.compareJSON(t, fmt.Sprintf("%s[%d]", at, i), w[i], g[i]); err != nil {
 				return err
 			}
 		}
@@ -143,7 +143,7 @@ func (k *session) same(t *testing.T, at string, want, got any) error {
 	return fmt.Errorf("%s is %v, want %v", at, got, want)
 }
 
-func (k *session) sameObject(t *testing.T, at string, want map[string]any, got any) error {
+func (k *session) compareObject(t *testing.T, at string, want map[string]any, got any) error {
 	t.Helper()
 	g, ok := got.(map[string]any)
 	if !ok {
@@ -160,16 +160,16 @@ func (k *session) sameObject(t *testing.T, at string, want map[string]any, got a
 		if !ok {
 			return fmt.Errorf("%s lacks %s", at, name)
 		}
-		if err := k.same(t, at+"."+name, want[name], v); err != nil {
+		if err := k.compareJSON(t, at+"."+name, want[name], v); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// sameSet compares lists in any order, because items created within the same
+// compareSet compares lists in any order, because items created within the same
 // second have no defined order.
-func (k *session) sameSet(t *testing.T, at string, want, got []any) error {
+func (k *session) compareSet(t *testing.T, at string, want, got []any) error {
 	t.Helper()
 	if len(want) != len(got) {
 		return fmt.Errorf("%s has %d items, want %d", at, len(got), len(want))
@@ -178,7 +178,7 @@ func (k *session) sameSet(t *testing.T, at string, want, got []any) error {
 	for i, w := range want {
 		n := slices.IndexFunc(left, func(g any) bool {
 			kept := maps.Clone(k.kept)
-			if k.same(t, at, w, g) == nil {
+			if k.compareJSON(t, at, w, g) == nil {
 				return true
 			}
 			k.kept = kept

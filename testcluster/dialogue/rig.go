@@ -269,13 +269,13 @@ func ReadResponse(in *bufio.Reader, method string) (Response, error) {
 // that all APIs share.
 func (r *Fixture) CheckResponse(t *testing.T, q Request, a Response) {
 	t.Helper()
-	if err := errors.Join(r.dialect.Check(t.Context(), q, a), commonRules(a), r.dialect.Rules(q, a)); err != nil {
+	if err := errors.Join(r.dialect.Check(t.Context(), q, a), checkCommonRules(a), r.dialect.Rules(q, a)); err != nil {
 		t.Errorf("%s %s: %d %s: %v", q.Method, q.Target, a.Status, bytes.TrimSpace(a.Body), err)
 	}
 }
 
-// commonRules checks the rules that apply to the responses of all HTTP APIs.
-func commonRules(a Response) error {
+// checkCommonRules checks the rules that apply to the responses of all HTTP APIs.
+func checkCommonRules(a Response) error {
 	if h := a.Header; h.Get("X-Request-Id") == "" || h.Get("X-Content-Type-Options") != "nosniff" {
 		return fmt.Errorf("an answer without request id or nosniff: %v", h)
 	}

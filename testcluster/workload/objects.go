@@ -65,7 +65,7 @@ type StoredObject struct {
 // useBucket performs one random operation of an S3 client. Nobody else changes its bucket, so every
 // node must answer exactly as the client expects.
 func (cl *worker) useBucket() error {
-	if err := cl.account(); err != nil {
+	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
 	if cl.me.bucket == nil {

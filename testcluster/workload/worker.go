@@ -87,7 +87,7 @@ func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answ
 			cl.late = unsure >= 0
 			return a, i, nil
 		}
-		cl.w.refused(cl.id, i, a, err)
+		cl.w.logFailure(cl.id, i, a, err)
 		if err != nil && !neverSent(err) || err == nil && a.Header.Get("X-Outcome") == "unknown" {
 			unsure = i
 			cl.w.Unknown.Add(1)
@@ -112,9 +112,9 @@ func neverSent(err error) bool {
 	return ok && op.Op == "dial"
 }
 
-// account makes sure that the client has an account. It opens a new one after opsPerAccount
+// ensureAccount makes sure that the client has an account. It opens a new one after opsPerAccount
 // operations on the current one.
-func (cl *worker) account() error {
+func (cl *worker) ensureAccount() error {
 	if cl.me != nil {
 		cl.me.mu.Lock()
 		cl.me.ops++
@@ -190,7 +190,7 @@ func (cl *worker) bytes(n int) []byte {
 
 // spend performs one random operation: it uploads content, extends an upload's retention, or deposits money.
 func (cl *worker) spend() error {
-	if err := cl.account(); err != nil {
+	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
 	switch n := cl.r.IntN(10); {
@@ -235,13 +235,13 @@ func (cl *worker) upload(content []byte, days int) error {
 	cl.me.mu.Lock()
 	cl.me.extends = append(cl.me.extends, expiring{cid, u.Expiration})
 	cl.me.mu.Unlock()
-	return cl.done(i, client.Acknowledged{
+	return cl.recordDone(i, client.Acknowledged{
 		What: "upload", Account: cl.me.id, Idem: idem, CID: cid, Size: cid.Size(), Cents: u.CostCents, Expires: u.Expiration,
 	})
 }
 
-// done writes an acknowledged operation to the journal.
-func (cl *worker) done(node int, a client.Acknowledged) error {
+// recordDone writes an acknowledged operation to the journal.
+func (cl *worker) recordDone(node int, a client.Acknowledged) error {
 	a.Index = cl.w.applied(node)
 	if err := cl.w.factory.Journal.Write(a); err != nil {
 		return err
@@ -303,7 +303,7 @@ func (cl *worker) extend() error {
 	}
 	o.Cents, o.Got, o.Node = got.Cost, got.Balance, i
 	cl.w.History.Add(o)
-	return cl.done(i, client.Acknowledged{
+	return cl.recordDone(i, client.Acknowledged{
 		What: "extend", Account: cl.me.id, Idem: idem, CID: cid, Size: cid.Size(), Cents: got.Cost, Expires: got.Expires,
 	})
 }
@@ -332,13 +332,13 @@ func (cl *worker) deposit() error {
 	}
 	o.Got, o.Node = got.After, i
 	cl.w.History.Add(o)
-	return cl.done(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
+	return cl.recordDone(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
 }
 
 // register uploads or deletes one of a few fixed contents, at random. The linearizability check
 // models each content as a register (a variable) with two values, present and absent.
 func (cl *worker) register() error {
-	if err := cl.account(); err != nil {
+	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
 	content := cl.me.registers[cl.r.IntN(len(cl.me.registers))]
@@ -371,7 +371,7 @@ func (cl *worker) register() error {
 	if o.Refused {
 		return nil
 	}
-	return cl.done(i, client.Acknowledged{What: "delete", Account: cl.me.id, Idem: idem, CID: cid})
+	return cl.recordDone(i, client.Acknowledged{What: "delete", Account: cl.me.id, Idem: idem, CID: cid})
 }
 
 // keyState is the API key that worker.keepKeys is currently testing.
@@ -383,7 +383,7 @@ type keyState struct {
 
 // keepKeys performs the next step in the life of an API key: it creates, uses or revokes the key.
 func (cl *worker) keepKeys() error {
-	if err := cl.account(); err != nil {
+	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
 	switch k := &cl.key; {
@@ -434,7 +434,7 @@ func (cl *worker) use() error {
 // burn creates a burn-after-read paste and has several readers request it at the same moment. After
 // the race, the paste's text must not appear anywhere again, not even on disks.
 func (cl *worker) burn() error {
-	if err := cl.account(); err != nil {
+	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
 	if cl.me.token == "" {

@@ -235,9 +235,9 @@ func (w *Clients) More(n int) {
 	})
 }
 
-// refused logs a request that failed and must be retried. Only the newest few are kept for each
+// logFailure logs a request that failed and must be retried. Only the newest few are kept for each
 // client, for error messages.
-func (w *Clients) refused(who, through int, a client.Answer, err error) {
+func (w *Clients) logFailure(who, through int, a client.Answer, err error) {
 	text := fmt.Sprintf("%7.2f s, client %d, node %d: %d %s", w.Elapsed().Seconds(), who, through, a.Status, bytes.TrimSpace(a.Body))
 	if err != nil {
 		text += err.Error()

@@ -83,14 +83,14 @@ func (s *Server) accept() {
 		s.wg.Go(func() {
 			defer func() { _ = conn.Close() }()
 			_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
-			s.talk(conn, !s.startTLS)
+			s.serveConn(conn, !s.startTLS)
 		})
 	}
 }
 
-// talk answers the commands of one connection. The argument `safe` is false if the client must still
+// serveConn answers the commands of one connection. The argument `safe` is false if the client must still
 // begin TLS with STARTTLS.
-func (s *Server) talk(conn net.Conn, safe bool) {
+func (s *Server) serveConn(conn net.Conn, safe bool) {
 	say := func(line string) { _, _ = fmt.Fprint(conn, line+"\r\n") }
 	in := bufio.NewReader(conn)
 	say("220 test ESMTP")

@@ -119,8 +119,8 @@ func TestSameSecretInTwoAccounts(t *testing.T) {
 	}
 }
 
-// TestChosenKeys checks which ids, secrets and places a key can have.
-func TestChosenKeys(t *testing.T) {
+// TestS3KeyWithCustomIDSecretAndBuckets checks which ids, secrets and places a key can have.
+func TestS3KeyWithCustomIDSecretAndBuckets(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.Level3)
 	_, hashbin := r.key(APIHashBin)
@@ -163,9 +163,9 @@ func TestChosenKeys(t *testing.T) {
 	}
 }
 
-// TestChosenKeysWaitForTheirLevel checks that no key is created that members of the older version would
+// TestCustomS3KeysWaitForTheirLevel checks that no key is created that members of the older version would
 // misread.
-func TestChosenKeysWaitForTheirLevel(t *testing.T) {
+func TestCustomS3KeysWaitForTheirLevel(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.Level2)
 	for name, k := range map[string]NewKey{

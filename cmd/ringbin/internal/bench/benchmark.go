@@ -108,11 +108,11 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	if !o.Self {
-		err = b.cluster(ctx)
+		err = b.runClusterWorkloads(ctx)
 	} else {
 		err = withOwnCluster(ctx, &o, func(c *ownCluster) error {
 			o.URLs, o.AdminURLs, o.Key, o.s3 = c.urls, c.admins, c.key, c.s3
-			return b.cluster(ctx)
+			return b.runClusterWorkloads(ctx)
 		})
 	}
 	if err != nil && len(b.report.Rows) == 0 {
@@ -167,8 +167,8 @@ type bench struct {
 	report Report
 }
 
-// cluster runs all selected workloads against the cluster and adds their results to the report.
-func (b *bench) cluster(ctx context.Context) error {
+// runClusterWorkloads runs all selected workloads against the cluster and adds their results to the report.
+func (b *bench) runClusterWorkloads(ctx context.Context) error {
 	b.nodes = &nodes{urls: b.o.AdminURLs}
 	wanted := func(w string) bool { return slices.Contains(b.o.Workloads, w) }
 	if wanted(workMemory) && b.nodes.known() {
@@ -183,12 +183,12 @@ func (b *bench) cluster(ctx context.Context) error {
 		}
 	}
 	if wanted(workBalance) {
-		if err := b.strongReads(ctx); err != nil {
+		if err := b.measureStrongReads(ctx); err != nil {
 			return err
 		}
 	}
 	if wanted(workMemory) && b.nodes.known() {
-		return b.largeUploads(ctx)
+		return b.measureLargeUploads(ctx)
 	}
 	return nil
 }
@@ -267,9 +267,9 @@ func (b *bench) measure(ctx context.Context, kind string, size int64, l load) (R
 	return row, nil
 }
 
-// strongReads measures linearizable reads of a balance through a follower. Each read must see every
+// measureStrongReads measures linearizable reads of a balance through a follower. Each read must see every
 // change that was committed before it.
-func (b *bench) strongReads(ctx context.Context) error {
+func (b *bench) measureStrongReads(ctx context.Context) error {
 	follower, err := b.nodes.follower(ctx)
 	if err != nil {
 		return err
@@ -283,8 +283,8 @@ func (b *bench) strongReads(ctx context.Context) error {
 	return nil
 }
 
-// largeUploads measures the memory of the nodes while they receive large uploads.
-func (b *bench) largeUploads(ctx context.Context) error {
+// measureLargeUploads measures the memory of the nodes while they receive large uploads.
+func (b *bench) measureLargeUploads(ctx context.Context) error {
 	c := &content{size: largeUpload, o: b.o, client: b.client, template: newTemplate(largeUpload)}
 	watch := b.nodes.watchMemory(ctx)
 	row, err := b.measure(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.put})

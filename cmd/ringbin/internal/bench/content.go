@@ -103,7 +103,7 @@ func (c *content) putOf(w *loadWorker, cid storage.CID, tail []byte) send {
 	}
 	url := c.url(w) + "/api/content"
 	return func(ctx context.Context) error {
-		return c.stored(cid, c.client.upload(ctx, http.MethodPost, url, header, c.template.head, tail))
+		return c.recordStored(cid, c.client.upload(ctx, http.MethodPost, url, header, c.template.head, tail))
 	}
 }
 
@@ -126,8 +126,8 @@ func (c *content) reread(w *loadWorker) (send, error) {
 	}, nil
 }
 
-// stored remembers cid for later reads if its upload succeeded, that is, if err is nil. It returns err.
-func (c *content) stored(cid storage.CID, err error) error {
+// recordStored remembers cid for later reads if its upload succeeded, that is, if err is nil. It returns err.
+func (c *content) recordStored(cid storage.CID, err error) error {
 	if err == nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -54,7 +54,7 @@ func (c *content) putObject(w *loadWorker) (send, error) {
 	url := c.url(w) + bucket + "/" + cid.String()
 	header, err := c.o.s3.sign(http.MethodPut, url)
 	return func(ctx context.Context) error {
-		return c.stored(cid, c.client.upload(ctx, http.MethodPut, url, header, c.template.head, tail))
+		return c.recordStored(cid, c.client.upload(ctx, http.MethodPut, url, header, c.template.head, tail))
 	}, err
 }
 

@@ -66,7 +66,7 @@ func withOwnCluster(ctx context.Context, o *Options, measure func(*ownCluster) e
 	c := &ownCluster{dir: dir}
 	err = c.start(ctx, o)
 	if err == nil {
-		err = c.ready(ctx)
+		err = c.waitReady(ctx)
 	}
 	if err == nil {
 		err = c.prepare(ctx)
@@ -184,8 +184,8 @@ func startProcess(ctx context.Context, logFile, dir, program string, args []stri
 	return p, nil
 }
 
-// ready waits until every node is ready.
-func (c *ownCluster) ready(ctx context.Context) error {
+// waitReady waits until every node is ready.
+func (c *ownCluster) waitReady(ctx context.Context) error {
 	ready, cancel := context.WithTimeout(ctx, selfReady)
 	defer cancel()
 	for i, u := range c.urls {
