@@ -45,7 +45,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/api/s3.md", "s3cmd", "as above"},
 	{"docs/api/s3.md", "mc", "as above"},
 	{"docs/api/s3.md", "curl --aws-sigv4", "ID:SECRET stands for the reader's key"},
-	{"docs/moving.md", "", "TestMovingPage runs them with a second cluster"},
+	{"docs/moving.md", "", "TestTransferPage runs them with a second cluster"},
 	{"docs/upgrading.md", "$ ringbin cluster status", "it needs nodes of an older version: make upgrade starts them"},
 	{"docs/upgrading.md", "mkdir testcluster/release/testdata/v3", "it adds test data for a new release"},
 }
