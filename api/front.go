@@ -119,7 +119,7 @@ func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err er
 	return with, func() { own(); free() }, nil
 }
 
-var errOverloaded = &storage.Error{Op: "api.front", Kind: storage.KindUnavailable, Code: "overloaded"}
+var errOverloaded = &storage.Error{Op: "api.enter", Kind: storage.KindUnavailable, Code: "overloaded"}
 
 // requestID returns the client's own id if it is safe to log, or else a new one.
 func requestID(given string) string {
@@ -141,7 +141,7 @@ func (f *front) recoverPanic(panicked any, sent *web.Response, r *http.Request, 
 	stack := debug.Stack()
 	f.logger.Error("panic in a handler", "id", id, "route", rec.Route, "panic", panicked, httpserver.StackKey, string(stack))
 	f.onPanic(panicked, stack)
-	rec.Err = storage.E("api.front", storage.KindInternal, errors.New("panic"))
+	rec.Err = storage.E("api.recoverPanic", storage.KindInternal, errors.New("panic"))
 	if sent.Status() != 0 {
 		return true
 	}

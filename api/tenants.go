@@ -100,7 +100,7 @@ type slotKey struct{}
 func (c *tenants) Become(r *http.Request, account string) (*http.Request, error) {
 	at, ok := r.Context().Value(slotKey{}).(*requestSlot)
 	if !ok {
-		return r, storage.E("api.customers", storage.KindInternal, errors.New("the request was not counted"))
+		return r, storage.E("api.Become", storage.KindInternal, errors.New("the request was not counted"))
 	}
 	who := fairshare.Account(account)
 	leave, err := c.count(who, c.s.Settings().ConcurrentKey, "key")
@@ -117,7 +117,7 @@ func (c *tenants) count(who fairshare.Tenant, limit int64, scope string) (leave 
 	leave, ok := c.open.Enter(who, limit, networkMax)
 	if !ok {
 		return nil, &storage.Error{
-			Op: "api.customers", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: time.Second,
+			Op: "api.count", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: time.Second,
 			Details: map[string]any{"limit": limit, "scope": scope, "reason": "requests at a time"},
 		}
 	}

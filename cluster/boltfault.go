@@ -27,7 +27,7 @@ func (b boltFault) check(err error) error {
 		return nil
 	}
 	err = withErrno(err)
-	full := blob.DiskError("cluster.boltFault", err).Kind == storage.KindFull
+	full := blob.DiskError("cluster.check", err).Kind == storage.KindFull
 	if b.report != nil && !full && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		b.report(err)
 	}

@@ -273,7 +273,7 @@ func (h *Hasher) Size() int64 { return int64(h.size) }
 // CID returns the CID of the bytes written so far.
 func (h *Hasher) CID() (CID, error) {
 	if h.size > ContentMax {
-		return CID{}, E("storage.Hasher", KindTooLarge, fmt.Errorf("%d bytes have no CID", h.size))
+		return CID{}, E("storage.CID", KindTooLarge, fmt.Errorf("%d bytes have no CID", h.size))
 	}
 	c := CID{size: h.size}
 	if c.Inline() {

@@ -94,7 +94,7 @@ func (c *Check) Err() error {
 // argument `actual` is the number of bytes read so far.
 func LengthMismatch(expected, actual int64) error {
 	return &Error{
-		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",
+		Op: "storage.LengthMismatch", Kind: KindInvalid, Code: "hash_mismatch",
 		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
 	}
 }
@@ -102,7 +102,7 @@ func LengthMismatch(expected, actual int64) error {
 // DigestMismatch returns the error for a body that has the right length but a wrong digest.
 func DigestMismatch(expected, actual CID) error {
 	return &Error{
-		Op: "storage.Put", Kind: KindInvalid, Code: "hash_mismatch",
+		Op: "storage.DigestMismatch", Kind: KindInvalid, Code: "hash_mismatch",
 		Details: map[string]any{"reason": "digest", "expected": expected.String(), "actual": actual.String()},
 	}
 }

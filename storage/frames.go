@@ -118,7 +118,7 @@ func (p *Piece) Frame() []byte { return p.buf[:pieceOverhead+p.n] }
 // Check returns KindCorrupt if the bytes have changed since Framer.Frame.
 func (p *Piece) Check() error {
 	if crcOfPiece(p.cidCRC, p.at, p.Bytes()) != binary.BigEndian.Uint32(p.buf[pieceHead+p.n:]) {
-		return E("storage.Piece", KindCorrupt, errBadCRC)
+		return E("storage.Check", KindCorrupt, errBadCRC)
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func (u *Unframer) check(b []byte) (uint32, error) {
 		return 0, err
 	}
 	if n := binary.BigEndian.Uint32(head[:]); int64(n) != int64(len(b)) {
-		return 0, E("storage.Unframer", KindCorrupt, fmt.Errorf("a piece of %d bytes in the place of %d", n, len(b)))
+		return 0, E("storage.check", KindCorrupt, fmt.Errorf("a piece of %d bytes in the place of %d", n, len(b)))
 	}
 	if err := full(u.r, b); err != nil {
 		return 0, err
@@ -286,7 +286,7 @@ func (u *Unframer) check(b []byte) (uint32, error) {
 	}
 	sum := crc32.Checksum(b, crcTable)
 	if JoinCRC(addOffset(u.cidCRC, u.offset), sum, len(b)) != binary.BigEndian.Uint32(foot[:]) {
-		return 0, E("storage.Unframer", KindCorrupt, errBadCRC)
+		return 0, E("storage.check", KindCorrupt, errBadCRC)
 	}
 	return sum, nil
 }
@@ -304,7 +304,7 @@ func (u *Unframer) readTrailer() error {
 	for {
 		switch n, err := u.r.Read(one[:]); {
 		case n > 0:
-			return E("storage.Unframer", KindCorrupt, errors.New("bytes follow the end"))
+			return E("storage.readTrailer", KindCorrupt, errors.New("bytes follow the end"))
 		case err != nil:
 			return err
 		}

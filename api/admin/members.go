@@ -87,7 +87,7 @@ func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httpro
 		return err
 	}
 	if hold == nil {
-		return storage.Invalid("admin.holdMoves", "invalid_parameter", "hold", "required: true or false")
+		return storage.Invalid("admin.holdRebalance", "invalid_parameter", "hold", "required: true or false")
 	}
 	if err := d.s.HoldMoves(r.Context(), c, *hold); err != nil {
 		return err

@@ -38,7 +38,7 @@ func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httproute
 		return err
 	}
 	to, token := in.String("url"), in.String("token")
-	address, err := required("admin.setTarget", in, to, "url")
+	address, err := required("admin.setWebhook", in, to, "url")
 	if err != nil {
 		return err
 	}

@@ -28,14 +28,14 @@ type formBody struct {
 func readForm(r *http.Request, keep *retentionChoice) (*formBody, error) {
 	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))
 	if err != nil {
-		return nil, storage.Invalid("hashbin.form", "invalid_header", "Content-Type", "a multipart form needs a boundary")
+		return nil, storage.Invalid("hashbin.readForm", "invalid_header", "Content-Type", "a multipart form needs a boundary")
 	}
 	return &formBody{parts: parts, keep: keep}, nil
 }
 
 // missingContent returns an error with code missing_content. The argument `want` describes the expected part.
 func missingContent(want string) error {
-	return storage.Invalid("hashbin.form", "missing_content", "content", want)
+	return storage.Invalid("hashbin.missingContent", "missing_content", "content", want)
 }
 
 // Read reads the content. All errors except io.EOF are faults of the client:
@@ -97,7 +97,7 @@ func (f *formBody) readField(part *fields.Field) error {
 	case len(b) > fields.ValueMax:
 		details := map[string]any{part.Name: "at most 64 KiB"} // the next line wins if the part is named max_bytes
 		details["max_bytes"] = fields.ValueMax
-		return &storage.Error{Op: "hashbin.form", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
+		return &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
 	case part.Name == "retention_months":
 		return f.keep.addMonths(string(b))
 	}
@@ -156,5 +156,5 @@ func (f *formBody) finish() error {
 // formFault returns the error for a form that is malformed or truncated. It copies the text of err instead
 // of wrapping it, because callers would mistake a wrapped io.EOF for the normal end of the content.
 func formFault(err error) error {
-	return &storage.Error{Op: "hashbin.form", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
+	return &storage.Error{Op: "hashbin.formFault", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
 }

@@ -213,7 +213,7 @@ func validateAndWrite[T any](c *call, collection, account string, record []byte,
 			return v, err
 		}
 	}
-	return none, &storage.Error{Op: "jsonbin.withSchema", Kind: storage.KindUnavailable, Code: "schema_changed"}
+	return none, &storage.Error{Op: "jsonbin.validateAndWrite", Kind: storage.KindUnavailable, Code: "schema_changed"}
 }
 
 // validate checks a record against the JSON Schema attached to a collection, and returns the

@@ -116,7 +116,7 @@ func (c *call) withMessage(err error, sentence string) error {
 	if c.unsure != nil {
 		return c.unsure
 	}
-	return &storage.Error{Op: "paste69.named", Kind: storage.KindNotFound, Text: sentence, Err: err}
+	return &storage.Error{Op: "paste69.withMessage", Kind: storage.KindNotFound, Text: sentence, Err: err}
 }
 
 // Messages for clients in not-found errors.

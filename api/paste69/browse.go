@@ -123,7 +123,7 @@ func (c *call) serveRecipe() error { return pages.ServeRecipe(c.w, c.site(), c.p
 
 // serveAsset answers 404 for assets that do not exist. Package api serves the existing ones.
 func (c *call) serveAsset() error {
-	return &storage.Error{Op: "paste69.asset", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+	return &storage.Error{Op: "paste69.serveAsset", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 }
 
 // serveKeyForm answers GET /keys/request. Browsers get the form, and other clients get 405.

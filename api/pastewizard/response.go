@@ -41,7 +41,7 @@ const contentStep = 32 << 10
 func (c *call) respondAround(before string, content []byte, after string) error {
 	quoted, err := writeQuoted(io.Discard, content)
 	if err != nil {
-		return storage.E("pastewizard.replyAround", storage.KindInternal, err)
+		return storage.E("pastewizard.respondAround", storage.KindInternal, err)
 	}
 	h := c.w.Header()
 	h.Set("Content-Type", jsonType)

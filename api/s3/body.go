@@ -192,7 +192,7 @@ func (b *body) Read(p []byte) (int, error) {
 }
 
 func incomplete(text string) error {
-	return &storage.Error{Op: "s3.body", Kind: storage.KindInvalid, Code: codeIncomplete, Text: text}
+	return &storage.Error{Op: "s3.incomplete", Kind: storage.KindInvalid, Code: codeIncomplete, Text: text}
 }
 
 // finish verifies the content against the size and checksums in the request, and returns the ETag and the client's
@@ -212,14 +212,14 @@ func (b *body) finish() (etag string, sum meta.ObjectChecksum, err error) {
 		return "", sum, badDigest("Content-MD5")
 	}
 	if b.sha != nil && hex.EncodeToString(b.sha.Sum(nil)) != b.sha256 {
-		return "", sum, &storage.Error{Op: "s3.body", Kind: storage.KindInvalid, Code: codeBadSHA256, Field: "x-amz-content-sha256"}
+		return "", sum, &storage.Error{Op: "s3.finish", Kind: storage.KindInvalid, Code: codeBadSHA256, Field: "x-amz-content-sha256"}
 	}
 	sum, err = b.verifyChecksum()
 	return hex.EncodeToString(digest), sum, err
 }
 
 func badDigest(header string) error {
-	return &storage.Error{Op: "s3.body", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
+	return &storage.Error{Op: "s3.badDigest", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
 }
 
 // verifyChecksum compares the client's checksum with the computed one. It also rejects a checksum in the body's

@@ -107,7 +107,7 @@ func chosenSums(h http.Header) (meta.UploadSums, error) {
 }
 
 func invalidRequest(text string) error {
-	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeInvalidRequest, Text: text}
+	return &storage.Error{Op: "s3.invalidRequest", Kind: storage.KindInvalid, Code: codeInvalidRequest, Text: text}
 }
 
 // wholeChecksum returns the checksum of the whole object from the headers of a CompleteMultipartUpload request.

@@ -51,11 +51,11 @@ func newChunkReader(body io.Reader, sign *signature, trailing bool) *chunkReader
 }
 
 func malformedChunks(text string) error {
-	return &storage.Error{Op: "s3.chunkReader", Kind: storage.KindInvalid, Code: codeBadChunk, Text: text}
+	return &storage.Error{Op: "s3.malformedChunks", Kind: storage.KindInvalid, Code: codeBadChunk, Text: text}
 }
 
 func cutOff(err error) error {
-	return &storage.Error{Op: "s3.chunkReader", Kind: storage.KindInvalid, Code: codeIncomplete, Err: err}
+	return &storage.Error{Op: "s3.cutOff", Kind: storage.KindInvalid, Code: codeIncomplete, Err: err}
 }
 
 // Read returns bytes of the content. It returns io.EOF only after the trailer, when all signatures
@@ -149,7 +149,7 @@ func (c *chunkReader) verify(kind, given string, sums ...string) error {
 	next := *c.sign
 	next.given = given
 	if !next.matches(text) {
-		return &storage.Error{Op: "s3.chunkReader", Kind: storage.KindForbidden, Code: codeMismatch, Text: "The signature of a part of the body does not match"}
+		return &storage.Error{Op: "s3.verify", Kind: storage.KindForbidden, Code: codeMismatch, Text: "The signature of a part of the body does not match"}
 	}
 	c.previous = given
 	return nil

@@ -188,7 +188,7 @@ func (c *call) servePreflight() error {
 	}
 	rule := findRule(text, origin, c.r.Header.Get("Access-Control-Request-Method"), headers)
 	if rule == nil {
-		return &storage.Error{Op: "s3.preflight", Kind: storage.KindForbidden, Code: codePageRefused}
+		return &storage.Error{Op: "s3.servePreflight", Kind: storage.KindForbidden, Code: codePageRefused}
 	}
 	rule.allow(h, origin)
 	h.Set("Access-Control-Allow-Methods", strings.Join(rule.Methods, ", "))

@@ -210,21 +210,21 @@ const (
 
 // invalid returns the error for an invalid header, parameter or XML element. `want` describes a valid value.
 func invalid(field, want string) error {
-	return storage.Invalid("s3.request", web.CodeInvalidParameter, field, want)
+	return storage.Invalid("s3.invalid", web.CodeInvalidParameter, field, want)
 }
 
 // unsupported returns the error for an S3 feature that this server lacks.
 func unsupported(what string) error {
-	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
+	return &storage.Error{Op: "s3.unsupported", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
 }
 
 // malformedXML returns the error for a body whose XML elements do not fit the operation. `text` describes
 // what is expected.
 func malformedXML(text string) error {
-	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
+	return &storage.Error{Op: "s3.malformedXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
 }
 
 // refused returns an error of KindInvalid with a code. The client's message comes from the table `errorResponses`.
 func refused(code string) error {
-	return &storage.Error{Op: "s3.request", Kind: storage.KindInvalid, Code: code}
+	return &storage.Error{Op: "s3.refused", Kind: storage.KindInvalid, Code: code}
 }

@@ -179,7 +179,7 @@ type formCondition struct {
 }
 
 func badPolicy(text string, err error) error {
-	return &storage.Error{Op: "s3.formPolicy", Kind: storage.KindInvalid, Code: codeFormPolicy, Text: text, Err: err}
+	return &storage.Error{Op: "s3.badPolicy", Kind: storage.KindInvalid, Code: codeFormPolicy, Text: text, Err: err}
 }
 
 // parseFormPolicy reads a policy. Its JSON members have Amazon's names, which are case-sensitive.
@@ -270,7 +270,7 @@ var freeFields = []string{"policy", "x-amz-signature"}
 // mention, except freeFields and names that begin with x-ignore-.
 func (p *formPolicy) check(values map[string]string, now time.Time) error {
 	refusal := func(text string) error {
-		return &storage.Error{Op: "s3.formPolicy", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}
+		return &storage.Error{Op: "s3.check", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}
 	}
 	if !now.Before(p.expires) {
 		return refusal("The policy of the form has expired")

@@ -329,7 +329,7 @@ type deletions []deletion
 // UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each object, which it appends to the list.
 func (all *deletions) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == deletionsMax {
-		return &storage.Error{Op: "s3.deletions", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "One request can delete at most 1000 objects"}
+		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "One request can delete at most 1000 objects"}
 	}
 	var one deletion
 	if err := d.DecodeElement(&one, &start); err != nil {

@@ -199,7 +199,7 @@ func subresourceOf(q map[string][]string, at level) (string, error) {
 }
 
 func unsupportedParameter(name string) error {
-	return storage.Invalid("s3.operation", codeUnsupported, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
+	return storage.Invalid("s3.unsupportedParameter", codeUnsupported, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
 }
 
 // exists returns an error unless the bucket or object of a request exists.

@@ -71,7 +71,7 @@ type signature struct {
 }
 
 func refuse(kind storage.Kind, code, text string) error {
-	return &storage.Error{Op: "s3.signature", Kind: kind, Code: code, Text: text}
+	return &storage.Error{Op: "s3.refuse", Kind: kind, Code: code, Text: text}
 }
 
 // parseSignature extracts the AWS signature from a request. It checks the syntax, but does not verify the signature.
@@ -193,7 +193,7 @@ func (s *signature) derive(secret string) {
 // mismatch returns the error for a wrong signature. Its details have the text that the node expected to be
 // signed, so that users can see which header a proxy has changed. They contain no secret.
 func mismatch(stringToSign, canonicalRequest string) error {
-	e := &storage.Error{Op: "s3.signature", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
+	e := &storage.Error{Op: "s3.mismatch", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
 	if len(canonicalRequest) <= shownMax {
 		e.Details[detailStringToSign], e.Details[detailRequest] = stringToSign, canonicalRequest
 	}

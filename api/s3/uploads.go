@@ -118,7 +118,7 @@ type partList []objects.Part
 // UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each part, which it appends to the list.
 func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == partNumberMax {
-		return &storage.Error{Op: "s3.partList", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "An upload has at most 10000 parts"}
+		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "An upload has at most 10000 parts"}
 	}
 	var one struct {
 		PartNumber int

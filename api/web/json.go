@@ -204,10 +204,10 @@ func faultIn(name string, err error) string {
 // Err returns an error that lists the invalid members among those read so far, or nil. If some have the wrong
 // type, it lists only those. Otherwise it lists the integers that are out of range.
 func (o *Object) Err() error {
-	if err := Faults("web.Object", CodeInvalidJSON, o.wrong...); err != nil {
+	if err := Faults("web.Err", CodeInvalidJSON, o.wrong...); err != nil {
 		return err
 	}
-	return Faults("web.Object", CodeInvalidParameter, o.invalid...)
+	return Faults("web.Err", CodeInvalidParameter, o.invalid...)
 }
 
 // Canonical returns the members that the handler has read so far, as JSON with a fixed order and spacing.

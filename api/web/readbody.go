@@ -134,7 +134,7 @@ func Decompress(r *http.Request, limit int64) (body io.Reader, compressed bool, 
 	case errors.Is(err, gzip.ErrHeader):
 		return nil, true, badEncoding(notGzip)
 	}
-	return nil, true, &storage.Error{Op: "web.Unpacked", Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
+	return nil, true, &storage.Error{Op: "web.Decompress", Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
 }
 
 // gzipBody reads the content of a compressed body. It turns gzip's format errors into errors for clients.
@@ -178,7 +178,7 @@ const gzipMagic = "\x1f\x8b"
 const notGzip = "The body is not gzip, as its Content-Encoding says"
 
 func badEncoding(text string) error {
-	return &storage.Error{Op: "web.Unpacked", Kind: storage.KindInvalid, Code: CodeInvalidEncoding, Field: "Content-Encoding", Text: text}
+	return &storage.Error{Op: "web.badEncoding", Kind: storage.KindInvalid, Code: CodeInvalidEncoding, Field: "Content-Encoding", Text: text}
 }
 
 // drain discards the rest of a refused body. Otherwise the connection would close while the client

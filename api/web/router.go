@@ -118,7 +118,7 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	allow := rt.allowed(trees, path)
 	if len(allow) == 0 {
-		rt.fail(w, r, &storage.Error{Op: "web.Router", Kind: storage.KindNotFound, Code: CodeEndpointNotFound})
+		rt.fail(w, r, &storage.Error{Op: "web.ServeHTTP", Kind: storage.KindNotFound, Code: CodeEndpointNotFound})
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))

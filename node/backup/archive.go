@@ -121,7 +121,7 @@ func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx 
 	}
 	return a.files.hold(ctx, u, func(ctx context.Context) (err error) {
 		if a.work, err = os.MkdirTemp(parent, "ringbin-backup-"); err != nil {
-			return blob.DiskError("node.hold", err)
+			return blob.DiskError("backup.hold", err)
 		}
 		return errors.Join(work(ctx), os.RemoveAll(a.work))
 	})
@@ -171,7 +171,7 @@ func (a *archive) newest(ctx context.Context) (Manifest, error) {
 // checkKey returns an error unless a.key is the backup's encryption key, or is nil for an unencrypted
 // backup. It reports whether the backup has a [cover], the file that marks it as encrypted.
 func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
-	const op = "node.checkKey"
+	const op = "backup.checkKey"
 	var c cover
 	inClear := archive{files: a.files}
 	switch err := inClear.readJSON(ctx, manifestFile, &c); {
@@ -233,7 +233,7 @@ func (a *archive) write(ctx context.Context, name string, body io.Reader, size i
 func (a *archive) writeJSON(ctx context.Context, name string, v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return storage.E("node.writeJSON", storage.KindInternal, err)
+		return storage.E("backup.writeJSON", storage.KindInternal, err)
 	}
 	text = append(text, '\n')
 	if err := a.write(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
@@ -275,7 +275,7 @@ func (a *archive) read(ctx context.Context, name string, take func(io.Reader) er
 				return raw.err
 			}
 		case plain.err != nil:
-			return storage.E("node.read", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), plain.err))
+			return storage.E("backup.read", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), plain.err))
 		default:
 			return err
 		}
@@ -309,7 +309,7 @@ func (a *archive) readJSON(ctx context.Context, name string, v any) error {
 			err = json.Unmarshal(text, v)
 		}
 		if err != nil {
-			return storage.E("node.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), err))
+			return storage.E("backup.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), err))
 		}
 		return nil
 	})
@@ -322,7 +322,7 @@ func (a *archive) snapshotCopy() string { return filepath.Join(a.work, "state.sn
 func (a *archive) openCopy() (*meta.FSM, error) {
 	dir := filepath.Join(a.work, "state")
 	if err := os.RemoveAll(dir); err != nil {
-		return nil, storage.E("node.openCopy", storage.KindInternal, err)
+		return nil, storage.E("backup.openCopy", storage.KindInternal, err)
 	}
 	return openSnapshot(dir, a.snapshotCopy(), a.logger)
 }
@@ -335,7 +335,7 @@ func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, errors.Join(storage.E("node.openSnapshot", storage.KindNotFound, err), fsm.Close())
+		return nil, errors.Join(storage.E("backup.openSnapshot", storage.KindNotFound, err), fsm.Close())
 	}
 	if err := fsm.Restore(f); err != nil { // Restore closes the file
 		return nil, errors.Join(err, fsm.Close())

@@ -196,9 +196,9 @@ func (b *bucket) failure(ctx context.Context, op string, err error) error {
 func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, b.failure(ctx, "node.open", err)
+		return nil, b.failure(ctx, "backup.open", err)
 	}
-	return objectBody{body, func(err error) error { return b.failure(ctx, "node.open", err) }}, nil
+	return objectBody{body, func(err error) error { return b.failure(ctx, "backup.open", err) }}, nil
 }
 
 // objectBody wraps the body of an S3 download. It reports read errors as failures of the
@@ -233,7 +233,7 @@ func (b *bucket) forEachObject(ctx context.Context, folder string, each func(min
 func (b *bucket) listObjects(ctx context.Context, start string, versions bool, each func(minio.ObjectInfo) error) error {
 	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start, Recursive: true, WithVersions: versions}) {
 		if o.Err != nil {
-			return b.failure(ctx, "node.list", o.Err)
+			return b.failure(ctx, "backup.list", o.Err)
 		}
 		o.Key = strings.TrimPrefix(o.Key, b.prefix)
 		if err := each(o); err != nil {

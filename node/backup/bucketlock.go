@@ -105,7 +105,7 @@ func (b *bucket) checkLease() error {
 
 func (b *bucket) notRenewed() error {
 	return &storage.Error{
-		Op: "node.hold", Kind: storage.KindUnavailable,
+		Op: "backup.hold", Kind: storage.KindUnavailable,
 		Text: fmt.Sprintf("the lock of this backup was not renewed in time, because the store at %s failed or this machine slept: try again", b.host),
 	}
 }
@@ -140,7 +140,7 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 	}
 	err = b.client.MakeBucket(ctx, b.name, minio.MakeBucketOptions{})
 	if err != nil && minio.ToErrorResponse(err).Code != minio.BucketAlreadyOwnedByYou {
-		return b.failure(ctx, "node.create", err)
+		return b.failure(ctx, "backup.create", err)
 	}
 	return write(ctx)
 }
@@ -148,7 +148,7 @@ func (b *bucket) create(ctx context.Context, write func(context.Context) error) 
 // checkLocks returns KindConflict if another process holds a lock that conflicts with the operation u. Pruning
 // conflicts with every other lock. checkLocks also removes the locks of dead processes.
 func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
-	const op = "node.checkLocks"
+	const op = "backup.checkLocks"
 	written := map[string]time.Time{}
 	err := b.forEachObject(ctx, locksDir, func(o minio.ObjectInfo) error {
 		if written[o.Key] = o.LastModified; len(written) > locksMax {

@@ -24,7 +24,7 @@ const (
 
 // put splits files into parts itself, because the library holds a whole file in memory for Google Cloud Storage.
 func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
-	const op = "node.put"
+	const op = "backup.put"
 	if err := b.checkLease(); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int6
 }
 
 func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size int64) (err error) {
-	const op = "node.putParts"
+	const op = "backup.putParts"
 	core := minio.Core{Client: b.client}
 	upload, err := core.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
 	if err != nil {

@@ -31,7 +31,7 @@ func (b *bucket) removeObject(ctx context.Context, o minio.ObjectInfo) error {
 	if err := b.checkLease(); err != nil {
 		return err
 	}
-	err := b.failure(ctx, "node.remove", b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}))
+	err := b.failure(ctx, "backup.remove", b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}))
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil
 	}

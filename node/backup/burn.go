@@ -61,7 +61,7 @@ func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[stora
 
 // rewriteSnapshot replaces the local copy of the snapshot by the state of fsm, and describes it in the report.
 func (b *backup) rewriteSnapshot(ctx context.Context, fsm *meta.FSM) error {
-	const op = "node.rewriteSnapshot"
+	const op = "backup.rewriteSnapshot"
 	stream, err := fsm.Stream()
 	if err != nil {
 		return err

@@ -70,7 +70,7 @@ func List(ctx context.Context, address string, access Access) ([]Listed, error) 
 }
 
 func (a *archive) noBackup() error {
-	return &storage.Error{Op: "node.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.stored(manifestFile))}
+	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.stored(manifestFile))}
 }
 
 func manifestName(name string) string { return snapshotsDir + "/" + name + ".json" }
@@ -89,7 +89,7 @@ func (a *archive) parseSnapshotName(file string) (number uint64, isManifest, our
 
 // readManifest reads a manifest. It returns KindConflict if the manifest has the format of a newer version.
 func (a *archive) readManifest(ctx context.Context, file string) (Listed, error) {
-	const op = "node.readManifest"
+	const op = "backup.readManifest"
 	var m Manifest
 	if err := a.readJSON(ctx, file, &m); err != nil {
 		return Listed{}, err
@@ -229,7 +229,7 @@ func (c catalog) nameFor(m Manifest) (string, error) {
 		}
 	}
 	if generation > generationsMax {
-		return "", &storage.Error{Op: "node.nameFor", Kind: storage.KindConflict, Text: "the backup target has no names left: use a new directory or prefix"}
+		return "", &storage.Error{Op: "backup.nameFor", Kind: storage.KindConflict, Text: "the backup target has no names left: use a new directory or prefix"}
 	}
 	return strconv.FormatUint(generation*generationUnit+m.Index, 10), nil
 }
@@ -247,7 +247,7 @@ type selection struct {
 
 // choose returns the manifest of the selected backup. For the default backup it also describes the newer ones.
 func (a *archive) choose(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
-	const op = "node.choose"
+	const op = "backup.choose"
 	if _, err := strconv.ParseUint(s.name, 10, 64); s.name != "" && (err != nil || s.index != 0) {
 		return m, nil, badOption("backup-name", "give a name that \"ringbin backup list\" prints, and no --index")
 	}

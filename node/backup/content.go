@@ -45,7 +45,7 @@ func (b *backup) takeContent(ctx context.Context) error {
 		}
 		b.logger.Warn("the sample of the backup has damaged content", "first", problems[0])
 	}
-	return &storage.Error{Op: "node.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
+	return &storage.Error{Op: "backup.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
 }
 
 // takeRounds returns the metadata of a snapshot of which each blob is either in the backup or lost, and lists the lost
@@ -78,7 +78,7 @@ func (b *backup) takeRounds(ctx context.Context, check bool) (*meta.FSM, error) 
 		last = r
 	}
 	return nil, &storage.Error{
-		Op: "node.takeRounds", Kind: storage.KindUnavailable,
+		Op: "backup.takeRounds", Kind: storage.KindUnavailable,
 		Text: fmt.Sprintf("the cluster erased deleted content before the backup could copy it, %d times in a row: raise the setting deletion_grace_seconds", roundsMax),
 	}
 }

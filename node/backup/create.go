@@ -148,7 +148,7 @@ func (b *backup) prepare(ctx context.Context) error {
 	}
 	if b.key != nil && storage.KindOf(err) == storage.KindCorrupt { // without a cover, only this manifest shows the key
 		return &storage.Error{
-			Op: "node.prepare", Kind: storage.KindUnauthenticated,
+			Op: "backup.prepare", Kind: storage.KindUnauthenticated,
 			Text: "backup-key-file: this key does not open the backup in " + b.address + ": give its key, or use another place",
 		}
 	}
@@ -180,7 +180,7 @@ func classify(name string) (isBlob, encrypted bool) {
 
 // takeSnapshot downloads a snapshot of the metadata, opens it, and describes it in the report.
 func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
-	const op = "node.takeSnapshot"
+	const op = "backup.takeSnapshot"
 	body, clusterID, err := b.o.Source.Snapshot(ctx)
 	if err != nil {
 		return nil, err
@@ -226,7 +226,7 @@ func (b *backup) describeSnapshot(ctx context.Context, fsm *meta.FSM, size int64
 // the existing backup, and `is` is the id of the cluster being backed up.
 func OtherCluster(was, is string) error {
 	return &storage.Error{
-		Op: "node.CreateBackup", Kind: storage.KindConflict,
+		Op: "backup.OtherCluster", Kind: storage.KindConflict,
 		Text: fmt.Sprintf("this backup is of cluster %s, the node is of %s: give this cluster a place of its own", was, is),
 	}
 }
@@ -258,7 +258,7 @@ func (b *backup) publish(ctx context.Context) (err error) {
 	m.Snapshot = m.Name + "-" + m.SnapshotSHA256[:sumDigits] + ".snap"
 	f, err := os.Open(b.snapshotCopy())
 	if err != nil {
-		return storage.E("node.publish", storage.KindInternal, err)
+		return storage.E("backup.publish", storage.KindInternal, err)
 	}
 	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
 	if err := b.write(ctx, m.snapshotName(), f, m.SnapshotBytes); err != nil {
@@ -285,7 +285,7 @@ func (b *backup) publish(ctx context.Context) (err error) {
 func (b *backup) rereadCatalog(ctx context.Context) (catalog, error) {
 	c, err := b.readCatalog(ctx)
 	if err == nil && !slices.ContainsFunc(c, func(l Listed) bool { return l.Name == b.report.Name && l.err == nil }) {
-		err = &storage.Error{Op: "node.rereadCatalog", Kind: storage.KindUnavailable, Text: b.address + " does not list or return the manifest that was just written: try again"}
+		err = &storage.Error{Op: "backup.rereadCatalog", Kind: storage.KindUnavailable, Text: b.address + " does not list or return the manifest that was just written: try again"}
 	}
 	return c, err
 }

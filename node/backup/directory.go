@@ -38,7 +38,7 @@ func (d *directory) join(name string) string {
 }
 
 func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) {
-	const op = "node.open"
+	const op = "backup.open"
 	f, err := os.Open(d.join(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR):
@@ -63,7 +63,7 @@ func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64)
 	}
 	if err != nil {
 		_ = os.Remove(tmp) // hold removes the whole folder later
-		return blob.DiskError("node.put", err)
+		return blob.DiskError("backup.put", err)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,7 +77,7 @@ func (d *directory) sync() error {
 	d.touched[d.join(archiveBlobs)] = true // it may have new folders
 	for folder := range d.touched {
 		if err := durable.SyncDir(vfs.Default, folder); err != nil {
-			return blob.DiskError("node.sync", err)
+			return blob.DiskError("backup.sync", err)
 		}
 	}
 	clear(d.touched)
@@ -90,7 +90,7 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 			return nil
 		}
 		if errors.Is(err, fs.ErrPermission) {
-			return &storage.Error{Op: "node.list", Kind: storage.KindForbidden, Text: d.path + ": " + err.Error()}
+			return &storage.Error{Op: "backup.list", Kind: storage.KindForbidden, Text: d.path + ": " + err.Error()}
 		}
 		if err != nil || ctx.Err() != nil || e.IsDir() {
 			return errors.Join(err, ctx.Err())
@@ -113,7 +113,7 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 			return err
 		}
 		if err := os.Remove(d.join(name)); err != nil {
-			return storage.E("node.removeAll", storage.KindInternal, err)
+			return storage.E("backup.removeAll", storage.KindInternal, err)
 		}
 		removed++
 		return nil
@@ -124,7 +124,7 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 // hold runs `work` under an exclusive lock on the backup. Even readers need that lock, because all processes share one
 // temporary folder. For pruning, the caller already holds the lock.
 func (d *directory) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
-	const op = "node.hold"
+	const op = "backup.hold"
 	if u == pruning {
 		return work(ctx)
 	}

@@ -74,5 +74,5 @@ func readOption(option, path string) (string, error) {
 }
 
 func badOption(option, format string, args ...any) error {
-	return &storage.Error{Op: "node.openArchive", Kind: storage.KindInvalid, Text: option + ": " + fmt.Sprintf(format, args...)}
+	return &storage.Error{Op: "backup.openArchive", Kind: storage.KindInvalid, Text: option + ": " + fmt.Sprintf(format, args...)}
 }

@@ -35,7 +35,7 @@ const (
 
 // newInventory returns an empty inventory, which the caller must close. Only one can be open at a time.
 func (a *archive) newInventory() (inventory, error) {
-	const op = "node.newInventory"
+	const op = "backup.newInventory"
 	dir := filepath.Join(a.work, "inventory")
 	if err := os.RemoveAll(dir); err != nil {
 		return inventory{}, blob.DiskError(op, err)
@@ -66,7 +66,7 @@ func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
 }
 
 func (i inventory) get(name string) (fileInfo, error) {
-	const op = "node.get"
+	const op = "backup.get"
 	value, closer, err := i.db.Get([]byte(name))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return fileInfo{size: -1}, nil
@@ -81,14 +81,14 @@ func (i inventory) get(name string) (fileInfo, error) {
 
 func (i inventory) set(name string, file fileInfo) error {
 	value := binary.AppendVarint([]byte{byte(file.state)}, file.size)
-	return storage.Wrap("node.set", storage.KindInternal, i.db.Set([]byte(name), value, pebble.NoSync))
+	return storage.Wrap("backup.set", storage.KindInternal, i.db.Set([]byte(name), value, pebble.NoSync))
 }
 
 // remove takes a name out of the inventory. The file stays.
 func (i inventory) remove(name string) error {
-	return storage.Wrap("node.strike", storage.KindInternal, i.db.Delete([]byte(name), pebble.NoSync))
+	return storage.Wrap("backup.remove", storage.KindInternal, i.db.Delete([]byte(name), pebble.NoSync))
 }
 
 func (i inventory) close() error {
-	return storage.Wrap("node.close", storage.KindInternal, i.db.Close())
+	return storage.Wrap("backup.close", storage.KindInternal, i.db.Close())
 }

@@ -38,14 +38,14 @@ type backupKey struct {
 func NewKey() (string, error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
-		return "", storage.E("node.NewBackupKey", storage.KindInternal, err)
+		return "", storage.E("backup.NewKey", storage.KindInternal, err)
 	}
 	return identity.String(), nil
 }
 
 // readKey reads a key file, which has one key and may have comments. Its errors never quote the file's content.
 func readKey(file string) (*backupKey, error) {
-	const op, option = "node.readKey", "backup-key-file"
+	const op, option = "backup.readKey", "backup-key-file"
 	text, err := readOption(option, file)
 	if err != nil {
 		return nil, err
@@ -88,10 +88,10 @@ func (k *backupKey) size(content int64) int64 {
 
 func (k *backupKey) encrypt(r io.Reader) (io.Reader, error) {
 	sealed, err := age.EncryptReader(r, k.identity.Recipient())
-	return sealed, storage.Wrap("node.encrypt", storage.KindInternal, err)
+	return sealed, storage.Wrap("backup.encrypt", storage.KindInternal, err)
 }
 
 func (k *backupKey) decrypt(r io.Reader) (io.Reader, error) {
 	plain, err := age.Decrypt(r, k.identity)
-	return plain, storage.Wrap("node.decrypt", storage.KindCorrupt, err)
+	return plain, storage.Wrap("backup.decrypt", storage.KindCorrupt, err)
 }

@@ -37,7 +37,7 @@ func (b *backup) prune(ctx context.Context) error {
 			if isDamage(err) {
 				text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.stored(manifestName(l.Name)))
 			}
-			return &storage.Error{Op: "node.prune", Kind: storage.KindOf(err), Text: text}
+			return &storage.Error{Op: "backup.prune", Kind: storage.KindOf(err), Text: text}
 		}
 	}
 	if err := b.writeHead(ctx, c); err != nil { // an overlapping run may have left the name of an expired backup there

@@ -59,7 +59,7 @@ const restoring = ".restoring"
 // cluster as permanently removed. The directory is built under a temporary name, and renamed when
 // it is complete.
 func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
-	const op = "node.RestoreBackup"
+	const op = "backup.Restore"
 	if o.DataDir == "" {
 		return RestoreReport{}, storage.Invalid(op, "", "data-dir", "required")
 	}
@@ -89,7 +89,7 @@ type restore struct {
 }
 
 func (r *restore) run(ctx context.Context) error {
-	const op = "node.RestoreBackup"
+	const op = "backup.run"
 	var v VerifyReport
 	fsm, err := r.open(ctx, selection{r.o.Name, r.o.Index}, &v)
 	if err != nil {
@@ -119,7 +119,7 @@ func (r *restore) run(ctx context.Context) error {
 
 // fill writes all files of the new data directory except node.json.
 func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error {
-	const op = "node.RestoreBackup"
+	const op = "backup.fill"
 	if err := r.fillBlobs(ctx, fsm); err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (r *restore) fillBlob(ctx context.Context, store *blob.Store, cid storage.C
 		if kind := storage.KindOf(err); err == nil || kind == storage.KindFull || kind == storage.KindInternal {
 			return err // nil or a local disk error; any other error means that the backup's file is damaged
 		}
-		return storage.E("node.fillBlob", storage.KindCorrupt, err)
+		return storage.E("backup.fillBlob", storage.KindCorrupt, err)
 	})
 	if err != nil && !isDamage(err) { // a failure of the backup's storage does not mean that the blob is lost
 		return err
@@ -190,7 +190,7 @@ func (r *restore) fillBlob(ctx context.Context, store *blob.Store, cid storage.C
 
 // publish writes node.json and gives the directory its final name.
 func (r *restore) publish() error {
-	const op = "node.RestoreBackup"
+	const op = "backup.publish"
 	id := datadir.Identity{Format: datadir.FormatOf(r.level), Node: r.report.Node, Incarnation: 1, Cluster: r.report.Cluster, Join: new(string)}
 	if err := datadir.WriteIdentity(vfs.Default, r.dir, id); err != nil {
 		return err

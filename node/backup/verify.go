@@ -106,7 +106,7 @@ func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
 	return a.read(ctx, m.snapshotName(), func(r io.Reader) error {
 		f, err := os.OpenFile(a.snapshotCopy(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
-			return blob.DiskError("node.copySnapshot", err)
+			return blob.DiskError("backup.copySnapshot", err)
 		}
 		return errors.Join(m.checkSnapshot(io.TeeReader(r, f)), f.Close())
 	})
@@ -114,7 +114,7 @@ func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
 
 // checkSnapshot returns KindCorrupt unless r has the snapshot that the manifest describes.
 func (m Manifest) checkSnapshot(r io.Reader) error {
-	const op = "node.checkSnapshot"
+	const op = "backup.checkSnapshot"
 	sum := sha256.New()
 	size, err := io.Copy(sum, io.LimitReader(r, m.SnapshotBytes+1))
 	if err != nil {
@@ -191,7 +191,7 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 		h := storage.NewHasher()
 		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // a.read reports the errors of r
 		if got, err := h.CID(); err != nil || got != cid {
-			return &storage.Error{Op: "node.checkBlob", Kind: storage.KindCorrupt, Text: errOtherBytes.Error()}
+			return &storage.Error{Op: "backup.checkBlob", Kind: storage.KindCorrupt, Text: errOtherBytes.Error()}
 		}
 		return nil
 	})

@@ -98,7 +98,7 @@ type Dir struct {
 // (data_dir_access) if this process has no access to it, and KindCorrupt
 // (identity_damaged) if node.json is damaged.
 func Open(fs vfs.FS, path string) (*Dir, error) {
-	const op = "node.openDataDir"
+	const op = "datadir.Open"
 	if path == "" {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
 	}
@@ -120,11 +120,11 @@ func Open(fs vfs.FS, path string) (*Dir, error) {
 func lockDataDir(fs vfs.FS, path string) (io.Closer, error) {
 	lock, err := fs.Lock(fs.PathJoin(path, LockFile))
 	if _, file := errors.AsType[*iofs.PathError](err); file {
-		return nil, ExplainAccess(path, storage.E("node.lockDataDir", storage.KindInternal, err)) // the lock file can't be opened
+		return nil, ExplainAccess(path, storage.E("datadir.lockDataDir", storage.KindInternal, err)) // the lock file can't be opened
 	}
 	if err != nil {
 		return nil, &storage.Error{
-			Op: "node.lockDataDir", Kind: storage.KindConflict, Code: "data_dir_in_use",
+			Op: "datadir.lockDataDir", Kind: storage.KindConflict, Code: "data_dir_in_use",
 			Text: fmt.Sprintf("data directory %s is used by another process", path), Err: err,
 		}
 	}
@@ -164,7 +164,7 @@ func (d *Dir) checkLosses() error {
 		// Remove the metadata too. The cluster that this node joins next may have a different history, for
 		// example if an operator has restored a backup or recovered the cluster after it lost its majority.
 		if err := d.fs.RemoveAll(d.Path(Meta)); err != nil && !isNotExist(err) {
-			return storage.E("node.checkLosses", storage.KindInternal, err)
+			return storage.E("datadir.checkLosses", storage.KindInternal, err)
 		}
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1, Peers: d.id.Peers}
 		return d.write()
@@ -258,7 +258,7 @@ func (d *Dir) write() error {
 
 // WriteFile replaces a file of the directory in one durable step.
 func (d *Dir) WriteFile(name string, b []byte) error {
-	return storage.Wrap("node.writeFile", storage.KindInternal, durable.WriteFile(d.fs, d.Path(name), b))
+	return storage.Wrap("datadir.WriteFile", storage.KindInternal, durable.WriteFile(d.fs, d.Path(name), b))
 }
 
 // ReadFile returns the content of a file of the directory. If there is no such file,
@@ -269,12 +269,12 @@ func (d *Dir) ReadFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	b, err := io.ReadAll(f)
-	return b, storage.Wrap("node.ReadFile", storage.KindInternal, errors.Join(err, f.Close()))
+	return b, storage.Wrap("datadir.ReadFile", storage.KindInternal, errors.Join(err, f.Close()))
 }
 
 // Close releases the lock of the directory.
 func (d *Dir) Close() error {
-	return storage.Wrap("node.closeDataDir", storage.KindInternal, d.lock.Close())
+	return storage.Wrap("datadir.Close", storage.KindInternal, d.lock.Close())
 }
 
 // NewNodeID returns a new id with 80 random bits. It is in lower-case base32, because certificates
@@ -293,7 +293,7 @@ func isNotExist(err error) bool { return errors.Is(err, iofs.ErrNotExist) }
 // another process uses the directory, and KindCorrupt (identity_damaged) if node.json is
 // damaged.
 func OpenExisting(path string) (*Dir, error) {
-	const op = "node.OpenExisting"
+	const op = "datadir.OpenExisting"
 	fs := vfs.Default
 	d := &Dir{fs: fs, path: path}
 	if path == "" {
@@ -377,7 +377,7 @@ func checksumOf(b []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(b, 
 func encodeIdentity(id Identity) ([]byte, error) {
 	b, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
-		return nil, storage.E("node.encodeIdentity", storage.KindInternal, err)
+		return nil, storage.E("datadir.encodeIdentity", storage.KindInternal, err)
 	}
 	b = bytes.TrimSuffix(b, []byte("\n}"))
 	return fmt.Appendf(b, "%s%s\"\n}\n", checksumMember, checksumOf(b)), nil
@@ -386,7 +386,7 @@ func encodeIdentity(id Identity) ([]byte, error) {
 // decodeIdentity decodes node.json and checks its checksum. The path is only for
 // error messages.
 func decodeIdentity(b []byte, path string) (Identity, error) {
-	const op = "node.decodeIdentity"
+	const op = "datadir.decodeIdentity"
 	var id Identity
 	err := json.Unmarshal(b, &id)
 	if at := bytes.LastIndex(b, []byte(checksumMember)); err == nil && at >= 0 {

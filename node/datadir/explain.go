@@ -24,7 +24,7 @@ func (d *Dir) ExplainDamage(err error, hasPeers bool) error {
 		return err
 	}
 	dir := d.Path(Meta)
-	fault := &storage.Error{Op: "node.openMetadata", Kind: storage.KindCorrupt, Code: "metadata_damaged", Err: err}
+	fault := &storage.Error{Op: "datadir.ExplainDamage", Kind: storage.KindCorrupt, Code: "metadata_damaged", Err: err}
 	if hasPeers {
 		fault.Text = fmt.Sprintf(
 			"the metadata in %s is damaged, and the other nodes have it: run \"ringbin cluster rejoin --data-dir %s --yes\", then start this node with --join %s",
@@ -78,7 +78,7 @@ func ExplainAccess(path string, err error) error {
 		text = fmt.Sprintf(
 			"data directory %s belongs to another user: run ringbin as that user, or hand the directory over with \"chown -R %d %s\"", path, os.Getuid(), path)
 	}
-	return &storage.Error{Op: "node.Open", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
+	return &storage.Error{Op: "datadir.ExplainAccess", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
 }
 
 // isUnder reports whether a path is dir or inside it.

@@ -69,7 +69,7 @@ func Count(ctx context.Context, self storage.NodeID, store *blob.Store, fsm *met
 			return all, nil
 		}
 		if err := ctx.Err(); err != nil {
-			return all, storage.E("node.Holdings", storage.KindUnavailable, err)
+			return all, storage.E("garbage.Count", storage.KindUnavailable, err)
 		}
 		after = &cids[len(cids)-1]
 	}

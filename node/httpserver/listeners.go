@@ -32,7 +32,7 @@ type Listeners struct {
 // names the port. The caller must then close the ports that were opened.
 func (l *Listeners) Open(ctx context.Context, network Network, at Addresses) error {
 	taken := func(name, addr string, err error) error {
-		return &storage.Error{Op: "node.listen", Kind: storage.KindConflict, Field: name, Text: "can't listen on " + addr, Err: err}
+		return &storage.Error{Op: "httpserver.Open", Kind: storage.KindConflict, Field: name, Text: "can't listen on " + addr, Err: err}
 	}
 	for _, port := range []struct {
 		name, addr string

@@ -58,7 +58,7 @@ func (c *Certificate) Load() error {
 	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
 	if err != nil {
 		c.fault.Store(new(err.Error()))
-		return &storage.Error{Op: "node.ReloadTLS", Kind: storage.KindInvalid, Field: "tls-cert", Text: "certificate or key can't be read", Err: err}
+		return &storage.Error{Op: "httpserver.Load", Kind: storage.KindInvalid, Field: "tls-cert", Text: "certificate or key can't be read", Err: err}
 	}
 	c.current.Store(&pair)
 	c.fault.Store(nil)

@@ -129,7 +129,7 @@ func (r *recovery) close() error {
 }
 
 func (r *recovery) run(ctx context.Context) error {
-	const op = "node.Recover"
+	const op = "offline.Recover"
 	id := r.d.Identity()
 	if id.Cluster == "" {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "this node never was a member of a cluster: there is nothing to recover"}
@@ -172,7 +172,7 @@ func (r *recovery) run(ctx context.Context) error {
 // previewLog applies the whole Raft log to a copy of the metadata, which shows the state
 // after the recovery.
 func (r *recovery) previewLog() error {
-	const op = "node.Recover"
+	const op = "offline.Recover"
 	if err := os.RemoveAll(r.d.Path(recoverDir)); err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
@@ -272,7 +272,7 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 		named[i] = fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC)
 	}
 	return &storage.Error{
-		Op: "node.Recover", Kind: storage.KindConflict,
+		Op: "offline.Refusal", Kind: storage.KindConflict,
 		Text: "nothing was changed, because other members run: " + strings.Join(named, ", ") + ". A recovery now would make two clusters. " +
 			"Find out why this node does not reach them: the network, or a cluster secret that is not theirs. To give them up all the same, stop them first",
 	}
@@ -280,7 +280,7 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 
 // countLost counts and lists the blobs of which this node has no intact copy.
 func (r *recovery) countLost(ctx context.Context) error {
-	const op = "node.Recover"
+	const op = "offline.Recover"
 	rep := &r.report
 	if rep.LostFile = r.o.LostFile; rep.LostFile == "" {
 		rep.LostFile = r.d.Path(lostFile)
@@ -341,7 +341,7 @@ func (r *recovery) decide() (entry []byte, err error) {
 // Use it for the other members after a recovery, and for old disks that turn up
 // later. It returns the old and the new id.
 func Forget(path string) (was, is storage.NodeID, err error) {
-	const op = "node.Forget"
+	const op = "offline.Forget"
 	d, err := datadir.OpenExisting(path)
 	if err != nil {
 		return "", "", err

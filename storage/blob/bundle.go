@@ -162,7 +162,7 @@ func (b *bundle) finish(err error) {
 		cid, r := b.blobs[w.i].cid, &b.results[w.i]
 		switch {
 		case err != nil:
-			r.Info, r.Err = storage.BlobInfo{}, DiskError("storage.PutAll", err)
+			r.Info, r.Err = storage.BlobInfo{}, DiskError("blob.PutAll", err)
 		case w.whole:
 			b.s.damage.forget(cid)
 			if !w.held {

@@ -113,7 +113,7 @@ func (d *damage) check() {
 // get remembers the errors of corrupt blocks, because a second read of such a block is expensive:
 // Pebble searches for the flipped bit for a second or more.
 func (s *Store) get(cid storage.CID, key []byte, use func([]byte) error) error {
-	const op = "storage.Read"
+	const op = "blob.get"
 	healed := s.damage.healed.Load()
 	if err := s.damage.of(cid, key); err != nil {
 		return storage.E(op, storage.KindCorrupt, err)

@@ -46,7 +46,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 		err = s.eraseLarge(ctx, cid)
 	}
 	if err != nil {
-		return false, storage.E("storage.Erase", storage.KindInternal, err)
+		return false, storage.E("blob.EraseIf", storage.KindInternal, err)
 	}
 	if small {
 		s.garbage.Add(cid.Size())
@@ -116,7 +116,7 @@ func (s *Store) Reclaim(ctx context.Context) (bool, error) {
 		err = s.db.Compact(ctx, []byte{classSmall}, []byte{classSmall + 1}, true)
 	}
 	if err != nil {
-		return true, storage.E("storage.Reclaim", storage.KindInternal, err)
+		return true, storage.E("blob.Reclaim", storage.KindInternal, err)
 	}
 	s.garbage.Add(-garbage)
 	return true, nil

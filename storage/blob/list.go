@@ -97,7 +97,7 @@ func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit 
 // For each blob it calls the callback with the CID and an iterator at the header. It stops when the
 // callback returns false.
 func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(storage.CID, *pebble.Iterator) (bool, error)) error {
-	const op = "storage.List"
+	const op = "blob.List"
 	bounds := &pebble.IterOptions{LowerBound: []byte{class}, UpperBound: []byte{class + 1}}
 	if class == classLarge {
 		bounds.UpperBound = nil
@@ -183,7 +183,7 @@ func newMarks(db pebble.Reader, after *storage.CID) (marks, error) {
 	}
 	it, err := db.NewIter(bounds)
 	if err != nil {
-		return marks{}, storage.E("storage.List", storage.KindInternal, err)
+		return marks{}, storage.E("blob.List", storage.KindInternal, err)
 	}
 	return marks{it: it, ok: it.First()}, nil
 }

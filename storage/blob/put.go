@@ -55,7 +55,7 @@ func (s *Store) putAgain(ctx context.Context, cid storage.CID, body io.Reader, m
 	}
 	info, ok, err := s.Confirm(cid, m)
 	if err == nil && !ok {
-		err = &storage.Error{Op: "storage.Put", Kind: storage.KindUnavailable, Text: "the stored copy was removed during the upload"}
+		err = &storage.Error{Op: "blob.Put", Kind: storage.KindUnavailable, Text: "the stored copy was removed during the upload"}
 	}
 	return info, err
 }
@@ -184,7 +184,7 @@ func (s *Store) ingest(ctx context.Context, path string, info storage.BlobInfo, 
 		err = s.ingests.do(path, func(paths []string) error { return s.db.Ingest(context.WithoutCancel(ctx), paths) })
 	}
 	if err != nil {
-		return DiskError("storage.Put", err)
+		return DiskError("blob.Put", err)
 	}
 	if newMark {
 		err = s.writeMark(info)
@@ -196,7 +196,7 @@ func (s *Store) ingest(ctx context.Context, path string, info storage.BlobInfo, 
 // unstage removes a file from the staging directory. After an ingest the file is gone already.
 func (s *Store) unstage(path string) error {
 	if err := s.fs.Remove(path); err != nil && !isNotExist(err) {
-		return storage.E("storage.Put", storage.KindInternal, err)
+		return storage.E("blob.Put", storage.KindInternal, err)
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (s *Store) unstage(path string) error {
 func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark, cached *cachedUpload) error {
 	f, err := directfile.Create(s.fs, path, valueOverhead+int(s.lay.chunk))
 	if err != nil {
-		return DiskError("storage.Put", err)
+		return DiskError("blob.Put", err)
 	}
 	t := blobTable{out: f}
 	if err := s.writeChunks(ctx, &t, v, m, cached); err != nil {
@@ -212,7 +212,7 @@ func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark
 		return err
 	}
 	if err := t.finish(); err != nil {
-		return DiskError("storage.Put", err)
+		return DiskError("blob.Put", err)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark
 func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Mark, cached *cachedUpload) error {
 	cid := v.cid
 	if err := t.set(s.lay.leadKey(cid), nil); err != nil {
-		return DiskError("storage.Put", err)
+		return DiskError("blob.Put", err)
 	}
 	for i := range s.lay.chunks(cid.Size()) {
 		if err := s.CheckFreeSpace(); err != nil { // other writers have taken the space that Put found free
@@ -229,7 +229,7 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Ma
 		}
 		value, err := t.reserveValue(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
 		if err != nil {
-			return DiskError("storage.Put", err)
+			return DiskError("blob.Put", err)
 		}
 		n, err := v.fill(ctx, value.bytes)
 		if err != nil {
@@ -249,7 +249,7 @@ func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Ma
 		return err
 	}
 	if err := t.set(s.header(cid, m)); err != nil {
-		return DiskError("storage.Put", err)
+		return DiskError("blob.Put", err)
 	}
 	return nil
 }
@@ -283,7 +283,7 @@ func (s *Store) raiseMark(held storage.BlobInfo, m Mark) (storage.BlobInfo, erro
 
 func (s *Store) writeMark(info storage.BlobInfo) error {
 	key, value := s.markOf(info)
-	return storage.Wrap("storage.Put", storage.KindInternal, s.db.Set(key, value, s.sync))
+	return storage.Wrap("blob.Put", storage.KindInternal, s.db.Set(key, value, s.sync))
 }
 
 // markOf returns the key and value of a blob's mark, the row that stores info's Generation, Time and Corrupt.

@@ -140,7 +140,7 @@ func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length in
 // reader checks the range and returns a Reader for it, without looking the copy up yet.
 func (s *Store) reader(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
 	if offset < 0 || offset > cid.Size() || length > cid.Size()-offset {
-		return nil, storage.E("storage.Open", storage.KindRange, fmt.Errorf("%d bytes from %d of %d", length, offset, cid.Size()))
+		return nil, storage.E("blob.Open", storage.KindRange, fmt.Errorf("%d bytes from %d of %d", length, offset, cid.Size()))
 	}
 	if length < 0 {
 		length = cid.Size() - offset
@@ -153,7 +153,7 @@ func (s *Store) reader(ctx context.Context, cid storage.CID, offset, length int6
 // find checks that the store has a good copy of the blob, and prepares r for reading. If the content is
 // small enough to be embedded in the CID or in the header row, find loads it at once.
 func (r *Reader) find() error {
-	const op = "storage.Open"
+	const op = "blob.Open"
 	if r.cid.Inline() {
 		r.setContent(r.cid.Content())
 		return nil
@@ -253,7 +253,7 @@ func (r *Reader) readPiece() ([]byte, error) {
 		return nil, io.EOF
 	}
 	if err := r.ctx.Err(); err != nil {
-		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
+		return nil, fmt.Errorf("blob.Read: %w", context.Cause(r.ctx))
 	}
 	if piece := r.s.uploadCache.piece(r.cached, r.offset, r.end); piece != nil {
 		r.offset += int64(len(piece))
@@ -280,7 +280,7 @@ func (r *Reader) readPiece() ([]byte, error) {
 		return piece, nil
 	case <-r.ctx.Done():
 		r.dropBuffer() // do not return the buffer to its pool: the goroutine may still write into it
-		return nil, fmt.Errorf("storage.Read: %w", context.Cause(r.ctx))
+		return nil, fmt.Errorf("blob.Read: %w", context.Cause(r.ctx))
 	}
 }
 
@@ -313,7 +313,7 @@ func (r *Reader) fetch(i, end int64, buf []byte) ([]byte, error) {
 // the read, otherwise KindCorrupt.
 func (r *Reader) lost(err error) error {
 	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held {
-		return storage.E("storage.Read", storage.KindNotFound, err)
+		return storage.E("blob.lost", storage.KindNotFound, err)
 	}
 	return r.s.quarantineCorrupt(r.cid, err)
 }
@@ -337,5 +337,5 @@ func (s *Store) quarantineCorrupt(cid storage.CID, err error) error {
 	if s.opts.OnCorrupt != nil {
 		s.opts.OnCorrupt(cid, err)
 	}
-	return storage.E("storage.Read", storage.KindCorrupt, errors.Join(err, statErr))
+	return storage.E("blob.quarantineCorrupt", storage.KindCorrupt, errors.Join(err, statErr))
 }

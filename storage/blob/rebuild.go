@@ -90,7 +90,7 @@ func (s *Store) Rebuilding() bool { return s.rebuilding.Load() }
 func (s *Store) Adopt(ctx context.Context, cid storage.CID) error {
 	old, done := s.useOld()
 	if old == nil {
-		return storage.E("storage.Adopt", storage.KindNotFound, nil)
+		return storage.E("blob.Adopt", storage.KindNotFound, nil)
 	}
 	defer done()
 	info, _, err := old.Stat(cid)
@@ -118,7 +118,7 @@ func (s *Store) FinishRebuild() error {
 	}
 	defer s.oldUse.Unlock()
 	if err := s.removeOld(); err != nil {
-		return storage.E("storage.EndRebuild", storage.KindInternal, err)
+		return storage.E("blob.FinishRebuild", storage.KindInternal, err)
 	}
 	s.rebuilding.Store(false)
 	s.damage.check() // the current database may have to be replaced, too
@@ -156,7 +156,7 @@ func HasStore(fs vfs.FS, dir string) (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, storage.E("storage.HasStore", storage.KindInternal, err)
+		return false, storage.E("blob.HasStore", storage.KindInternal, err)
 	}
 	return len(dbNumbers(names)) > 0, nil
 }
@@ -168,7 +168,7 @@ func HasStore(fs vfs.FS, dir string) (bool, error) {
 // The caller must first increment the node's incarnation number. That invalidates the node's earlier
 // confirmations (see [storage.Receipt]) that it stores the blobs in this database.
 func SetAside(fs vfs.FS, corrupt *pebbledb.CorruptError) error {
-	return storage.Wrap("storage.SetAside", storage.KindInternal, MoveAside(fs, corrupt.Path, fs.PathJoin(fs.PathDir(corrupt.Path), storeAsideDBDir)))
+	return storage.Wrap("blob.SetAside", storage.KindInternal, MoveAside(fs, corrupt.Path, fs.PathJoin(fs.PathDir(corrupt.Path), storeAsideDBDir)))
 }
 
 // MoveAside renames a directory with corrupt files. The new path begins with prefix. MoveAside first

@@ -36,7 +36,7 @@ func (s *Store) SavedValue(name string) ([]byte, error) {
 func (s *Store) SaveValue(name string, value []byte) error {
 	key := savedKey(name)
 	if err := s.db.Set(key, frame(key, bytes.Clone(value)), pebble.NoSync); err != nil {
-		return storage.E("storage.SaveValue", storage.KindInternal, err)
+		return storage.E("blob.SaveValue", storage.KindInternal, err)
 	}
 	s.damage.forget(storage.CID{})
 	return nil

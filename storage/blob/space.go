@@ -73,7 +73,7 @@ func DiskError(op string, err error) *storage.Error {
 
 // admit returns KindFull if writing `size` bytes would leave less than the minimum of free disk space.
 func (w *spaceWatch) admit(size int64) error {
-	const op = "storage.Put"
+	const op = "blob.Put"
 	if w.full.Load() {
 		return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage"}
 	}
@@ -95,7 +95,7 @@ func (w *spaceWatch) admit(size int64) error {
 func (s *Store) FreeBytes() (free, total int64, err error) {
 	free, total, _, err = s.space.usage()
 	if err != nil {
-		return 0, 0, storage.E("storage.FreeBytes", storage.KindInternal, err)
+		return 0, 0, storage.E("blob.FreeBytes", storage.KindInternal, err)
 	}
 	return free, total, nil
 }

@@ -111,7 +111,7 @@ type Store struct {
 // the next Open works. If a database's files are corrupt or missing, the error wraps a
 // [*pebbledb.CorruptError], which the caller can pass to [SetAside].
 func Open(dir string, o Options) (*Store, error) {
-	const op = "storage.OpenStore"
+	const op = "blob.Open"
 	s := newStore(dir, o.withDefaults())
 	numbers, err := s.prepare()
 	if err == nil {
@@ -225,5 +225,5 @@ func (s *Store) Close() error {
 		err = errors.Join(err, s.old.Close())
 	}
 	s.cache.Unref()
-	return storage.Wrap("storage.Close", storage.KindInternal, err)
+	return storage.Wrap("blob.Close", storage.KindInternal, err)
 }

@@ -53,14 +53,14 @@ func (v *verifier) fill(ctx context.Context, p []byte) (int, error) {
 	n := 0
 	for n < len(p) && !v.done {
 		if err := ctx.Err(); err != nil {
-			return 0, fmt.Errorf("storage.Put: %w", context.Cause(ctx))
+			return 0, fmt.Errorf("blob.Put: %w", context.Cause(ctx))
 		}
 		k, err := v.body.Read(p[n:])
 		n += k
 		if errors.Is(err, io.EOF) {
 			v.done = true
 		} else if err != nil {
-			return 0, fmt.Errorf("storage.Put: reading the body: %w", err)
+			return 0, fmt.Errorf("blob.Put: reading the body: %w", err)
 		}
 	}
 	v.read += int64(n)
@@ -86,7 +86,7 @@ func (v *verifier) checkEOF(ctx context.Context) error {
 	var one [1]byte
 	for !v.done {
 		if err := ctx.Err(); err != nil {
-			return fmt.Errorf("storage.Put: %w", context.Cause(ctx))
+			return fmt.Errorf("blob.Put: %w", context.Cause(ctx))
 		}
 		n, err := v.body.Read(one[:])
 		switch {
@@ -95,7 +95,7 @@ func (v *verifier) checkEOF(ctx context.Context) error {
 		case errors.Is(err, io.EOF):
 			v.done = true
 		case err != nil:
-			return fmt.Errorf("storage.Put: reading the body: %w", err)
+			return fmt.Errorf("blob.Put: reading the body: %w", err)
 		}
 	}
 	return nil
@@ -108,7 +108,7 @@ func (v *verifier) verdict() error {
 	}
 	if v.hash == nil {
 		if !v.done { // the sender confirms the hash only with the end of the stream
-			return storage.E("storage.Put", storage.KindInternal, errors.New("the body's end was not seen"))
+			return storage.E("blob.Put", storage.KindInternal, errors.New("the body's end was not seen"))
 		}
 		return nil
 	}

@@ -21,7 +21,7 @@ var recipes = map[string]func(Site) string{
 func ServeRecipe(w http.ResponseWriter, s Site, name string) error {
 	write, found := recipes[name]
 	if !found {
-		return &storage.Error{Op: "paste69.recipe", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}
+		return &storage.Error{Op: "pages.ServeRecipe", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}
 	}
 	text := write(s)
 	h := w.Header()

@@ -84,10 +84,10 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 	ctx := v.R.Context()
 	version, err := d.s.Bins.BinVersion(ctx, v.Params.ByName("id"), bins.BinLatest)
 	if err == nil && !v.Caller.OwnsBin(version.Bin) {
-		err = &storage.Error{Op: "dashboard.bin", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		err = &storage.Error{Op: "dashboard.showBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}
 	if err == nil {
-		err = accounts.Require("dashboard.bin", v.Caller, accounts.UseBins)
+		err = accounts.Require("dashboard.showBin", v.Caller, accounts.UseBins)
 	}
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func withErrorPosition(record []byte, err error) error {
 	before := record[:max(0, fault.Offset-1)]
 	line := bytes.Count(before, []byte("\n"))
 	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
-	return &storage.Error{Op: "dashboard.placed", Kind: storage.KindInvalid, Text: fmt.Sprintf("This is not JSON yet. Line %d, column %d: %v", line+1, column+1, fault)}
+	return &storage.Error{Op: "dashboard.withErrorPosition", Kind: storage.KindInvalid, Text: fmt.Sprintf("This is not JSON yet. Line %d, column %d: %v", line+1, column+1, fault)}
 }
 
 // changeBin changes the name and the privacy of a bin.

@@ -36,7 +36,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 	case kindPaste:
 		p, err := d.s.Pastes.Paste(ctx, v.Caller, id)
 		if err == nil && p.Account != v.Caller.Account {
-			err = state.NotFound("dashboard.file")
+			err = state.NotFound("dashboard.showItem")
 		}
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 	case kindUpload:
 		cid, err := storage.ParseCID(id)
 		if err != nil {
-			return state.NotFound("dashboard.file")
+			return state.NotFound("dashboard.showItem")
 		}
 		r, err := d.s.Content.OwnReference(ctx, v.Caller, cid)
 		if err != nil {
@@ -65,7 +65,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		}
 		return v.Show("file", page.Name, page)
 	}
-	return state.NotFound("dashboard.file")
+	return state.NotFound("dashboard.showItem")
 }
 
 // ownNote finds a note of the caller's account. The note's password is not required.

@@ -28,5 +28,5 @@ func (r *Budget) Take(ctx context.Context, size int64) (release func(), err erro
 	if size <= budgetFree {
 		return func() {}, nil
 	}
-	return r.bytes.Take(ctx, "highlight.Room.Take", size, budgetWait)
+	return r.bytes.Take(ctx, "highlight.Take", size, budgetWait)
 }

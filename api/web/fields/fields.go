@@ -55,7 +55,7 @@ func malformed(form, what string) error { return fmt.Errorf("%w %s: %s", errMalf
 // Invalid returns the error that a client gets for a malformed body. err is the
 // cause, for operators.
 func Invalid(err error) error {
-	return &storage.Error{Op: "web.fields", Kind: storage.KindInvalid, Code: "invalid_body", Text: "Invalid request body", Err: err}
+	return &storage.Error{Op: "fields.Invalid", Kind: storage.KindInvalid, Code: "invalid_body", Text: "Invalid request body", Err: err}
 }
 
 // Fault converts an error from Reader.Next or from reading Field.Value into an error for clients.

@@ -53,7 +53,7 @@ type Ballast struct {
 // the file instead, since a database may need that space to open. The argument `wanted` is the size
 // in bytes. A negative value derives the size from the volume's size, and 0 means no ballast.
 func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ballast, error) {
-	const op = "node.OpenBallast"
+	const op = "disk.OpenBallast"
 	b := &Ballast{fs: fs, path: path, logger: logger}
 	use, err := fs.GetDiskUsage(fs.PathDir(path))
 	if errors.Is(err, vfs.ErrUnsupported) {

@@ -160,7 +160,7 @@ func (p *Proposer) Run(ctx context.Context) {
 // one. To retry safely after an unknown outcome, get a header from [Proposer.Named] and pass it in
 // every attempt.
 func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
-	const op = "node.propose"
+	const op = "propose.Propose"
 	if p.frozen.Load() {
 		return meta.Result{}, state.NoLeader(op, ErrDiverged)
 	}
@@ -254,7 +254,7 @@ func (p *Proposer) Named(h meta.Header) meta.Header {
 // giveUp returns the error for a command that is not retried. The argument `unknown` is true if the
 // command may have been carried out.
 func (p *Proposer) giveUp(unknown bool, err error) error {
-	const op = "node.propose"
+	const op = "propose.propose"
 	if unknown {
 		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
 	}
@@ -269,7 +269,7 @@ func (p *Proposer) enqueue(pr *proposal) error {
 	}
 	p.mu.Unlock()
 	if full {
-		return &storage.Error{Op: "node.propose", Kind: storage.KindUnavailable, Code: "overloaded"}
+		return &storage.Error{Op: "propose.propose", Kind: storage.KindUnavailable, Code: "overloaded"}
 	}
 	p.wake()
 	return nil
@@ -346,11 +346,11 @@ func (p *Proposer) sendBatch(ctx context.Context, batch []*proposal) error {
 	defer cancel()
 	raft, ok := p.Raft()
 	if !ok {
-		return state.NoLeader("node.sendPack", nil)
+		return state.NoLeader("propose.sendBatch", nil)
 	}
 	leader, term, ok := raft.Leader()
 	if !ok {
-		return state.NoLeader("node.sendPack", nil)
+		return state.NoLeader("propose.sendBatch", nil)
 	}
 	p.mu.Lock()
 	p.seq++
@@ -391,7 +391,7 @@ func (p *Proposer) OnLeaderChange() {
 // batches waiting (overloaded). It returns KindUnknown (outcome_unknown) if ctx ends
 // first.
 func (p *Proposer) Accept(ctx context.Context, batch peer.ProposalBatch) (uint64, error) {
-	const op = "node.accept"
+	const op = "propose.Accept"
 	raft, ok := p.Raft()
 	if !ok || !raft.IsLeader() || raft.Term() != batch.Term {
 		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader"}
@@ -480,7 +480,7 @@ func (p *Proposer) merge(ctx context.Context, first *queuedBatch, expected int) 
 func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 	raft, ok := p.Raft()
 	if !ok {
-		deliverResult(batches, batchResult{err: state.NoLeader("node.commit", nil)})
+		deliverResult(batches, batchResult{err: state.NoLeader("propose.commit", nil)})
 		return
 	}
 	// Refuse batches that were sent for another Raft term. Their senders will retry, perhaps with another
@@ -490,7 +490,7 @@ func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 	var live []*queuedBatch
 	for _, r := range batches {
 		if r.term != term {
-			deliverResult([]*queuedBatch{r}, batchResult{err: &storage.Error{Op: "node.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
+			deliverResult([]*queuedBatch{r}, batchResult{err: &storage.Error{Op: "propose.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
 			continue
 		}
 		live = append(live, r)
@@ -524,7 +524,7 @@ func (p *Proposer) failQueue() {
 	for {
 		select {
 		case r := <-p.queue:
-			deliverResult([]*queuedBatch{r}, batchResult{err: state.NoLeader("node.failQueue", errors.New("closing"))})
+			deliverResult([]*queuedBatch{r}, batchResult{err: state.NoLeader("propose.failQueue", errors.New("closing"))})
 		default:
 			return
 		}

@@ -99,7 +99,7 @@ func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err e
 
 // NotOpened returns the error for a secret that can't be decrypted.
 func NotOpened(why string) error {
-	return storage.E("node.open", storage.KindInternal, fmt.Errorf("%w: %s", errNotOpened, why))
+	return storage.E("secrets.NotOpened", storage.KindInternal, fmt.Errorf("%w: %s", errNotOpened, why))
 }
 
 func (k key) open(sealed, record []byte) ([]byte, error) {

@@ -15,7 +15,7 @@ import (
 // BeginEpoch builds the Raft log entry that restarts the cluster's history (a new epoch) with one
 // node as the only member. It applies the entry to fsm, with the given index and term.
 func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
-	const op = "node.BeginEpoch"
+	const op = "stores.BeginEpoch"
 	if begin.Ring, err = ringOfOne(fsm, begin.Node); err != nil {
 		return nil, e, err
 	}

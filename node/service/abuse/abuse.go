@@ -52,7 +52,7 @@ func New(o Options) *Service { return &Service{o: o} }
 // a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
 // (not_found) if the link points to nothing. A CID can be blocked even if no such content is stored.
 func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.ItemDetails, error) {
-	const op = "node.Block"
+	const op = "abuse.Block"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}
@@ -172,7 +172,7 @@ type NewReport struct {
 // KindRateLimited (rate_limited) if too many reports came from this network. It returns
 // KindUnavailable (reports_full) if too many other reports wait for the operator.
 func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) error {
-	const op = "node.Report"
+	const op = "abuse.Report"
 	network := networkOf(from)
 	if err := s.o.Limits.Admit(limits.RateReports, accounts.Caller{}, network); err != nil {
 		return err
@@ -224,7 +224,7 @@ func networkOf(a netip.Addr) netip.Addr {
 // Reports lists the reported items about which the operator has not decided yet, with
 // their reports.
 func (s *Service) Reports(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Waiting], error) {
-	if err := accounts.RequireOperator("node.Reports", c); err != nil {
+	if err := accounts.RequireOperator("abuse.Reports", c); err != nil {
 		return state.Page[meta.Waiting]{}, err
 	}
 	return state.ReadPage(ctx, s.o.State, limit, func(limit int) ([]meta.Waiting, string, error) {
@@ -235,7 +235,7 @@ func (s *Service) Reports(ctx context.Context, c accounts.Caller, limit int, cur
 // ReportsOf returns the item that a link points to, with its open abuse reports. It returns
 // KindNotFound (not_found) if the item has none.
 func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string) (meta.Waiting, error) {
-	const op = "node.ReportsOf"
+	const op = "abuse.ReportsOf"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.Waiting{}, err
 	}
@@ -253,7 +253,7 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 // Dismiss closes the abuse reports about the item that a link points to, without taking the item
 // down. It returns KindNotFound (not_found) if the item has no open reports.
 func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (meta.ItemDetails, error) {
-	const op = "node.Dismiss"
+	const op = "abuse.Dismiss"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}

@@ -63,9 +63,9 @@ func (c Caller) KeyError(err error) error {
 		return err
 	}
 	if c.Master {
-		return Unauthenticated("node.KeyError", codeMaster)
+		return Unauthenticated("accounts.KeyError", codeMaster)
 	}
-	return Unauthenticated("node.KeyError", codeAccess)
+	return Unauthenticated("accounts.KeyError", codeAccess)
 }
 
 // The format of a JSONBin key. It looks like a bcrypt hash, but it is random: 53 characters
@@ -92,7 +92,7 @@ func drawBinKey() string {
 // (no_leader) if this node does not have the key, and can't find out whether its
 // metadata is lagging.
 func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey string) (Caller, error) {
-	const op = "node.AuthenticateBin"
+	const op = "accounts.AuthenticateBin"
 	secret, wrong := masterKey, codeMaster
 	switch {
 	case masterKey == "" && accessKey == "":
@@ -128,7 +128,7 @@ func isMaster(k meta.Key) bool { return slices.Contains(k.Scopes, meta.ScopeMast
 // can't be shown again. The old key is invalid from then on. If name is "", the new key
 // gets the name of the old one.
 func (s *Service) RotateMasterKey(ctx context.Context, c Caller, name string) (string, error) {
-	const op = "node.RotateMasterKey"
+	const op = "accounts.RotateMasterKey"
 	if err := RequireMaster(op, c); err != nil {
 		return "", err
 	}
@@ -156,7 +156,7 @@ func (s *Service) HasMasterKey(account string) (bool, error) {
 // createMasterKey gives an account a master key on behalf of the operator, for
 // example when the old one was lost.
 func (s *Service) createMasterKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
-	const op = "node.createMasterKey"
+	const op = "accounts.createMasterKey"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Key{}, "", err
 	}
@@ -213,7 +213,7 @@ func decryptedKey(s *secrets.Sealer, k meta.Key) (AccessKey, error) {
 // oldest first. If one secret can't be decrypted, the whole call fails with
 // KindInternal.
 func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error) {
-	if err := RequireMaster("node.AccessKeys", c); err != nil {
+	if err := RequireMaster("accounts.AccessKeys", c); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -239,7 +239,7 @@ func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error)
 // AccessKey returns an access key of the caller's account without its secret. It returns
 // KindNotFound (key_not_found) if the account has no such key.
 func (s *Service) AccessKey(ctx context.Context, c Caller, id string) (AccessKey, error) {
-	k, err := s.accessKey(ctx, "node.AccessKey", c, id)
+	k, err := s.accessKey(ctx, "accounts.AccessKey", c, id)
 	return accessKeyOf(k), err
 }
 
@@ -261,7 +261,7 @@ func (s *Service) accessKey(ctx context.Context, op string, c Caller, id string)
 // CreateAccessKey makes an access key for the caller's account. It returns KindForbidden
 // (access_key_limit; Details limit) if the account has the maximum number of keys.
 func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, rights []string) (AccessKey, error) {
-	if err := RequireMaster("node.CreateAccessKey", c); err != nil {
+	if err := RequireMaster("accounts.CreateAccessKey", c); err != nil {
 		return AccessKey{}, err
 	}
 	sealer, err := s.sealers(cluster.SealAccessKeys)
@@ -285,7 +285,7 @@ func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, ri
 // The secret stays the same and is encrypted again with the newest cluster secret.
 // UpdateAccessKey returns KindNotFound (key_not_found) if the account has no such key.
 func (s *Service) UpdateAccessKey(ctx context.Context, c Caller, id string, rights []string, name *string) (AccessKey, error) {
-	k, err := s.accessKey(ctx, "node.UpdateAccessKey", c, id)
+	k, err := s.accessKey(ctx, "accounts.UpdateAccessKey", c, id)
 	if err != nil {
 		return AccessKey{}, err
 	}
@@ -310,7 +310,7 @@ func (s *Service) UpdateAccessKey(ctx context.Context, c Caller, id string, righ
 // was, without its secret. It returns KindNotFound (key_not_found) if the account has no
 // such key.
 func (s *Service) DeleteAccessKey(ctx context.Context, c Caller, id string) (AccessKey, error) {
-	k, err := SubmitAsMaster[meta.Key](ctx, s.state, "node.DeleteAccessKey", c, meta.DeleteAccessKey{Account: c.Account, ID: id})
+	k, err := SubmitAsMaster[meta.Key](ctx, s.state, "accounts.DeleteAccessKey", c, meta.DeleteAccessKey{Account: c.Account, ID: id})
 	if err != nil {
 		return AccessKey{}, err
 	}

@@ -129,7 +129,7 @@ func Unauthenticated(op, code string) error {
 // key is not valid. It returns KindUnavailable (no_leader) if this node does not have
 // the key, and can't find out whether its metadata is lagging.
 func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller, error) {
-	const op = "node.Authenticate"
+	const op = "accounts.Authenticate"
 	if secret == "" {
 		return Caller{}, Unauthenticated(op, "auth_missing")
 	}
@@ -162,7 +162,7 @@ func (s *Service) AccountOf(secret string) string {
 	if err != nil || !found {
 		return ""
 	}
-	if _, err := s.usable("node.AccountOf", key); err != nil {
+	if _, err := s.usable("accounts.AccountOf", key); err != nil {
 		return ""
 	}
 	return key.Account
@@ -201,7 +201,7 @@ func (s *Service) waitFresh(ctx context.Context, op string) error {
 // AuthenticateOperator checks the operator's token in constant time. It returns KindUnauthenticated if
 // the token is missing (auth_missing), is the backup token (backups_only), or is wrong (auth_invalid).
 func (s *Service) AuthenticateOperator(_ context.Context, token string) (Caller, error) {
-	const op = "node.AuthenticateOperator"
+	const op = "accounts.AuthenticateOperator"
 	switch {
 	case token == "":
 		return Caller{}, Unauthenticated(op, "auth_missing")

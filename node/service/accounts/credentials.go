@@ -54,7 +54,7 @@ func (s *Service) loginOf(l meta.Session) Credential {
 // returns KindUnauthenticated (auth_invalid) if the caller does not manage the account's keys. It
 // returns KindNotFound (not_found) if there is no such account.
 func (s *Service) Credentials(ctx context.Context, c Caller, account string, limit int, cursor string) (state.Page[Credential], error) {
-	if err := requireKeys("node.Credentials", c, account); err != nil {
+	if err := requireKeys("accounts.Credentials", c, account); err != nil {
 		return state.Page[Credential]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]Credential, string, error) {
@@ -100,7 +100,7 @@ type Revocation struct {
 // manage the account's keys. It returns KindNotFound (not_found) if the account has no
 // such credential.
 func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id string, withCreated bool) (Revocation, error) {
-	if err := requireKeys("node.RevokeCredential", c, account); err != nil {
+	if err := requireKeys("accounts.RevokeCredential", c, account); err != nil {
 		return Revocation{}, err
 	}
 	key, since := id, int64(0)
@@ -151,7 +151,7 @@ func (s *Service) revokeLogin(ctx context.Context, account string, hash [32]byte
 		return "", 0, err
 	}
 	if login.Account != account {
-		return "", 0, state.NotFound("node.endLogin")
+		return "", 0, state.NotFound("accounts.revokeLogin")
 	}
 	// Callers compare `since` with the creation times of keys, which come from the leader's clock in whole seconds.
 	// The login's time may come from another node's clock, so subtract the maximum clock skew and round down.

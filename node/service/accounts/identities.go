@@ -85,7 +85,7 @@ func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
 // the encrypted ticket, and the URL that the browser must open. Besides the errors of [openid.Provider.Begin] it returns
 // KindNotFound (no_provider).
 func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callback string) (sealed, location string, err error) {
-	const op = "node.BeginLogin"
+	const op = "accounts.BeginLogin"
 	if err := s.requireProvider(op, c, p); err != nil {
 		return "", "", err
 	}
@@ -107,7 +107,7 @@ func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callb
 // OpenTicket decrypts a ticket and checks it against the query of the provider's callback. It returns KindForbidden
 // (login_stale) if the ticket is missing, damaged or expired, or belongs to another login.
 func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err error) {
-	const op = "node.OpenTicket"
+	const op = "accounts.OpenTicket"
 	if err := s.requireProvider(op, Caller{}, AsUser); err != nil {
 		return t, err
 	}
@@ -130,7 +130,7 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 // It returns the errors of [openid.Provider.Finish] and [meta.AdmitIdentity], and KindForbidden (role_missing).
 // Logging in as the operator writes nothing, so it works even if the cluster has no quorum.
 func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url.Values) (cookie, who string, err error) {
-	const op = "node.FinishLogin"
+	const op = "accounts.FinishLogin"
 	if t.Purpose != ToConnect {
 		c = Caller{}
 	} else if c.Key != t.Key { // somebody else has logged in since
@@ -192,14 +192,14 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 // because the operator may have misspelled the role, or the name of the token claim that lists roles.
 func (s *Service) roleMissing(person openid.Person, role string) error {
 	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
-	return &storage.Error{Op: "node.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
+	return &storage.Error{Op: "accounts.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
 }
 
 // addressOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are
 // looked up by the lower-cased address. Lower-casing turns some non-ASCII letters, such as the Kelvin
 // sign, into ASCII. An address with such a letter could imitate another, so it counts as unverified.
 func addressOf(person openid.Person) (address string, verified bool) {
-	if checkEmail("node.addressOf", person.Email) != nil {
+	if checkEmail("accounts.addressOf", person.Email) != nil {
 		return "", false
 	}
 	imitates := func(r rune) bool { return r > unicode.MaxASCII && unicode.ToLower(r) <= unicode.MaxASCII }

@@ -42,7 +42,7 @@ type KeyRequested struct {
 // RequestKey returns KindUnavailable if keys can't be requested (key_requests_closed) or
 // the mail could not be sent (mail_failed).
 func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyRequested, error) {
-	const op = "node.RequestKey"
+	const op = "accounts.RequestKey"
 	if err := checkEmail(op, email); err != nil {
 		return KeyRequested{}, err
 	}
@@ -117,7 +117,7 @@ func wellFormedToken(token string) bool {
 // It does not use up the token. PendingKey returns KindNotFound (not_found) if there is no
 // such request, or it was redeemed or has expired.
 func (s *Service) PendingKey(ctx context.Context, token string) (name, email string, err error) {
-	const op = "node.PendingKey"
+	const op = "accounts.PendingKey"
 	if !wellFormedToken(token) {
 		return "", "", state.NotFound(op)
 	}
@@ -135,7 +135,7 @@ func (s *Service) PendingKey(ctx context.Context, token string) (name, email str
 // (not_found) if there is no such request, or if it was redeemed or has expired.
 func (s *Service) RedeemToken(ctx context.Context, token string) (secret, name, email string, err error) {
 	if !wellFormedToken(token) {
-		return "", "", "", state.NotFound("node.RedeemToken")
+		return "", "", "", state.NotFound("accounts.RedeemToken")
 	}
 	secret = secretForms[APIPaste69].draw()
 	made, err := state.Submit[meta.Redeemed](ctx, s.state, Caller{}, meta.RedeemToken{

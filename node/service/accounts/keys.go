@@ -54,7 +54,7 @@ func (s *Service) ByID(id string) (meta.Account, error) {
 		return meta.Account{}, err
 	}
 	if !found {
-		return meta.Account{}, state.NotFound("node.ByID")
+		return meta.Account{}, state.NotFound("accounts.ByID")
 	}
 	return a, nil
 }
@@ -63,7 +63,7 @@ func (s *Service) ByID(id string) (meta.Account, error) {
 // keys, and keys that expired more than 90 days ago. [Service.Credentials] lists the
 // keys for all APIs.
 func (s *Service) Keys(ctx context.Context, c Caller, api string) ([]meta.Key, error) {
-	if err := requireKeys("node.Keys", c, c.Account); err != nil {
+	if err := requireKeys("accounts.Keys", c, c.Account); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -87,7 +87,7 @@ func (s *Service) Keys(ctx context.Context, c Caller, api string) ([]meta.Key, e
 // CreateKey makes a key for an account. The caller must be allowed to manage the
 // account's keys. The secret is not stored and can't be shown again.
 func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k NewKey) (key meta.Key, secret string, err error) {
-	const op = "node.CreateKey"
+	const op = "accounts.CreateKey"
 	if err := requireKeys(op, c, account); err != nil {
 		return meta.Key{}, "", err
 	}
@@ -133,7 +133,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 // (auth_invalid) if the caller does not manage the account's keys. It returns KindNotFound
 // (not_found) if the account has no such key, or if the key is revoked.
 func (s *Service) RenameKey(ctx context.Context, c Caller, account, id, name string) error {
-	const op = "node.RenameKey"
+	const op = "accounts.RenameKey"
 	if err := requireKeys(op, c, account); err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func CleanText(op, field, text string, charsMax int) (string, error) {
 // RevokeKey revokes a key of an account. Revoking it again succeeds and changes nothing, as long as
 // the key's expiry time has not passed.
 func (s *Service) RevokeKey(ctx context.Context, c Caller, account, id string) (meta.Key, error) {
-	if err := requireKeys("node.RevokeKey", c, account); err != nil {
+	if err := requireKeys("accounts.RevokeKey", c, account); err != nil {
 		return meta.Key{}, err
 	}
 	return state.Submit[meta.Key](ctx, s.state, c, meta.RevokeKey{Account: account, ID: id})

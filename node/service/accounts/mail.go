@@ -93,7 +93,7 @@ func (m *mailer) configured() bool { return m.cfg.Host != "" }
 // most for mailReported. After that it returns nil, and sending continues in the background, where a failure
 // is only logged. Its error is KindUnavailable (mail_failed), and contains neither the link nor the SMTP password.
 func (m *mailer) sendLink(ctx context.Context, to, link string) error {
-	const op = "node.sendLink"
+	const op = "accounts.sendLink"
 	failed := func(err error) error {
 		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "mail_failed", Err: err}
 	}

@@ -19,7 +19,7 @@ type Balance struct {
 // Balance returns the newest balance of the caller's account. It returns KindNotFound
 // (not_found) if the caller has no account.
 func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
-	if err := Require("node.Balance", c, Spend); err != nil {
+	if err := Require("accounts.Balance", c, Spend); err != nil {
 		return Balance{}, err
 	}
 	counted := s.state.Applied.Level() >= meta.Level2 // read before the account, or it may lack the totals
@@ -33,7 +33,7 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 // History returns the ledger entries of the caller's account, newest first. It returns
 // KindInvalid (field cursor) if the cursor is not valid.
 func (s *Service) History(ctx context.Context, c Caller, limit int, cursor string) (state.Page[meta.HistoryEntry], error) {
-	if err := Require("node.History", c, Spend); err != nil {
+	if err := Require("accounts.History", c, Spend); err != nil {
 		return state.Page[meta.HistoryEntry]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.HistoryEntry, string, error) {
@@ -57,7 +57,7 @@ func monthOf(millis int64) int64 {
 // current month and `before` earlier months, but reads at most `limit` ledger entries. If that limit
 // cuts the ledger short, `more` is true, and the sums of the oldest month returned may be too low.
 func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all []Month, more bool, err error) {
-	if err := Require("node.Months", c, Spend); err != nil {
+	if err := Require("accounts.Months", c, Spend); err != nil {
 		return nil, false, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {

@@ -41,7 +41,7 @@ type AccountPatch struct {
 // CreateAccount makes an account with an opening balance of 0 or more cents. The bool
 // reports that an earlier request with the same Idempotency-Key made the account.
 func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, idem *state.Idempotency) (meta.Account, bool, error) {
-	const op = "node.CreateAccount"
+	const op = "accounts.CreateAccount"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Account{}, false, err
 	}
@@ -71,7 +71,7 @@ func checkEmail(op, email string) error {
 // Accounts lists accounts in the order of their ids. If email is not empty, it
 // returns only the account with that address.
 func (s *Service) Accounts(ctx context.Context, c Caller, email string, limit int, cursor string) (state.Page[meta.Account], error) {
-	const op = "node.Accounts"
+	const op = "accounts.Accounts"
 	if err := RequireOperator(op, c); err != nil {
 		return state.Page[meta.Account]{}, err
 	}
@@ -90,7 +90,7 @@ func (s *Service) Accounts(ctx context.Context, c Caller, email string, limit in
 // UpdateAccount changes an account on behalf of the operator. It returns KindNotFound
 // (not_found) if there is no such account.
 func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p AccountPatch) (meta.Account, error) {
-	const op = "node.UpdateAccount"
+	const op = "accounts.UpdateAccount"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Account{}, err
 	}
@@ -118,7 +118,7 @@ func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p Acco
 // payment: no reference is ever credited twice. The bool reports that an earlier request
 // with the same reference credited the amount.
 func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents int64, reference string, idem *state.Idempotency) (meta.DepositResult, bool, error) {
-	const op = "node.Deposit"
+	const op = "accounts.Deposit"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.DepositResult{}, false, err
 	}
@@ -176,7 +176,7 @@ func signed(key, text []byte) []byte {
 // and the login's expiry in Unix milliseconds. It returns KindUnauthenticated
 // (session_invalid) if the cookie is not valid or the login is over.
 func (s *Service) OperatorLogin(cookie string) (c Caller, expires int64, err error) {
-	invalid := Unauthenticated("node.OperatorLogin", "session_invalid")
+	invalid := Unauthenticated("accounts.OperatorLogin", "session_invalid")
 	const expiryBytes = 8
 	raw, malformed := base64.RawURLEncoding.DecodeString(cookie)
 	if malformed != nil || len(raw) != expiryBytes+sha256.Size {

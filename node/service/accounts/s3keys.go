@@ -89,7 +89,7 @@ func (k NewKey) checkS3Fields(op string) error {
 
 // createS3Key makes a key for S3. Its id is the access key id.
 func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
-	const op = "node.createS3Key"
+	const op = "accounts.createS3Key"
 	days, err := k.days(op)
 	if err != nil {
 		return meta.Key{}, "", err
@@ -157,7 +157,7 @@ func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) 
 // returns KindUnavailable (no_leader) if the key is missing from this node's metadata, and the node
 // can't confirm that this metadata is up to date.
 func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
-	const op = "node.Key"
+	const op = "accounts.Key"
 	invalid := Unauthenticated(op, "invalid_access_key")
 	if !isS3ID(id) {
 		return Caller{}, "", invalid

@@ -54,7 +54,7 @@ func (s *Service) lasts(expires int64, life time.Duration) bool {
 // authenticateAny returns the caller that a secret identifies. The format of the secret
 // shows the HTTP API to which it belongs.
 func (s *Service) authenticateAny(ctx context.Context, secret string) (Caller, error) {
-	const op = "node.OpenSession"
+	const op = "accounts.OpenSession"
 	if secret == "" {
 		return Caller{}, Unauthenticated(op, "auth_missing")
 	}
@@ -82,7 +82,7 @@ func (s *Service) authenticateAny(ctx context.Context, secret string) (Caller, e
 // longer valid. It returns KindUnavailable (no_leader) if this node can't find out
 // whether the session exists.
 func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
-	const op = "node.Session"
+	const op = "accounts.Session"
 	if cookie == "" {
 		return Caller{}, Unauthenticated(op, "session_missing")
 	}

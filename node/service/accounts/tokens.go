@@ -102,7 +102,7 @@ func nameMissing(op, code string, err error) error {
 // limit and with scopes that they have. CreateToken returns KindForbidden (scope_missing) if
 // the caller lacks the right, and KindNotFound (user_not_found) if there is no such account.
 func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.Key, string, error) {
-	const op = "node.CreateToken"
+	const op = "accounts.CreateToken"
 	all, err := managesAll(op, c, meta.TokenWrite)
 	if err != nil {
 		return meta.Key{}, "", err
@@ -135,7 +135,7 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 // createTokenKey creates a PasteWizard token on behalf of the operator. If k has no name or no scopes,
 // it uses a default name and the scopes read and write.
 func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
-	const op = "node.createTokenKey"
+	const op = "accounts.createTokenKey"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Key{}, "", err
 	}
@@ -159,7 +159,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 // (scope_missing) unless the caller is the operator or an administrator. It returns
 // KindNotFound (token_not_found) if there is no such token.
 func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p TokenPatch) (meta.Key, error) {
-	const op = "node.EditToken"
+	const op = "accounts.EditToken"
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return meta.Key{}, ScopeMissing(op)
 	}
@@ -185,7 +185,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 // of their own account. RevokeToken returns KindForbidden (scope_missing) if the caller
 // lacks the right, and KindNotFound (token_not_found) if there is no such token.
 func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta.Key, error) {
-	const op = "node.RevokeToken"
+	const op = "accounts.RevokeToken"
 	all, err := managesAll(op, c, meta.TokenWrite)
 	if err != nil {
 		return meta.Key{}, err
@@ -227,7 +227,7 @@ func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 // own account. Tokens returns KindForbidden (scope_missing) if the caller lacks the
 // right.
 func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Page[meta.Key], error) {
-	const op = "node.Tokens"
+	const op = "accounts.Tokens"
 	all, err := managesAll(op, c, meta.TokenRead)
 	if err != nil {
 		return state.Page[meta.Key]{}, err
@@ -277,7 +277,7 @@ func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
 // KindForbidden (scope_missing) unless the caller is the operator or an administrator.
 // It returns KindNotFound (user_not_found) if there is no such account.
 func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (meta.Account, error) {
-	const op = "node.AccountByNumber"
+	const op = "accounts.AccountByNumber"
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return meta.Account{}, ScopeMissing(op)
 	}

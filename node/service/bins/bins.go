@@ -97,7 +97,7 @@ func (v BinVersion) Size() int64 { return v.cid.Size() }
 // KindForbidden (not_authorized) if the caller lacks the right to create bins. Other
 // error codes are collection_not_found and schema_changed.
 func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (meta.Bin, error) {
-	const op = "node.CreateBin"
+	const op = "bins.CreateBin"
 	if !c.CanBins(meta.ScopeCreate) {
 		return meta.Bin{}, accounts.NotAuthorized(op)
 	}
@@ -115,7 +115,7 @@ func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (m
 // a private bin: use OwnsBin and CanBins of [accounts.Caller] for that. Bin returns
 // KindNotFound (bin_not_found) if there is no such bin, or if it is an extra-large (XL) bin.
 func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
-	return state.LookUpLatest(ctx, s.state, binNotFound("node.Bin"), func() (meta.Bin, bool, error) {
+	return state.LookUpLatest(ctx, s.state, binNotFound("bins.Bin"), func() (meta.Bin, bool, error) {
 		b, found, err := s.state.Applied.Bin(id)
 		return b, found && !b.XL, err
 	})
@@ -126,7 +126,7 @@ func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
 // is no such bin, or if it is an extra-large (XL) bin. If only the version is missing, there
 // is no error and Found is false.
 func (s *Service) BinVersion(ctx context.Context, id string, version int64) (BinVersion, error) {
-	return s.binVersion(ctx, id, version, false, binNotFound("node.BinVersion"))
+	return s.binVersion(ctx, id, version, false, binNotFound("bins.BinVersion"))
 }
 
 // binVersion looks up one version of a bin. If xl is true it finds only extra-large (XL) bins, and otherwise
@@ -147,7 +147,7 @@ func (s *Service) binVersion(ctx context.Context, id string, version int64, xl b
 // (content_blocked) if the record was taken down. It returns KindUnavailable if no copy
 // can be read.
 func (s *Service) BinRecord(ctx context.Context, v BinVersion) ([]byte, error) {
-	if err := v.readable("node.BinRecord"); err != nil {
+	if err := v.readable("bins.BinRecord"); err != nil {
 		return nil, err
 	}
 	return s.content.ReadAll(ctx, v.cid)
@@ -170,7 +170,7 @@ func (v BinVersion) readable(op string) error {
 // not_authorized (KindForbidden), schema_changed, versioning_off, revision_mismatch
 // (Details revision, an int64).
 func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u BinUpdate) (meta.BinUpdate, error) {
-	const op = "node.UpdateBin"
+	const op = "bins.UpdateBin"
 	b, err := s.knownBin(ctx, op, id)
 	if err != nil {
 		return meta.BinUpdate{}, err
@@ -211,7 +211,7 @@ func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, err
 // the bin as it was. Error codes: bin_not_found, not_authorized (also for another
 // account's bin), revision_mismatch.
 func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m *IfMatch) (meta.Bin, error) {
-	const op = "node.DeleteBin"
+	const op = "bins.DeleteBin"
 	b, err := s.knownBin(ctx, op, id)
 	if err != nil {
 		return meta.Bin{}, err
@@ -225,7 +225,7 @@ func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m
 // SetBinPrivacy makes a bin of the caller's account private or public. Error codes:
 // bin_not_found (also for another account's bin), revision_mismatch.
 func (s *Service) SetBinPrivacy(ctx context.Context, c accounts.Caller, id string, private bool, m *IfMatch) (meta.Bin, error) {
-	b, err := s.ownBin(ctx, "node.SetBinPrivacy", c, id)
+	b, err := s.ownBin(ctx, "bins.SetBinPrivacy", c, id)
 	if err != nil {
 		return meta.Bin{}, err
 	}
@@ -235,7 +235,7 @@ func (s *Service) SetBinPrivacy(ctx context.Context, c accounts.Caller, id strin
 // RenameBin changes the name of a bin of the caller's account. It returns the same
 // error codes as SetBinPrivacy.
 func (s *Service) RenameBin(ctx context.Context, c accounts.Caller, id, name string, m *IfMatch) (meta.Bin, error) {
-	b, err := s.ownBin(ctx, "node.RenameBin", c, id)
+	b, err := s.ownBin(ctx, "bins.RenameBin", c, id)
 	if err != nil {
 		return meta.Bin{}, err
 	}
@@ -246,7 +246,7 @@ func (s *Service) RenameBin(ctx context.Context, c accounts.Caller, id, name str
 // set, the newest version's record first replaces the bin's base record (version 0). If the bin has no
 // versions, nothing changes. It returns the same error codes as SetBinPrivacy.
 func (s *Service) ClearVersions(ctx context.Context, c accounts.Caller, id string, preserveLatest bool, m *IfMatch) (meta.Cleared, error) {
-	b, err := s.ownBin(ctx, "node.ClearVersions", c, id)
+	b, err := s.ownBin(ctx, "bins.ClearVersions", c, id)
 	if err != nil {
 		return meta.Cleared{}, err
 	}

@@ -21,7 +21,7 @@ type CollectionBins struct {
 
 // CreateCollection makes a collection in the caller's account.
 func (s *Service) CreateCollection(ctx context.Context, c accounts.Caller, name string) (meta.Collection, error) {
-	if err := accounts.RequireMaster("node.CreateCollection", c); err != nil {
+	if err := accounts.RequireMaster("bins.CreateCollection", c); err != nil {
 		return meta.Collection{}, err
 	}
 	return ids.DrawPart(func(random meta.RandomID) (meta.Collection, error) {
@@ -31,7 +31,7 @@ func (s *Service) CreateCollection(ctx context.Context, c accounts.Caller, name 
 
 // Collections returns all collections of the caller's account, oldest first.
 func (s *Service) Collections(ctx context.Context, c accounts.Caller) ([]meta.Collection, error) {
-	if err := accounts.RequireMaster("node.Collections", c); err != nil {
+	if err := accounts.RequireMaster("bins.Collections", c); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -43,7 +43,7 @@ func (s *Service) Collections(ctx context.Context, c accounts.Caller) ([]meta.Co
 // Collection returns a collection of the caller's account. It returns KindNotFound
 // (collection_not_found) if the account has no such collection.
 func (s *Service) Collection(ctx context.Context, c accounts.Caller, id string) (meta.Collection, error) {
-	const op = "node.Collection"
+	const op = "bins.Collection"
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return meta.Collection{}, err
 	}
@@ -57,14 +57,14 @@ func (s *Service) Collection(ctx context.Context, c accounts.Caller, id string) 
 // RenameCollection renames a collection of the caller's account. It returns KindNotFound
 // (collection_not_found) if the account has no such collection.
 func (s *Service) RenameCollection(ctx context.Context, c accounts.Caller, id, name string) (meta.Collection, error) {
-	return accounts.SubmitAsMaster[meta.Collection](ctx, s.state, "node.RenameCollection", c, meta.RenameCollection{Account: c.Account, ID: id, Name: name})
+	return accounts.SubmitAsMaster[meta.Collection](ctx, s.state, "bins.RenameCollection", c, meta.RenameCollection{Account: c.Account, ID: id, Name: name})
 }
 
 // DeleteCollection deletes a collection of the caller's account and returns it as it
 // was. Its bins stay, without a collection. DeleteCollection returns KindNotFound
 // (collection_not_found) if the account has no such collection.
 func (s *Service) DeleteCollection(ctx context.Context, c accounts.Caller, id string) (meta.Collection, error) {
-	return accounts.SubmitAsMaster[meta.Collection](ctx, s.state, "node.DeleteCollection", c, meta.DeleteCollection{Account: c.Account, ID: id})
+	return accounts.SubmitAsMaster[meta.Collection](ctx, s.state, "bins.DeleteCollection", c, meta.DeleteCollection{Account: c.Account, ID: id})
 }
 
 // AttachSchema attaches a schema doc to a collection of the caller's account, in place
@@ -73,7 +73,7 @@ func (s *Service) DeleteCollection(ctx context.Context, c accounts.Caller, id st
 // collection_not_found, schema_not_found (also if no schema doc was attached that could
 // be detached).
 func (s *Service) AttachSchema(ctx context.Context, c accounts.Caller, collection, doc string) (meta.Collection, meta.SchemaDoc, error) {
-	a, err := accounts.SubmitAsMaster[meta.Attached](ctx, s.state, "node.AttachSchema", c, meta.AttachSchema{Account: c.Account, Collection: collection, SchemaDoc: doc})
+	a, err := accounts.SubmitAsMaster[meta.Attached](ctx, s.state, "bins.AttachSchema", c, meta.AttachSchema{Account: c.Account, Collection: collection, SchemaDoc: doc})
 	return a.Collection, a.SchemaDoc, err
 }
 
@@ -95,7 +95,7 @@ func (s *Service) BinsOfCollection(ctx context.Context, c accounts.Caller, w Col
 // error if the caller's account does not own the collection.
 func (s *Service) checkCollection(ctx context.Context, c accounts.Caller, id string) error {
 	if id == "" {
-		if err := accounts.RequireMaster("node.BinsOfCollection", c); err != nil {
+		if err := accounts.RequireMaster("bins.BinsOfCollection", c); err != nil {
 			return err
 		}
 		return s.state.CatchUp(ctx)
@@ -107,7 +107,7 @@ func (s *Service) checkCollection(ctx context.Context, c accounts.Caller, id str
 // CreateSchemaDoc stores a JSON Schema under a name in c's account. JSONBin calls that a schema doc.
 // The schema must have been validated before.
 func (s *Service) CreateSchemaDoc(ctx context.Context, c accounts.Caller, name string, schema []byte) (meta.SchemaDoc, error) {
-	if err := accounts.RequireMaster("node.CreateSchemaDoc", c); err != nil {
+	if err := accounts.RequireMaster("bins.CreateSchemaDoc", c); err != nil {
 		return meta.SchemaDoc{}, err
 	}
 	cmd := meta.CreateSchemaDoc{Account: c.Account, Name: name}
@@ -122,7 +122,7 @@ func (s *Service) CreateSchemaDoc(ctx context.Context, c accounts.Caller, name s
 // SchemaDoc returns a schema doc of the caller's account. It returns KindNotFound
 // (schema_not_found) if the account has no such schema doc.
 func (s *Service) SchemaDoc(ctx context.Context, c accounts.Caller, id string) (meta.SchemaDoc, error) {
-	const op = "node.SchemaDoc"
+	const op = "bins.SchemaDoc"
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return meta.SchemaDoc{}, err
 	}
@@ -137,7 +137,7 @@ func (s *Service) SchemaDoc(ctx context.Context, c accounts.Caller, id string) (
 // be read, or if the schema was taken down (content_blocked).
 func (s *Service) Schema(ctx context.Context, d meta.SchemaDoc) ([]byte, error) {
 	if d.Taken {
-		return nil, &storage.Error{Op: "node.Schema", Kind: storage.KindUnavailable, Code: "content_blocked"}
+		return nil, &storage.Error{Op: "bins.Schema", Kind: storage.KindUnavailable, Code: "content_blocked"}
 	}
 	return s.content.ReadAll(ctx, d.CID)
 }
@@ -161,7 +161,7 @@ func (s *Service) UpdateSchemaDoc(ctx context.Context, c accounts.Caller, id str
 // RenameSchemaDoc renames a schema doc of the caller's account. It returns KindNotFound
 // (schema_not_found) if the account has no such schema doc.
 func (s *Service) RenameSchemaDoc(ctx context.Context, c accounts.Caller, id, name string) (meta.SchemaDoc, error) {
-	return accounts.SubmitAsMaster[meta.SchemaDoc](ctx, s.state, "node.RenameSchemaDoc", c, meta.UpdateSchemaDoc{Account: c.Account, ID: id, Name: &name})
+	return accounts.SubmitAsMaster[meta.SchemaDoc](ctx, s.state, "bins.RenameSchemaDoc", c, meta.UpdateSchemaDoc{Account: c.Account, ID: id, Name: &name})
 }
 
 // SchemaFor returns the JSON schema that the bins of a collection must satisfy. found is false if

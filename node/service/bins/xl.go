@@ -25,7 +25,7 @@ type IncomingXL struct {
 // is used up. It returns KindUnavailable while an upgrade of the cluster is not finished
 // (upgrade_unfinished), or if there is no leader (no_leader).
 func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, error) {
-	const op = "node.BeginXL"
+	const op = "bins.BeginXL"
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return nil, err
 	}
@@ -93,13 +93,13 @@ func (in *IncomingXL) Close() {
 // XLBin returns an up-to-date extra-large (XL) bin of any account, like BinVersion. It returns KindInvalid
 // (xl_bin_not_found) if there is no such XL bin, because JSONBin's API does not answer 404 in that case.
 func (s *Service) XLBin(ctx context.Context, id string) (BinVersion, error) {
-	return s.binVersion(ctx, id, BinBase, true, xlNotFound("node.XLBin"))
+	return s.binVersion(ctx, id, BinBase, true, xlNotFound("bins.XLBin"))
 }
 
 // XLRecord returns the record of an extra-large (XL) bin as a stream. The caller closes it.
 // XLRecord returns KindForbidden (content_blocked) if the record was taken down.
 func (s *Service) XLRecord(ctx context.Context, v BinVersion) (*content.Content, error) {
-	if err := v.readable("node.XLRecord"); err != nil {
+	if err := v.readable("bins.XLRecord"); err != nil {
 		return nil, err
 	}
 	return s.content.Open(ctx, v.cid, "application/json"), nil
@@ -108,7 +108,7 @@ func (s *Service) XLRecord(ctx context.Context, v BinVersion) (*content.Content,
 // DeleteXL deletes an extra-large (XL) bin of the caller's account and returns it as it was.
 // It returns KindInvalid (xl_bin_not_found) if the account has no such XL bin.
 func (s *Service) DeleteXL(ctx context.Context, c accounts.Caller, id string) (meta.Bin, error) {
-	const op = "node.DeleteXL"
+	const op = "bins.DeleteXL"
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return meta.Bin{}, err
 	}

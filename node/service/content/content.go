@@ -46,7 +46,7 @@ type Content struct {
 // The error is KindUnavailable (no_leader) if the content is missing from this node's metadata, and the
 // node can't confirm that this metadata is up to date.
 func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error) {
-	const op = "node.Content"
+	const op = "content.Content"
 	c := s.Open(ctx, cid, "")
 	c.MaxAge = maxAgeMax
 	b, live, err := s.lookUp(ctx, cid)
@@ -171,7 +171,7 @@ func (s *Service) Metadata(ctx context.Context, cid storage.CID) (*Content, erro
 		}
 	}
 	if c.Expires == 0 {
-		return nil, &storage.Error{Op: "node.Metadata", Kind: storage.KindNotFound, Code: "content_not_found"}
+		return nil, &storage.Error{Op: "content.Metadata", Kind: storage.KindNotFound, Code: "content_not_found"}
 	}
 	return c, nil
 }
@@ -276,7 +276,7 @@ func (c *Content) Seek(offset int64, whence int) (int64, error) {
 		offset += c.Size()
 	}
 	if offset < 0 {
-		return 0, errors.New("node.Content: seek before the start")
+		return 0, errors.New("content.Seek: seek before the start")
 	}
 	if offset != c.offset {
 		if err := c.Close(); err != nil {
@@ -300,10 +300,10 @@ func (c *Content) Close() error {
 // Extend adds days to the current expiry of the caller's live upload of cid. The bool reports
 // that an earlier request with the same Idempotency-Key extended it already.
 func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
-	if err := accounts.Require("node.Extend", c, accounts.Spend); err != nil {
+	if err := accounts.Require("content.Extend", c, accounts.Spend); err != nil {
 		return meta.ExtendResult{}, false, err
 	}
-	if err := checkDays("node.Extend", days); err != nil {
+	if err := checkDays("content.Extend", days); err != nil {
 		return meta.ExtendResult{}, false, err
 	}
 	r, replayed, err := state.SubmitOnce[meta.ExtendResult](ctx, s.state, c, meta.Extend{Account: c.Account, CID: cid, Days: days, EntryID: ids.Entry(s.state.Now())}, idem)
@@ -317,7 +317,7 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, cid storage.CID
 }
 
 func (s *Service) remove(ctx context.Context, c accounts.Caller, cmd meta.DeleteReference, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
-	if err := accounts.Require("node.Delete", c, accounts.Spend); err != nil {
+	if err := accounts.Require("content.Delete", c, accounts.Spend); err != nil {
 		return meta.DeleteResult{}, false, err
 	}
 	r, replayed, err := state.SubmitOnce[meta.DeleteResult](ctx, s.state, c, cmd, idem)
@@ -326,7 +326,7 @@ func (s *Service) remove(ctx context.Context, c accounts.Caller, cmd meta.Delete
 
 // References returns the caller's live uploads, newest first.
 func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Reference], error) {
-	if err := accounts.Require("node.References", c, accounts.Spend); err != nil {
+	if err := accounts.Require("content.References", c, accounts.Spend); err != nil {
 		return state.Page[meta.Reference]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Reference, string, error) {
@@ -337,7 +337,7 @@ func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, 
 // OwnReference returns the caller's live upload of cid. It returns KindNotFound (not_found) if
 // the caller has none.
 func (s *Service) OwnReference(ctx context.Context, c accounts.Caller, cid storage.CID) (meta.Reference, error) {
-	const op = "node.OwnReference"
+	const op = "content.OwnReference"
 	if err := accounts.Require(op, c, accounts.Spend); err != nil {
 		return meta.Reference{}, err
 	}
@@ -349,7 +349,7 @@ func (s *Service) OwnReference(ctx context.Context, c accounts.Caller, cid stora
 // BlockContent takes content down for everybody. If block is false, it allows the
 // content again. Taking content down requires a reason.
 func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid storage.CID, name string, block bool, reason string) (meta.BlockResult, error) {
-	const op = "node.BlockContent"
+	const op = "content.BlockContent"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.BlockResult{}, err
 	}
@@ -367,7 +367,7 @@ func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid stora
 
 // Takedowns returns a page of the history of takedowns and their reversals, oldest first.
 func (s *Service) Takedowns(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Takedown], error) {
-	if err := accounts.RequireOperator("node.Takedowns", c); err != nil {
+	if err := accounts.RequireOperator("content.Takedowns", c); err != nil {
 		return state.Page[meta.Takedown]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Takedown, string, error) { return s.state.Applied.Takedowns(cursor, limit) })

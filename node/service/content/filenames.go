@@ -31,7 +31,7 @@ func (s *Service) keptFilename(name string) string {
 // Files lists the caller's live uploads, sorted by filename. An upload appears once for each
 // of its filenames that begins with prefix.
 func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
-	const op = "node.Files"
+	const op = "content.Files"
 	if err := accounts.Require(op, c, accounts.Spend); err != nil {
 		return state.Page[meta.Reference]{}, err
 	}

@@ -26,7 +26,7 @@ const (
 // release when it no longer needs the record. The error is KindUnavailable (overloaded) if no memory
 // becomes free in time.
 func (s *Service) ReserveRecordMemory(ctx context.Context, size int64) (release func(), err error) {
-	return s.ReserveMemory(ctx, "node.ReserveRecordMemory", size, s.state.Settings().JSONBin.RecordMaxBytes)
+	return s.ReserveMemory(ctx, "content.ReserveRecordMemory", size, s.state.Settings().JSONBin.RecordMaxBytes)
 }
 
 // ReserveMemory reserves room for size bytes of records in the memory budget, but at
@@ -112,11 +112,11 @@ func (s *Service) ReadAll(ctx context.Context, cid storage.CID) ([]byte, error) 
 	b := make([]byte, cid.Size())
 	if _, err := io.ReadFull(content, b); err != nil {
 		_ = content.Close() // the caller gets the read error instead
-		return nil, storage.E("node.ReadAll", storage.KindUnavailable, err)
+		return nil, storage.E("content.ReadAll", storage.KindUnavailable, err)
 	}
 	if storage.SumCID(b) != cid {
 		_ = content.Close() // the caller gets KindCorrupt instead
-		return nil, storage.E("node.ReadAll", storage.KindCorrupt, errors.New("content is not what its name says"))
+		return nil, storage.E("content.ReadAll", storage.KindCorrupt, errors.New("content is not what its name says"))
 	}
 	return b, content.Close()
 }

@@ -190,7 +190,7 @@ func (s *Service) predictRefusal(o order) (refusal, err error) {
 	cost := s.Quote(o.size, o.days)
 	if account.BalanceCents < cost {
 		refusal = &storage.Error{
-			Op: "node.affords", Kind: storage.KindPayment, Code: "insufficient_balance",
+			Op: "content.predictRefusal", Kind: storage.KindPayment, Code: "insufficient_balance",
 			Details: map[string]any{
 				"required_cents": cost, "balance_cents": account.BalanceCents, "shortfall_cents": cost - account.BalanceCents,
 			},
@@ -228,7 +228,7 @@ func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, id
 	}
 	if cost := s.Quote(cid.Size(), days); cost > *in.u.CostMax {
 		return &storage.Error{
-			Op: "node.Upload", Kind: storage.KindConflict, Code: "max_cost_exceeded",
+			Op: "content.checkCost", Kind: storage.KindConflict, Code: "max_cost_exceeded",
 			Details: map[string]any{"cost_cents": cost, "max_cost_cents": *in.u.CostMax},
 		}
 	}

@@ -60,7 +60,7 @@ type Incoming struct {
 // of the API: length, size limit, earlier request with the same Idempotency-Key, balance and
 // quota, free upload slot.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Incoming, error) {
-	if err := accounts.Require("node.Upload", c, accounts.Spend); err != nil {
+	if err := accounts.Require("content.Begin", c, accounts.Spend); err != nil {
 		return nil, err
 	}
 	if u.Filename != "" {
@@ -111,7 +111,7 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	if length >= 0 && length != size {
 		return lengthMismatch(size, length)
 	}
-	if err := CheckSize("node.Upload", s.state.Settings().MaxUploadBytes, size); err != nil {
+	if err := CheckSize("content.admit", s.state.Settings().MaxUploadBytes, size); err != nil {
 		return err
 	}
 	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
@@ -156,7 +156,7 @@ func (s *Service) hasResult(idem *meta.Idempotency) (bool, error) {
 // skips the check, because it may be a retry, which costs nothing.
 func (in *Incoming) checkDeclared(ctx context.Context) error {
 	size := in.u.ContentLength
-	if err := CheckSize("node.Upload", in.s.state.Settings().MaxUploadBytes, size); err != nil {
+	if err := CheckSize("content.checkDeclared", in.s.state.Settings().MaxUploadBytes, size); err != nil {
 		return err
 	}
 	if size <= storage.InlineMax || in.u.Idem != nil {
@@ -260,7 +260,7 @@ func (s *Service) Put(ctx context.Context, c accounts.Caller, u Upload, body io.
 // CID. Both are in bytes.
 func lengthMismatch(expected, actual int64) error {
 	return &storage.Error{
-		Op: "node.Upload", Kind: storage.KindInvalid, Code: "hash_mismatch",
+		Op: "content.lengthMismatch", Kind: storage.KindInvalid, Code: "hash_mismatch",
 		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
 	}
 }
@@ -281,7 +281,7 @@ func CheckSize(op string, limit, size int64) error {
 // then not be committed.
 func (s *Service) CheckLeader() error {
 	if s.state.Leaderless() {
-		return state.NoLeader("node.Upload", nil)
+		return state.NoLeader("content.CheckLeader", nil)
 	}
 	return nil
 }
@@ -293,7 +293,7 @@ func (s *Service) AcquireUpload(ctx context.Context) (release func(), err error)
 	if err := s.CheckLeader(); err != nil {
 		return nil, err
 	}
-	return s.uploads.Take(ctx, "node.Upload", 1, uploadsWait)
+	return s.uploads.Take(ctx, "content.AcquireUpload", 1, uploadsWait)
 }
 
 // Received is a request body that was saved to a temporary file, with its CID and its first bytes.
@@ -416,7 +416,7 @@ func verifyInline(cid storage.CID, body io.Reader) error {
 	}
 	if !bytes.Equal(b, cid.Content()) {
 		return &storage.Error{
-			Op: "node.Upload", Kind: storage.KindInvalid, Code: "hash_mismatch",
+			Op: "content.verifyInline", Kind: storage.KindInvalid, Code: "hash_mismatch",
 			Details: map[string]any{"reason": "digest", "expected": cid.String(), "actual": storage.SumCID(b).String()},
 		}
 	}
@@ -469,7 +469,7 @@ func (s *Service) renew(ctx context.Context, cid storage.CID, again bodySource) 
 	}
 	body, err := again(ctx)
 	if err != nil {
-		return nil, &storage.Error{Op: "node.renew", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Err: err}
+		return nil, &storage.Error{Op: "content.renew", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Err: err}
 	}
 	receipts, err = s.replicas.Put(ctx, cid, body)
 	return receipts, errors.Join(err, body.Close())
@@ -582,7 +582,7 @@ func bodyError(body *headReader, err error) error {
 	if storage.KindOf(body.err) != storage.KindInternal {
 		return body.err // from the API package: a limit, or a malformed part
 	}
-	return &storage.Error{Op: "node.Upload", Kind: storage.KindInvalid, Code: "incomplete_body", Err: body.err}
+	return &storage.Error{Op: "content.bodyError", Kind: storage.KindInvalid, Code: "incomplete_body", Err: body.err}
 }
 
 // checkDays returns KindInvalid unless days is a valid retention.

@@ -31,7 +31,7 @@ func OpenCountries(file string) (*Countries, error) {
 	}
 	if err != nil {
 		return nil, &storage.Error{
-			Op: "node.OpenCountries", Kind: storage.KindInvalid, Field: "geoip-file", Err: err,
+			Op: "counters.OpenCountries", Kind: storage.KindInvalid, Field: "geoip-file", Err: err,
 			Text: "geoip-file: " + file + " is not a GeoIP database (MMDB) that can be read",
 		}
 	}

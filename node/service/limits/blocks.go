@@ -29,7 +29,7 @@ func (b *block) lock(ctx context.Context) error {
 	case b.turn <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return state.NoLeader("node.admit", ctx.Err())
+		return state.NoLeader("limits.admit", ctx.Err())
 	}
 }
 
@@ -111,7 +111,7 @@ func (s *Service) takeRequest(ctx context.Context, c accounts.Caller, quota int6
 		return nil
 	})
 	if err == nil && !admitted {
-		err = &storage.Error{Op: "node.AdmitBins", Kind: storage.KindForbidden, Code: "quota_exhausted"}
+		err = &storage.Error{Op: "limits.AdmitBins", Kind: storage.KindForbidden, Code: "quota_exhausted"}
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (s *Service) countBytes(tenant fairshare.Tenant, need, take int64) error {
 	}
 	_, err := count(s.rates.stored, tenant, perSpan(24*time.Hour, daily), "ip", need, take)
 	if e, ok := errors.AsType[*storage.Error](err); ok {
-		e.Op, e.Text, e.Details["limit"] = "node.TakeBytes", "Your address has stored as much as it may in a day without an API key", daily
+		e.Op, e.Text, e.Details["limit"] = "limits.TakeBytes", "Your address has stored as much as it may in a day without an API key", daily
 	}
 	return err
 }

@@ -191,7 +191,7 @@ func count(cache *buckets, who fairshare.Tenant, a allowance, scope string, need
 		return fewest, nil
 	}
 	return fewest, &storage.Error{
-		Op: "node.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Op: "limits.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
 		Details: map[string]any{"limit": fewest.Limit, "scope": scope}, RetryAfter: wait,
 	}
 }

@@ -69,7 +69,7 @@ func (c *windowCounter) record(index uint64) {
 // became responsible for that limit. `wall` is the current time in milliseconds. grant returns KindUnavailable
 // (counting_begins) if another node may have granted requests in this minute.
 func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (peer.WindowReply, error) {
-	const op = "node.grant"
+	const op = "limits.grant"
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if w := windowOf(wall); w > c.window {
@@ -97,7 +97,7 @@ func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (p
 // can grant them; its callers are any nodes, including itself. On other nodes CountWindow returns KindConflict
 // (not_the_counter). It returns KindUnavailable if this node can't grant requests now.
 func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
-	const op = "node.CountWindow"
+	const op = "limits.CountWindow"
 	if q.Key == "" || len(q.Key) > windowKeyMax || q.Limit < 1 || q.Want < 1 {
 		return peer.WindowReply{}, storage.Invalid(op, "", "key", "a key, and a limit and a want from 1 on")
 	}

@@ -127,7 +127,7 @@ func (w *windows) enter(key string) (*keyState, error) {
 	w.advance()
 	k := w.keys[key]
 	if k == nil && len(w.keys) >= windowsMax {
-		return nil, &storage.Error{Op: "node.admit", Kind: storage.KindUnavailable, Code: "overloaded"}
+		return nil, &storage.Error{Op: "limits.admit", Kind: storage.KindUnavailable, Code: "overloaded"}
 	}
 	if k == nil {
 		k = &keyState{block: newBlock()}
@@ -164,7 +164,7 @@ func (w *windows) advance() {
 
 func overLimit(limit int64, wait time.Duration) error {
 	return &storage.Error{
-		Op: "node.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Op: "limits.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
 		Details: map[string]any{"limit_per_minute": limit}, RetryAfter: max(wait, time.Millisecond),
 	}
 }
@@ -186,7 +186,7 @@ func keyPartition(key string) int { return storage.PartitionOf(sha512.Sum512([]b
 
 // askCounter asks the member that counts a key's requests to grant `want` more. That member may be this node.
 func (s *Service) askCounter(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error) {
-	const op = "node.askCounter"
+	const op = "limits.askCounter"
 	q := peer.WindowRequest{Key: key, Limit: limit, Want: want}
 	id, _ := s.state.Applied.Counter(keyPartition(key))
 	switch {

@@ -17,7 +17,7 @@ import (
 // short code and its password hash. A note without a code gets a new one. The state machine refuses
 // the command unless the caller is the operator.
 func (s *Service) ImportNote(ctx context.Context, c accounts.Caller, cmd meta.CreateNote, text []byte) error {
-	const op = "node.ImportNote"
+	const op = "notes.ImportNote"
 	if cmd.Password != "" {
 		// Accept only hashes with ringbin's own Argon2 parameters, since they decide how much
 		// memory and time each password check costs.

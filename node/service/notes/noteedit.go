@@ -30,7 +30,7 @@ func (s *Service) managedNote(ctx context.Context, op string, c accounts.Caller,
 // (payload_too_large) if the new content is too large. It returns KindUnavailable
 // (note_changing) if every attempt lost a race with another edit.
 func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, e NoteEdit) (meta.Note, error) {
-	const op = "node.EditNote"
+	const op = "notes.EditNote"
 	if err := accounts.Require(op, c, accounts.Change); err != nil {
 		return meta.Note{}, err
 	}
@@ -133,10 +133,10 @@ func (s *Service) editedPassword(ctx context.Context, e NoteEdit) (*string, erro
 // may delete any note. DeleteNote returns KindNotFound (not_found) if there is no such
 // note, and KindForbidden (not_owner) if it belongs to somebody else.
 func (s *Service) DeleteNote(ctx context.Context, c accounts.Caller, hash string) error {
-	if err := accounts.Require("node.DeleteNote", c, accounts.Change); err != nil {
+	if err := accounts.Require("notes.DeleteNote", c, accounts.Change); err != nil {
 		return err
 	}
-	if _, err := s.managedNote(ctx, "node.DeleteNote", c, hash); err != nil {
+	if _, err := s.managedNote(ctx, "notes.DeleteNote", c, hash); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.DeleteNote{Hash: hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin)})

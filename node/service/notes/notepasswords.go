@@ -60,14 +60,14 @@ func (p *passwords) turn(ctx context.Context) (release func(), err error) {
 }
 
 func passwordsBusy(err error) error {
-	return &storage.Error{Op: "node.passwords", Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
+	return &storage.Error{Op: "notes.passwordsBusy", Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
 }
 
 // hash returns the hash of a password. It returns KindInvalid (password_too_long) if the
 // password is too long, and KindUnavailable (overloaded) if the node computes too many
 // other hashes.
 func (p *passwords) hash(ctx context.Context, password string) (string, error) {
-	const op = "node.passwords"
+	const op = "notes.hash"
 	if len(password) > passwordBytesMax {
 		return "", storage.Invalid(op, "password_too_long", "password", "at most 1024 bytes")
 	}
@@ -85,7 +85,7 @@ func (p *passwords) hash(ctx context.Context, password string) (string, error) {
 // KindRateLimited (password_attempts) if too many were wrong before, and KindUnavailable
 // (overloaded) if the node computes too many other hashes.
 func (p *passwords) check(ctx context.Context, note string, reader fairshare.Tenant, password, hash string) error {
-	const op = "node.passwords"
+	const op = "notes.check"
 	right := true // only a password that was checked counts as wrong
 	for name, times := range reader.Counted {
 		tried := p.attempts.Of(note+" "+name, func() *attempts { return &attempts{max: attemptsMax * int(times)} })
@@ -150,7 +150,7 @@ func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err
 	}
 	switch {
 	case len(a.wrong) >= a.max:
-		return false, nil, &storage.Error{Op: "node.passwords", Kind: storage.KindRateLimited, Code: "password_attempts"}
+		return false, nil, &storage.Error{Op: "notes.take", Kind: storage.KindRateLimited, Code: "password_attempts"}
 	case len(a.wrong)+a.checking < a.max:
 		a.checking++
 		return true, nil, nil
@@ -195,7 +195,7 @@ func (s *Service) checkPassword(ctx context.Context, op string, r NoteReader, n 
 func (s *Service) UnlockNote(ctx context.Context, r NoteReader, hash string) (unlock string, err error) {
 	r = r.withReadScope()
 	r.Unlock = "" // a token can't be renewed without the password
-	n, err := s.checkNote(ctx, "node.UnlockNote", r, hash)
+	n, err := s.checkNote(ctx, "notes.UnlockNote", r, hash)
 	if err != nil || n.Password == "" || mayManage(r.Caller, n) {
 		return "", err
 	}

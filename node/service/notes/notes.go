@@ -117,14 +117,14 @@ func (s *Service) NoteBodyLimit() int64 {
 // call release when it no longer needs the data. ReserveMemory returns KindUnavailable
 // (overloaded) if no memory becomes free in time.
 func (s *Service) ReserveMemory(ctx context.Context, size int64) (release func(), err error) {
-	return s.content.ReserveMemory(ctx, "node.ReserveMemory", size, s.NoteBodyLimit())
+	return s.content.ReserveMemory(ctx, "notes.ReserveMemory", size, s.NoteBodyLimit())
 }
 
 // CreateNote stores content and makes a note for it in the caller's account. It returns
 // KindUnauthenticated (auth_missing) if the caller has no account, and KindTooLarge
 // (payload_too_large) if the content is too large.
 func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) (meta.Note, error) {
-	const op = "node.CreateNote"
+	const op = "notes.CreateNote"
 	if err := accounts.RequireAccount(op, c); err != nil {
 		return meta.Note{}, err
 	}
@@ -169,7 +169,7 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 // List returns a page of the caller's notes that still have content, and the number of notes
 // on all pages.
 func (s *Service) List(ctx context.Context, c accounts.Caller, o lists.Order) (page []meta.Note, total int, err error) {
-	if err := accounts.RequireSee("node.Notes", c); err != nil {
+	if err := accounts.RequireSee("notes.List", c); err != nil {
 		return nil, 0, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -299,7 +299,7 @@ func (s *Service) checkOpen(op string, n meta.Note) error {
 // KindRateLimited (password_attempts). At any point it may return KindUnavailable
 // (no_leader, overloaded).
 func (s *Service) CheckNote(ctx context.Context, r NoteReader, hash string) (meta.Note, error) {
-	return s.checkNote(ctx, "node.CheckNote", r, hash)
+	return s.checkNote(ctx, "notes.CheckNote", r, hash)
 }
 
 func (s *Service) checkNote(ctx context.Context, op string, r NoteReader, hash string) (meta.Note, error) {
@@ -329,7 +329,7 @@ var errNoteChanged = errors.New("the note has changed")
 // CheckNote, KindUnavailable (content_unavailable, note_changing), or KindUnknown (outcome_unknown)
 // if the note may have been burned although this reader does not get it.
 func (s *Service) ReadNote(ctx context.Context, r NoteReader, hash string) (*NoteView, error) {
-	const op = "node.ReadNote"
+	const op = "notes.ReadNote"
 	for range noteTries {
 		n, err := s.checkNote(ctx, op, r, hash)
 		if err != nil {
@@ -410,7 +410,7 @@ func (s *Service) decrypt(n meta.Note, sealed []byte) ([]byte, error) {
 // NoteByCode looks up a note by the code in its short URL. It also returns burned and expired notes. It returns
 // KindNotFound (not_found) if there is no such note, or if it is somebody else's private note.
 func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (meta.Note, error) {
-	const op = "node.NoteByCode"
+	const op = "notes.NoteByCode"
 	if !ids.Fits(code, noteCodeSymbols) && !ids.Possible(s.state.Applied, code, longCodeSymbols) {
 		return meta.Note{}, state.NotFound(op)
 	}

@@ -46,7 +46,7 @@ func CanJoin(algorithm string) bool { return joined[algorithm] != nil }
 // checksum. The argument `given` is the checksum that the client sent, or zero. The error is KindInvalid
 // if `given` differs from the result (bad_digest), or can't be compared with it (checksum_missing).
 func JoinedChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Part) (meta.ObjectChecksum, error) {
-	const op = "node.JoinedChecksum"
+	const op = "objects.JoinedChecksum"
 	if sums.Algorithm == "" { // the client did not choose one when it began the upload
 		sums = meta.UploadSums{Algorithm: given.Algorithm, Whole: CanJoin(given.Algorithm) && !isComposite(given)}
 	}
@@ -104,7 +104,7 @@ func combineCRCs(algorithm string, values [][]byte, parts []Part) string {
 
 // Sums returns the kind of checksum that an unfinished multipart upload uses.
 func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
-	const op = "node.Sums"
+	const op = "objects.Sums"
 	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return meta.UploadSums{}, err
 	}
@@ -122,7 +122,7 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 // returns nil if the copy keeps the source's checksum. It reads the object's bytes unless the checksums of its parts
 // are enough.
 func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algorithm string) (*meta.ObjectChecksum, error) {
-	const op = "node.CopyObject"
+	const op = "objects.copiedChecksum"
 	has := o.Object.Checksum
 	if algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.Level3 {
 		return nil, nil
@@ -147,7 +147,7 @@ func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algori
 // ObjectParts returns an object, and up to limit of its parts with numbers above `after`. The parts of an object are
 // numbered without gaps. The result `more` reports whether further parts follow.
 func (s *Service) ObjectParts(ctx context.Context, c accounts.Caller, n Name, after, limit int) (o Object, parts []Part, more bool, err error) {
-	found, err := s.find(ctx, "node.ObjectParts", c, n)
+	found, err := s.find(ctx, "objects.ObjectParts", c, n)
 	if err != nil || found.Object.Upload == "" {
 		return foundObject(found), nil, false, err
 	}

@@ -36,7 +36,7 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 // Search returns a page of a folder's entries in the order o, and the number of entries that match o.Search.
 // It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
-	const op = "node.SearchObjects"
+	const op = "objects.Search"
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, folder); err != nil {
 		return nil, 0, false, err
 	}
@@ -161,7 +161,7 @@ func (s *Service) checkMoved(o Object, key string) error {
 		return err
 	}
 	if !from.Found || !to.Found || from.Object.CID != to.Object.CID || from.Object.Upload != to.Object.Upload {
-		return &storage.Error{Op: "node.MoveObject", Kind: storage.KindConflict, Code: "name_taken", Text: "There is a file " + key + " already"}
+		return &storage.Error{Op: "objects.checkMoved", Kind: storage.KindConflict, Code: "name_taken", Text: "There is a file " + key + " already"}
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten
 
 // List returns a page of the names in a bucket.
 func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
-	const op = "node.Objects"
+	const op = "objects.List"
 	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return Listing{}, err
 	}
@@ -111,7 +111,7 @@ func notFound(op string, n Name, s meta.ObjectState) error {
 
 // Object returns an object without its bytes.
 func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object, error) {
-	found, err := s.find(ctx, "node.Object", c, n)
+	found, err := s.find(ctx, "objects.Object", c, n)
 	if err != nil {
 		return Object{}, err
 	}
@@ -121,7 +121,7 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 // Open returns an object and a reader of its bytes, which the caller must close. The reader
 // keeps working if the object is replaced or deleted afterwards.
 func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, Content, error) {
-	found, err := s.find(ctx, "node.OpenObject", c, n)
+	found, err := s.find(ctx, "objects.Open", c, n)
 	if err != nil {
 		return Object{}, nil, err
 	}
@@ -171,7 +171,7 @@ func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
 // body in bytes, or negative. The write itself checks everything again, so Check only
 // saves the transfer of bodies that would be refused.
 func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size int64) error {
-	const op = "node.CheckObject"
+	const op = "objects.Check"
 	if err := s.checkWrite(op, c, w); err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ const localCheckMax = 1 << 20
 
 // checkLocally checks a write against this node's metadata, which may be outdated.
 func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, size int64) error {
-	const op = "node.CheckObject"
+	const op = "objects.checkLocally"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
 		err = permitted(op, c, found.Bucket, meta.ActionAdd, w.Key)
@@ -235,7 +235,7 @@ func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
 func (s *Service) Put(
 	ctx context.Context, c accounts.Caller, w Write, size int64, body io.Reader, finish func() (etag string, sum meta.ObjectChecksum, err error),
 ) (Object, error) {
-	const op = "node.PutObject"
+	const op = "objects.Put"
 	if err := s.checkWrite(op, c, w); err != nil {
 		return Object{}, err
 	}
@@ -292,7 +292,7 @@ func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finis
 	}
 	in := incoming{Received: received}
 	if size >= 0 && received.CID.Size() != size {
-		err = &storage.Error{Op: "node.receive", Kind: storage.KindInvalid, Code: "incomplete_body"}
+		err = &storage.Error{Op: "objects.receive", Kind: storage.KindInvalid, Code: "incomplete_body"}
 	} else {
 		in.etag, in.sum, err = finish()
 	}
@@ -327,7 +327,7 @@ const copyTries = 5
 // HTTP headers unless replaceHeader is set. A multipart object can't be copied to a bucket of another account; Copy
 // then returns the error code other_owner.
 func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
-	const op = "node.CopyObject"
+	const op = "objects.Copy"
 	if err := s.checkWrite(op, c, to); err != nil {
 		return Object{}, err
 	}
@@ -396,7 +396,7 @@ func (s *Service) versionIn(b meta.Bucket, id string) string {
 // Delete deletes an object, or hides it behind a delete marker if its bucket keeps versions. If n.Version
 // is set, it deletes that version permanently. A missing object is no error unless cond has a condition.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
-	const op = "node.DeleteObject"
+	const op = "objects.Delete"
 	if err := s.may(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return Deleted{}, err
 	}
@@ -444,7 +444,7 @@ const deletionsMax = 100
 
 // DeleteMany deletes objects. It returns one result for each, in their order.
 func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]Deleted, error) {
-	const op = "node.DeleteObjects"
+	const op = "objects.DeleteMany"
 	if err := s.requireActions(op, c, meta.ActionDelete|meta.ActionLocks); err != nil {
 		return nil, err
 	}

@@ -183,7 +183,7 @@ func owned(op string, c accounts.Caller, b meta.Bucket) error {
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
 // at least some names. There are at most 1000, sorted by name.
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
-	if err := s.requireActions("node.Buckets", c, meta.ActionList); err != nil {
+	if err := s.requireActions("objects.Buckets", c, meta.ActionList); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -195,13 +195,13 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 
 // HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
 func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
-	_, err := s.shared(ctx, "node.HasBucket", c, meta.ActionGet|meta.ActionList, name)
+	_, err := s.shared(ctx, "objects.HasBucket", c, meta.ActionGet|meta.ActionList, name)
 	return err
 }
 
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
-	const op = "node.Bucket"
+	const op = "objects.Bucket"
 	if err := s.authorizeRead(ctx, op, c, meta.ActionGet|meta.ActionList, name, ""); err != nil {
 		return meta.Bucket{}, err
 	}
@@ -225,7 +225,7 @@ type NewBucket struct {
 
 // CreateBucket makes a bucket for the caller's account.
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
-	const op = "node.CreateBucket"
+	const op = "objects.CreateBucket"
 	if err := s.mayEnter(op, c, meta.ActionAdd, b.Name); err != nil {
 		return meta.Bucket{}, err
 	}
@@ -242,7 +242,7 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 
 // DeleteBucket removes a bucket without objects. Its unfinished uploads end with it.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
-	const op = "node.DeleteBucket"
+	const op = "objects.DeleteBucket"
 	if err := s.may(op, c, meta.ActionManage, name, ""); err != nil {
 		return err
 	}
@@ -251,7 +251,7 @@ func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name stri
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.
 func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
-	if err := s.may("node.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.may("objects.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public})
@@ -261,7 +261,7 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 // objects, too. It returns KindInvalid (upload_days) for a rule that keeps unfinished
 // uploads for longer than the cluster does.
 func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
-	const op = "node.SetRules"
+	const op = "objects.SetRules"
 	if err := s.may(op, c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}

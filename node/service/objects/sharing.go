@@ -65,7 +65,7 @@ func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acti
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
 func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error) {
-	b, err := s.shared(ctx, "node.BucketOwner", c, ^meta.Actions(0), bucket)
+	b, err := s.shared(ctx, "objects.Owner", c, ^meta.Actions(0), bucket)
 	if err != nil {
 		return "", err
 	}
@@ -81,7 +81,7 @@ func IsPublic(grants []meta.Grant) bool {
 // are empty, the policy is removed. SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for
 // accounts that do not exist.
 func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
-	if err := s.may("node.SetPolicy", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.may("objects.SetPolicy", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
@@ -89,7 +89,7 @@ func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket strin
 
 // SetPublicBlock blocks all public access to a bucket, or lifts that block.
 func (s *Service) SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block meta.PublicBlock) error {
-	if err := s.may("node.SetPublicBlock", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.may("objects.SetPublicBlock", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Block: &block})

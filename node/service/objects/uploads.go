@@ -37,7 +37,7 @@ const (
 // Begin starts a multipart upload. It ignores w.Condition: pass the condition to [Service.Complete]
 // instead.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.Upload, error) {
-	if err := s.checkWrite("node.BeginUpload", c, w); err != nil {
+	if err := s.checkWrite("objects.Begin", c, w); err != nil {
 		return meta.Upload{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(w.Bucket)
@@ -128,7 +128,7 @@ func writtenPart(number int, w meta.ObjectWritten) Part {
 func (s *Service) PutPart(
 	ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error),
 ) (Part, error) {
-	const op = "node.PutPart"
+	const op = "objects.PutPart"
 	claim, _, err := s.checkPart(ctx, op, c, bucket, key, upload, number, size)
 	if err != nil {
 		return Part{}, err
@@ -153,7 +153,7 @@ func (s *Service) PutPart(
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
-	const op = "node.CopyPart"
+	const op = "objects.CopyPart"
 	found, err := s.find(ctx, op, c, from.Name)
 	source := found.Object
 	if err == nil {
@@ -259,7 +259,7 @@ func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, len
 func (s *Service) sum(
 	ctx context.Context, length int64, algorithm string, open func(context.Context) (io.ReadCloser, error),
 ) (known summed, err error) {
-	release, err := s.copies.Take(ctx, "node.CopyPart", 1, copiesWait)
+	release, err := s.copies.Take(ctx, "objects.CopyPart", 1, copiesWait)
 	if err != nil {
 		return summed{}, err
 	}
@@ -277,7 +277,7 @@ func (s *Service) sum(
 	}
 	n, err := io.Copy(io.MultiWriter(all...), body)
 	if err == nil && n != length {
-		err = storage.E("node.CopyPart", storage.KindInternal, io.ErrUnexpectedEOF)
+		err = storage.E("objects.CopyPart", storage.KindInternal, io.ErrUnexpectedEOF)
 	}
 	if err = errors.Join(err, body.Close()); err != nil {
 		return summed{}, err
@@ -295,7 +295,7 @@ func (s *Service) sum(
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
-	const op = "node.Parts"
+	const op = "objects.Parts"
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, key); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
@@ -317,7 +317,7 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 func (s *Service) Uploads(
 	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
 ) ([]meta.Upload, bool, error) {
-	const op = "node.Uploads"
+	const op = "objects.Uploads"
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, prefix); err != nil {
 		return nil, false, err
 	}
@@ -338,7 +338,7 @@ func (s *Service) Uploads(
 //
 //nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
 func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
-	const op = "node.CompleteUpload"
+	const op = "objects.Complete"
 	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return Object{}, err
 	}
@@ -377,7 +377,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 // the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
 // parts to drop.
 func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
-	const op = "node.CompleteUpload"
+	const op = "objects.prepare"
 	kept, unnamed, err := checkParts(op, s.partBytesMin, parts, u.Parts)
 	if err != nil {
 		return err
@@ -474,7 +474,7 @@ func agree(a, b meta.ObjectChecksum) bool { return a.Algorithm != b.Algorithm ||
 
 // Abort ends an unfinished upload without making an object.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error {
-	const op = "node.AbortUpload"
+	const op = "objects.Abort"
 	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ type Version struct {
 
 // Versions returns a page of the versions in a bucket.
 func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
-	const op = "node.ObjectVersions"
+	const op = "objects.Versions"
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return VersionListing{}, err
 	}
@@ -70,14 +70,14 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 	if enabled {
 		to = meta.VersionsEnabled
 	}
-	return s.update(ctx, "node.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
+	return s.update(ctx, "objects.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
 }
 
 // SetLock enables object lock for a bucket, and sets the default lock for new versions. It
 // returns KindConflict (bucket_state) unless the bucket keeps versions.
 func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error {
 	l.On = true
-	return s.update(ctx, "node.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
+	return s.update(ctx, "objects.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
 }
 
 func (s *Service) update(ctx context.Context, op string, c accounts.Caller, cmd meta.UpdateBucket) error {
@@ -98,11 +98,11 @@ type Change struct {
 
 // Update changes the lock, tags or ACL of an object version, and returns the version's id.
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
-	if err := s.may("node.UpdateObject", c, meta.ActionReplace|meta.ActionLocks, n.Bucket, n.Key); err != nil {
+	if err := s.may("objects.Update", c, meta.ActionReplace|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return "", err
 	}
 	if change.Tags != nil {
-		if err := CheckTags("node.UpdateObject", *change.Tags, ObjectTagsMax); err != nil {
+		if err := CheckTags("objects.Update", *change.Tags, ObjectTagsMax); err != nil {
 			return "", err
 		}
 	}

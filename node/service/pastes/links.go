@@ -42,7 +42,7 @@ type NewLink struct {
 // (expiry_not_future). A custom id (l.Ending) goes to the first caller who asks for it. Later
 // callers get KindConflict (ending_taken), even after the link is gone.
 func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) (meta.Link, string, error) {
-	const op = "node.CreateLink"
+	const op = "pastes.CreateLink"
 	if err := accounts.RequireAccount(op, c); err != nil {
 		return meta.Link{}, "", err
 	}
@@ -97,7 +97,7 @@ func createWithCustomID(op string, l NewLink, create func(id string) (meta.Link,
 // (not_found) if there is no such link, or if the link is hidden because it was
 // reported.
 func (s *Service) Link(ctx context.Context, id string) (meta.Link, error) {
-	const op = "node.Link"
+	const op = "pastes.Link"
 	return s.findLink(ctx, op, id, func(owned) error { return s.requireVisible(op, meta.ItemLink, id) })
 }
 
@@ -112,7 +112,7 @@ func ofLink(l meta.Link) owned { return owned{account: l.Account, deleteKey: l.D
 
 // OwnLink returns a short link if the caller owns it, and an error otherwise.
 func (s *Service) OwnLink(ctx context.Context, c accounts.Caller, id string) (meta.Link, error) {
-	return s.managedLink(ctx, "node.OwnLink", c, id, "", accounts.See)
+	return s.managedLink(ctx, "pastes.OwnLink", c, id, "", accounts.See)
 }
 
 // managedLink finds a short link that the caller may change, as its owner or with
@@ -125,12 +125,12 @@ func (s *Service) managedLink(ctx context.Context, op string, c accounts.Caller,
 // CheckLinkKey returns KindNotFound (not_found) if there is no such link, and
 // KindUnauthenticated (delete_key_invalid) if the delete key is wrong.
 func (s *Service) CheckLinkKey(ctx context.Context, id, deleteKey string) (meta.Link, error) {
-	return s.managedLink(ctx, "node.CheckLinkKey", accounts.Caller{}, id, deleteKey, accounts.Change)
+	return s.managedLink(ctx, "pastes.CheckLinkKey", accounts.Caller{}, id, deleteKey, accounts.Change)
 }
 
 // SetLinkExpiry changes when a short link expires. A link may also never expire.
 func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, deleteKey string, e Expiry) (meta.Link, error) {
-	const op = "node.SetLinkExpiry"
+	const op = "pastes.SetLinkExpiry"
 	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
 		return meta.Link{}, err
 	}
@@ -147,7 +147,7 @@ func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, dele
 // UpdateLink changes a short link's destination and title; a nil argument leaves its field unchanged. It returns
 // KindConflict (link_reported) while an abuse report about the link awaits the operator's decision.
 func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteKey string, destination, title *string) (meta.Link, error) {
-	const op = "node.UpdateLink"
+	const op = "pastes.UpdateLink"
 	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
 		return meta.Link{}, err
 	}
@@ -160,7 +160,7 @@ func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteK
 
 // DeleteLink deletes a short link. The caller must own it or have its delete key.
 func (s *Service) DeleteLink(ctx context.Context, c accounts.Caller, id, deleteKey string) error {
-	if _, err := s.managedLink(ctx, "node.DeleteLink", c, id, deleteKey, accounts.Change); err != nil {
+	if _, err := s.managedLink(ctx, "pastes.DeleteLink", c, id, deleteKey, accounts.Change); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.DeleteLink{ID: id})
@@ -169,7 +169,7 @@ func (s *Service) DeleteLink(ctx context.Context, c accounts.Caller, id, deleteK
 // Links returns a page of the caller's short links, and the number of links on all
 // pages.
 func (s *Service) Links(ctx context.Context, c accounts.Caller, o ListOrder) (page []meta.Link, total int, err error) {
-	if err := accounts.RequireSee("node.Links", c); err != nil {
+	if err := accounts.RequireSee("pastes.Links", c); err != nil {
 		return nil, 0, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {

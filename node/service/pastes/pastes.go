@@ -72,7 +72,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) 
 
 // admitPaste makes the checks that are possible before the content is read.
 func (s *Service) admitPaste(c accounts.Caller, a Announcement) error {
-	const op = "node.CreatePaste"
+	const op = "pastes.admitPaste"
 	if err := accounts.Require(op, c, accounts.Change); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 		Account: c.Account, CID: stored.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
 		UTF8: p.UTF8, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),
 	}
-	made, err := ids.Draw("node.CreatePaste", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
+	made, err := ids.Draw("pastes.Commit", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
 		cmd.ID = id
 		made, _, err := content.CommitStored[meta.Paste](ctx, s.content, c, stored, nil, func(r []storage.Receipt) meta.Command {
 			cmd.Receipts = r
@@ -210,7 +210,7 @@ func ofPaste(p meta.Paste) owned {
 // there is no such paste, if it is private and belongs to somebody else, or if it is
 // hidden from strangers because it was reported.
 func (s *Service) Paste(ctx context.Context, c accounts.Caller, id string) (meta.Paste, error) {
-	const op = "node.Paste"
+	const op = "pastes.Paste"
 	return s.findPaste(ctx, op, id, func(p owned) error {
 		switch {
 		case p.ownedBy(c):
@@ -238,13 +238,13 @@ func (s *Service) managedPaste(ctx context.Context, op string, c accounts.Caller
 // CheckPasteKey returns KindNotFound (not_found) if there is no such paste, and
 // KindUnauthenticated (delete_key_invalid) if the delete key is wrong.
 func (s *Service) CheckPasteKey(ctx context.Context, id, deleteKey string) (meta.Paste, error) {
-	return s.managedPaste(ctx, "node.CheckPasteKey", accounts.Caller{}, id, deleteKey)
+	return s.managedPaste(ctx, "pastes.CheckPasteKey", accounts.Caller{}, id, deleteKey)
 }
 
 // SetPasteExpiry changes when a paste expires. The new expiry may be at most the maximum retention
 // from now. That maximum depends on whether the paste was made with an API key.
 func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, deleteKey string, e Expiry) (meta.Paste, error) {
-	const op = "node.SetPasteExpiry"
+	const op = "pastes.SetPasteExpiry"
 	p, err := s.managedPaste(ctx, op, c, id, deleteKey)
 	if err != nil {
 		return meta.Paste{}, err
@@ -261,7 +261,7 @@ func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, del
 
 // DeletePaste deletes a paste. The caller must own it or have its delete key.
 func (s *Service) DeletePaste(ctx context.Context, c accounts.Caller, id, deleteKey string) error {
-	if _, err := s.managedPaste(ctx, "node.DeletePaste", c, id, deleteKey); err != nil {
+	if _, err := s.managedPaste(ctx, "pastes.DeletePaste", c, id, deleteKey); err != nil {
 		return err
 	}
 	return s.state.RunFor(ctx, c, meta.DeletePaste{ID: id})
@@ -269,7 +269,7 @@ func (s *Service) DeletePaste(ctx context.Context, c accounts.Caller, id, delete
 
 // List returns a page of the caller's pastes, and the number of pastes on all pages.
 func (s *Service) List(ctx context.Context, c accounts.Caller, o ListOrder) (page []meta.Paste, total int, err error) {
-	if err := accounts.RequireSee("node.Pastes", c); err != nil {
+	if err := accounts.RequireSee("pastes.List", c); err != nil {
 		return nil, 0, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {

@@ -32,7 +32,7 @@ func (e Expiry) given() bool { return e != Expiry{} }
 // must be a whole second. End must not be called if Never is set. End returns KindInvalid if the
 // fields are not valid (expiry_invalid) or if the time is not in the future (expiry_not_future).
 func (e Expiry) End(now int64) (int64, error) {
-	const op = "node.Expiry"
+	const op = "pastes.End"
 	if e.At != 0 {
 		if e.At > unixMax {
 			return 0, expiryInvalid(op)
@@ -94,7 +94,7 @@ func retentionDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64
 // pasteExpiry returns KindInvalid (expiry_too_long; Details max_hours) if the client asked
 // for a longer time.
 func pasteExpiry(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now int64) (int64, error) {
-	const op = "node.pasteEnd"
+	const op = "pastes.pasteExpiry"
 	hours := retention(p, withKey, size)
 	switch {
 	case !e.given():

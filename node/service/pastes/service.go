@@ -93,7 +93,7 @@ type KeyInfo struct {
 // It returns KindUnauthenticated (auth_missing) if the caller has no account, and
 // KindNotFound (not_found) if the account or the key does not exist.
 func (s *Service) KeyInfo(_ context.Context, c accounts.Caller) (KeyInfo, error) {
-	const op = "node.KeyInfo"
+	const op = "pastes.KeyInfo"
 	if err := accounts.RequireAccount(op, c); err != nil {
 		return KeyInfo{}, err
 	}

@@ -71,7 +71,7 @@ type Found struct {
 // is the operator or an administrator. For an invalid cursor it returns KindInvalid with the field
 // "cursor".
 func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page, error) {
-	const op = "node.RequestLogs"
+	const op = "requestlog.Browse"
 	page := Page{Logs: []Found{}, Missing: []string{}}
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return page, accounts.ScopeMissing(op)
@@ -170,7 +170,7 @@ func idsOf(nodes []meta.Node) []storage.NodeID {
 
 // askLog queries the log of one node, which may be this one.
 func (s *Service) askLog(ctx context.Context, id storage.NodeID, q apilog.Query) (apilog.QueryResult, error) {
-	const op = "node.askLog"
+	const op = "requestlog.askLog"
 	if id == s.self() {
 		return s.browse(ctx, q)
 	}
@@ -191,7 +191,7 @@ func (s *Service) askLog(ctx context.Context, id storage.NodeID, q apilog.Query)
 
 // Answer answers a query from another node.
 func (s *Service) Answer(ctx context.Context, query []byte) ([]byte, error) {
-	const op = "node.Answer"
+	const op = "requestlog.Answer"
 	var q apilog.Query
 	if err := cbor.Unmarshal(query, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)

@@ -204,7 +204,7 @@ func (l *requestLog) store(entries []apilog.Entry) {
 	}
 	err := l.checkFreeSpace()
 	if err == nil && log == nil {
-		err = noRequestLog("node.store")
+		err = noRequestLog("requestlog.store")
 	}
 	if err == nil {
 		err = log.Append(entries)
@@ -268,7 +268,7 @@ func (l *requestLog) Failing() bool {
 func (l *requestLog) browse(ctx context.Context, q apilog.Query) (apilog.QueryResult, error) {
 	log := l.current()
 	if log == nil {
-		return apilog.QueryResult{}, noRequestLog("node.browse")
+		return apilog.QueryResult{}, noRequestLog("requestlog.browse")
 	}
 	return log.Browse(ctx, q)
 }

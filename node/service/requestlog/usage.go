@@ -82,7 +82,7 @@ func (s *Service) oldestUsage(date int64) int64 {
 // UsageDays returns the days on which requests on the caller's bins were logged, newest first.
 // Days are counted as in [apilog.DayOf]. Nodes that do not answer within 2 s are left out.
 func (s *Service) UsageDays(ctx context.Context, c accounts.Caller) ([]int64, error) {
-	const op = "node.UsageDays"
+	const op = "requestlog.UsageDays"
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ type usageOfNode struct {
 // Usage returns the requests on the caller's bins on a day, which is counted as in [apilog.DayOf].
 // It returns KindNotFound (usage_not_found) if there are none and all nodes have answered.
 func (s *Service) Usage(ctx context.Context, c accounts.Caller, day int64) (*Usage, error) {
-	const op = "node.Usage"
+	const op = "requestlog.Usage"
 	if err := accounts.RequireMaster(op, c); err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ import (
 	"ringbin/storage/blob"
 )
 
-const op = "node.spool"
+const op = "spool.Write"
 
 // Volume is the disk volume that contains the spool's directory.
 type Volume interface {

@@ -62,7 +62,7 @@ func SubmitUnder[T any](ctx context.Context, s *State, c Actor, cmd meta.Command
 func ValueOf[T any](res meta.Result) (v T, replayed bool, err error) {
 	v, ok := res.Value.(T)
 	if !ok {
-		return v, false, storage.E("node.ValueOf", storage.KindInternal, fmt.Errorf("command answered %T, want %T", res.Value, v))
+		return v, false, storage.E("state.ValueOf", storage.KindInternal, fmt.Errorf("command answered %T, want %T", res.Value, v))
 	}
 	return v, res.Replayed, nil
 }
@@ -89,7 +89,7 @@ func Replay[T any](s *State, idem *meta.Idempotency) (v T, found bool, err error
 		return v, false, err
 	}
 	if fingerprint != idem.Fingerprint {
-		return v, false, &storage.Error{Op: "node.Replay", Kind: storage.KindMismatch, Code: "idempotency_conflict"}
+		return v, false, &storage.Error{Op: "state.Replay", Kind: storage.KindMismatch, Code: "idempotency_conflict"}
 	}
 	v, _, err = ValueOf[T](res)
 	return v, true, err
@@ -107,7 +107,7 @@ func (s *State) LockKey(c Actor, idem *Idempotency) (release func(), err error) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, busy := s.inFlight[key]; busy {
-		return nil, &storage.Error{Op: "node.LockKey", Kind: storage.KindConflict, Code: "idempotency_in_progress"}
+		return nil, &storage.Error{Op: "state.LockKey", Kind: storage.KindConflict, Code: "idempotency_in_progress"}
 	}
 	s.inFlight[key] = struct{}{}
 	return func() {

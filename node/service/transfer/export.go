@@ -71,7 +71,7 @@ func invalid(op, field, want string) error {
 // Items returns a page of the caller's items of one kind, such as pastes, sorted by id. The cursor is the last id of
 // the previous page. So creating or deleting items between two requests never causes others to be skipped.
 func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, cursor string) (page state.Page[Item], err error) {
-	if err := s.admit(ctx, "node.Items", c, kind); err != nil {
+	if err := s.admit(ctx, "transfer.Items", c, kind); err != nil {
 		return page, err
 	}
 	var first []string
@@ -205,7 +205,7 @@ func reasonIf(applies bool, reason string) string {
 // the result. Content returns KindNotFound (not_found) if the account has no such item, if it is a burn-after-read
 // note, or if the operator took it down.
 func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id string, version int64) (*content.Content, error) {
-	const op = "node.ItemContent"
+	const op = "transfer.Content"
 	if err := s.admit(ctx, op, c, kind); err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-const opImport = "node.Import"
+const opImport = "transfer.Import"
 
 // The formats of imported ids. They allow more than ringbin generates, so that ids from other hosts are accepted.
 var (
