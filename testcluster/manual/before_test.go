@@ -3,7 +3,7 @@ package manual
 // before has, for some pages, what its readers have done or seen already. It is written as pages are:
 // the output gives things the ids that they have on the page.
 var before = map[string]string{
-	"docs/security.md": `
+	"docs/operate/security.md": `
     $ OLD=$(ringbin key create --account $ACCOUNT --name laptop)
     $ ringbin key create --name ci --key "$OLD"
     $ curl -sS -H "Authorization: Bearer $P69" -d url=https://evil.example/login http://127.0.0.1:8080/u
@@ -14,7 +14,7 @@ var before = map[string]string{
 `,
 
 	// There is a store with a certificate that all machines trust. The placeholders of the page are its key.
-	"docs/backup.md": `
+	"docs/operate/backup.md": `
     # on your computer
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -noenc -subj /CN=s3.example \
         -addext subjectAltName=DNS:s3.example -keyout store.key -out /srv/shared/store.pem
@@ -40,7 +40,7 @@ So does the machine that restores.
 `,
 
 	// Two machines are known to the others, and one has died.
-	"docs/members.md": `
+	"docs/operate/membership.md": `
     # on each machine
     printf '10.0.0.5 e.example\n10.0.0.6 f.example\n' >>/etc/hosts
     sed -i 's/10.0.0.3 }/10.0.0.3, 10.0.0.5, 10.0.0.6 }/' /etc/ringbin/firewall.nft
@@ -52,7 +52,7 @@ One dies.
     systemctl stop ringbin
 `,
 
-	"docs/recovery.md": `
+	"docs/operate/troubleshooting.md": `
     # on b.example
     systemctl stop ringbin
 

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	kubernetesPage = "docs/kubernetes.md"
+	kubernetesPage = "docs/operate/kubernetes.md"
 	manifests      = "docs/kubernetes/ringbin.yaml"
 )
 

@@ -22,7 +22,7 @@ type machine struct {
 	name, addr string
 }
 
-// The addresses are those of docs/cluster.md.
+// The addresses are those of docs/start/cluster.md.
 var hosts = []machine{
 	{name: "a.example", addr: "10.0.0.1"},
 	{name: "b.example", addr: "10.0.0.2"},
@@ -36,7 +36,7 @@ var hosts = []machine{
 // machinePages are the pages with commands for several machines, in the order in which they are
 // tried.
 var machinePages = []string{
-	"docs/cluster.md", "docs/upgrading.md", "docs/security.md", "docs/backup.md", "docs/members.md", "docs/recovery.md",
+	"docs/start/cluster.md", "docs/operate/upgrading.md", "docs/operate/security.md", "docs/operate/backup.md", "docs/operate/membership.md", "docs/operate/troubleshooting.md",
 }
 
 // ownMachines are the pages whose commands for machines have a test of their own.

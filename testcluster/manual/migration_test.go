@@ -9,7 +9,7 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// oldHost fills the account on the host that docs/moving.md calls old.example. It writes the reader's keys
+// oldHost fills the account on the host that docs/use/migration.md calls old.example. It writes the reader's keys
 // for that host into the directory $READER, and prints the id of the paste.
 const oldHost = `set -o pipefail
 printf %s "$MASTER" >$READER/master.key; echo $P69 >$READER/paste.key; echo $T >$READER/wizard.key; echo $RINGBIN_KEY >$READER/old.key
@@ -25,25 +25,26 @@ bins() { curl -fsS -H "X-Master-Key: $MASTER" -H 'Content-Type: application/json
 	curl -fsS -H "Authorization: Bearer $T" -d content=hello http://127.0.0.1:8080/api/v1/paste_create.php | cut -d'"' -f10 >$READER/links.txt
 } >/dev/null 2>&1 && basename $(curl -fsS -H "Authorization: Bearer $P69" -T notes.txt http://127.0.0.1:8080/) .txt`
 
-// TestTransferPage types docs/moving.md with a second cluster as the old host.
-func TestTransferPage(t *testing.T) {
+// TestMigrationPage types docs/use/migration.md with a second cluster as the old host.
+func TestMigrationPage(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for _, program := range []string{"bash", "curl", "rclone"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("no %s on this machine: the commands of docs/moving.md need it", program)
+			t.Skipf("no %s on this machine: the commands of docs/use/migration.md need it", program)
 		}
 	}
 	bin := processes.Build(t)
 	old, reader := startDev(t, bin), startDev(t, bin)
-	home, _ := reader.run("pwd")
-	paste, ok := old.run("READER=" + strings.TrimSpace(home) + "\n" + old.translate(oldHost))
+	old.writeFiles(t, files)
+	reader.writeFiles(t, files)
+	paste, ok := old.run("READER=" + reader.home + "\n" + old.translate(oldHost))
 	if !ok {
 		t.Fatalf("filling the old host: %s", paste)
 	}
 	ofOld := strings.NewReplacer("https://old.example", old.translate("http://127.0.0.1:8080"), "EGjU9ROd", strings.TrimSpace(paste))
 	var steps []step
-	for _, b := range blocks(t, "docs/moving.md") {
+	for _, b := range blocks(t, "docs/use/migration.md") {
 		steps = append(steps, b.steps()...)
 	}
 	tryAll(t, steps, func(step) []*shell { return []*shell{reader.shell} }, func(text string) string { return ofOld.Replace(reader.translate(text)) })

@@ -18,7 +18,7 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-const monitoringPage = "docs/monitoring.md"
+const monitoringPage = "docs/operate/monitoring.md"
 
 // read returns a file by its path from root.
 func read(t *testing.T, path string) []byte {

@@ -28,26 +28,21 @@ import (
 // leftOut are the blocks that TestPages does not run: those that begin with a text, or all of a
 // page.
 var leftOut = []struct{ page, begins, why string }{
-	{"docs/install.md", "", "make try-install runs them, and fails if it leaves one out"},
 	{"README.md", "make dev", "startDev stands for it"},
-	{"docs/quickstart.md", "make dev", "startDev stands for it"},
 	{"README.md", "ringbin secret -o /etc/ringbin.secret", "TestProcessFaults runs them on machines with names"},
-	{"docs/development.md", "make build", "processes.Build does the same"},
-	{"docs/development.md", "go test", "tests, which .ci/run runs"},
-	{"docs/development.md", "make suites", "it needs a clone of the suite"},
-	{"docs/performance.md", "make bench", "benchmarks, which take minutes"},
-	{"docs/performance.md", "RINGBIN_GROWTH=", "benchmarks, which take hours"},
-	{"docs/design/pastes.md", "go test", "a benchmark"},
-	{"docs/api/s3.md", "$ ringbin key create --account user_...", "user_... stands for the reader's account"},
-	{"docs/api/s3.md", "rclone", "it takes a package manager to have the client"},
-	{"docs/api/s3.md", "export AWS_ACCESS_KEY_ID=ID", "as above: restic"},
-	{"docs/api/s3.md", "aws", "as above"},
-	{"docs/api/s3.md", "s3cmd", "as above"},
-	{"docs/api/s3.md", "mc", "as above"},
-	{"docs/api/s3.md", "curl --aws-sigv4", "ID:SECRET stands for the reader's key"},
-	{"docs/moving.md", "", "TestTransferPage runs them with a second cluster"},
-	{"docs/upgrading.md", "$ ringbin cluster status", "it needs nodes of an older version: make upgrade starts them"},
-	{"docs/upgrading.md", "mkdir testcluster/release/testdata/v3", "it adds test data for a new release"},
+	{"docs/start/install.md", "", "make try-install runs them, and fails if it leaves one out"},
+	{"docs/start/quickstart.md", "make dev", "startDev stands for it"},
+	{"docs/use/s3-clients.md", "rclone", "the client may not be installed"},
+	{"docs/use/s3-clients.md", "restic", "the client may not be installed"},
+	{"docs/use/s3-clients.md", "aws", "the client may not be installed"},
+	{"docs/use/s3-clients.md", "s3cmd", "the client may not be installed"},
+	{"docs/use/s3-clients.md", "export AWS_ACCESS_KEY_ID=ID", "ID stands for the reader's key"},
+	{"docs/use/s3.md", "aws", "the client may not be installed"},
+	{"docs/use/s3.md", "mc", "the client may not be installed"},
+	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},
+	{"docs/use/go.md", "go mod", "it needs a module of the reader's"},
+	{"docs/internals/development.md", "make build", "processes.Build does the same"},
+	{"docs/internals/development.md", "make suites", "it needs a clone of the suite"},
 }
 
 // counts are commands whose figures depend on the moment.
@@ -56,10 +51,30 @@ var counts = []string{"ringbin cluster status"}
 // soon are commands that show an event within seconds. They are repeated until they do.
 var soon = []string{"ringbin cluster status", "ringbin doctor", "/stats", "/v3/l", "/api/v1/logs.php", "ringbin admin reports"}
 
-// files are what readers of the manual have in their directory.
+// files are the sample files that the pages on using and operating ringbin assume.
 var files = map[string]string{
 	"notes.txt":   "Notes of somebody who types each command, and then looks at the answer.\n",
 	"export.json": `{"todos":[{"id":"4","done":true},{"id":"5","done":false}]}`,
+}
+
+// filesFor returns the files that a page's commands start with. The README and the introductory pages must work
+// in a clean clone, so they get only the repository's own top-level files.
+func filesFor(t *testing.T, page string) map[string]string {
+	t.Helper()
+	if page != "README.md" && !strings.HasPrefix(page, "docs/start/") {
+		return files
+	}
+	entries, err := os.ReadDir(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clone := map[string]string{}
+	for _, e := range entries {
+		if e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".") {
+			clone[e.Name()] = string(read(t, e.Name()))
+		}
+	}
+	return clone
 }
 
 // left returns why a block is left out, or an empty string. It marks the entry as used.
@@ -104,6 +119,7 @@ func TestPages(t *testing.T) {
 			t.Run(page, func(t *testing.T) {
 				t.Parallel()
 				d := startDev(t, bin)
+				d.writeFiles(t, filesFor(t, page))
 				tryAll(t, steps, func(step) []*shell { return []*shell{d.shell} }, d.translate)
 			})
 		}
@@ -150,7 +166,8 @@ func has(texts []string, command string) bool {
 // dev is a cluster of "ringbin dev", and a shell with its export lines.
 type dev struct {
 	*shell
-	port int // public port of the first node; it is 8080 in the manual
+	home string // the shell's initial directory
+	port int    // public port of the first node; it is 8080 in the manual
 }
 
 var (
@@ -222,16 +239,18 @@ func startDev(t *testing.T, bin string) *dev {
 		defer close(drained)
 		_, _ = io.Copy(io.Discard, out)
 	}()
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(home, name), []byte(text), 0o600); err != nil {
+	d.shell, d.home = bash(t, home, env), home
+	return d
+}
+
+// writeFiles creates files in the shell's initial directory.
+func (d *dev) writeFiles(t *testing.T, contents map[string]string) {
+	t.Helper()
+	for name, text := range contents {
+		if err := os.WriteFile(filepath.Join(d.home, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	d.shell = bash(t, home, env)
-	if out, ok := d.run("git init -q && touch draft.txt && git add draft.txt && echo A line that is not committed yet. >draft.txt"); !ok {
-		t.Fatal(out)
-	}
-	return d
 }
 
 // translate replaces the ports of the manual by those of this cluster.

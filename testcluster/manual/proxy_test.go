@@ -8,7 +8,7 @@ import (
 	"ringbin/testcluster/processes"
 )
 
-const proxyPage = "docs/proxy.md"
+const proxyPage = "docs/start/single-node.md"
 
 // proxy is a program with a section on the page.
 type proxy struct {
