@@ -27,10 +27,10 @@ install: ## program, manual, completions and systemd unit below DESTDIR and PREF
 dist: ## archives, packages and checksums in dist/, for all systems or those in TARGETS
 	sh cmd/ringbin/package/dist.sh
 
-try-install: ## the commands of docs/install.md, in a root directory without anything of this project
+try-install: ## the commands of docs/start/install.md, in a root directory without anything of this project
 	sh cmd/ringbin/package/try/try.sh
 
-try-cluster: ## the commands of docs/cluster.md and others, on machines that are network namespaces
+try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
 	RINGBIN_MACHINES=1 $(GO) test -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
 
 # A long test skips itself unless this variable is set (see testcluster/testenv). Only `make test` omits long tests.
@@ -96,7 +96,7 @@ screens: ## every page in a real browser, in all sizes and schemes; pictures in 
 RELEASES := $(or $(RELEASE),$(notdir $(wildcard testcluster/release/testdata/*)))
 WITH_RELEASE := GO=$(GO) sh testcluster/release/with-release.sh
 
-fixtures: ## data written by RELEASE, kept as test data: run it once for each release, see docs/upgrading.md
+fixtures: ## data written by RELEASE, kept as test data: run it once for each release, see docs/internals/development.md
 	RINGBIN_FIXTURES=1 $(WITH_RELEASE) $(or $(RELEASE),$(error RELEASE=... must name a commit or tag)) $(GO) test -count=1 -v -timeout 20m -run TestMakeFixtures ./testcluster/release
 
 upgrade: ## nodes, dialogues, commands and programs of all releases, or of RELEASE, beside this version

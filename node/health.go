@@ -357,7 +357,7 @@ func (n *Node) compareStates(statuses map[storage.NodeID]peer.Status) {
 		n.fail("its state is not the one that a majority has", &storage.Error{
 			Op: "node.compareStates", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
 			Text: "this node stops because its state is not the one that a majority has. Copy its data directory before you change it: " +
-				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/recovery.md)",
+				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",
 		})
 	case agree >= majority:
 		n.proposer.Freeze(false) // the nodes that differ stop by themselves

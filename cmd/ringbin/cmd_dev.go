@@ -549,7 +549,7 @@ func (d *devCluster) tell(out io.Writer) {
 		}
 	}
 	for _, v := range []struct{ name, value, comment string }{
-		{"KEY", d.state.Key, "the README and docs/api use these names"},
+		{"KEY", d.state.Key, "the README and the manual use these names"},
 		{"P69", d.state.PasteKey, ""},
 		{"MASTER", d.state.BinKey, ""},
 		{"T", d.state.WizardKey, ""},

@@ -33,7 +33,7 @@ func manualLine() string {
 func manualBeside(program string) string {
 	prefix := filepath.Dir(filepath.Dir(program))
 	for _, dir := range []string{filepath.Join(prefix, "share", "doc", "ringbin", "docs"), filepath.Join(prefix, "docs")} {
-		if _, err := os.Stat(filepath.Join(dir, "recovery.md")); err == nil { //nolint:gosec // it only looks for the manual
+		if _, err := os.Stat(filepath.Join(dir, "operate", "troubleshooting.md")); err == nil { //nolint:gosec // it only looks for the manual
 			return dir
 		}
 	}

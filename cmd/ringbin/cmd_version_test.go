@@ -10,7 +10,7 @@ import (
 func TestOneVersion(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
-		"docs/upgrading.md":            "This is version " + release + ".",
+		"docs/operate/upgrading.md":    "This is version " + release + ".",
 		"docs/kubernetes/ringbin.yaml": "image: ringbin:" + release + "\n",
 	} {
 		if !strings.Contains(source(t, file), want) {
@@ -22,9 +22,9 @@ func TestOneVersion(t *testing.T) {
 func TestManualBeside(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, page, want string }{
-		{"installed", "share/doc/ringbin/docs/recovery.md", "share/doc/ringbin/docs"},
-		{"a clone", "docs/recovery.md", "docs"},
-		{"documents of something else", "docs/letter.md", ""},
+		{"installed", "share/doc/ringbin/docs/operate/troubleshooting.md", "share/doc/ringbin/docs"},
+		{"a clone", "docs/operate/troubleshooting.md", "docs"},
+		{"documents of something else", "docs/letter.txt", ""},
 	} {
 		prefix := t.TempDir()
 		page := filepath.Join(prefix, c.page)

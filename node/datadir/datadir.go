@@ -209,7 +209,7 @@ func RemovedFrom(path string) (cluster string, removed bool) {
 // RejoinSteps returns instructions for the operator on how to make a node join its cluster again as
 // a new member. They are for a node that can't continue under its old id.
 func RejoinSteps(path string) string {
-	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/recovery.md)", path)
+	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/operate/troubleshooting.md#rejoin-a-node)", path)
 }
 
 // Exists reports whether the data directory contains a file or subdirectory with this name.

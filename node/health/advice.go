@@ -142,7 +142,7 @@ var advice = map[string]Advice{
 	},
 	CodeLinks: {
 		"Requests come through a proxy, and the links that the node hands out don't lead back to it.",
-		"Set behind-tls = true, and let the proxy pass on Host and set X-Forwarded-Proto. The page proxy.md of the manual has the lines for Caddy, nginx and Traefik.",
+		"Set behind-tls = true, and let the proxy pass on Host and set X-Forwarded-Proto. See docs/start/single-node.md#reverse-proxy for Caddy, nginx and Traefik.",
 	},
 	CodeUnlimited: {
 		"Some limits are not set, so that clients can fill the disks without paying, or take all connections. A cluster from before these limits has none. Nothing else changes.",

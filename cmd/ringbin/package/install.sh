@@ -15,7 +15,7 @@ install -m 755 $package/setup.sh "$to/share/ringbin/"
 install -m 644 $package/ringbin.toml "$to/share/ringbin/"
 sed "s|/usr/bin/ringbin|$prefix/bin/ringbin|" $package/ringbin.service >"$to/lib/systemd/system/ringbin.service"
 # The manual keeps the folders of the source, so that its links work.
-find README.md docs -type f | while IFS= read -r file; do
+find README.md CHANGELOG.md SECURITY.md LICENSE docs -type f | while IFS= read -r file; do
 	install -d "$to/share/doc/ringbin/$(dirname "$file")"
 	install -m 644 "$file" "$to/share/doc/ringbin/$file"
 done

@@ -32,7 +32,7 @@ while IFS= read -r line; do
 		case "$link" in http://127.0.0.1:*) ;; *) fail "no link: $link" ;; esac
 		open_link
 		manual=$(ringbin --help | sed -n 's/^The manual is in //p')
-		[ -s "$manual/recovery.md" ] && [ -s "$manual/monitoring/alerts.yml" ] || fail "ringbin --help names no manual: $manual"
+		[ -s "$manual/operate/troubleshooting.md" ] && [ -s "$manual/monitoring/alerts.yml" ] || fail "ringbin --help names no manual: $manual"
 		echo "# $(ringbin --version), with its manual in $manual"
 		mode /etc/ringbin/cluster.secret "ringbin 600"
 		mode /var/lib/ringbin "ringbin 700"

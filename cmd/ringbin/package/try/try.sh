@@ -1,9 +1,9 @@
 #!/bin/sh
-# try.sh runs the commands of docs/install.md. They run as root, in root directories that have this
+# try.sh runs the commands of docs/start/install.md. They run as root, in root directories that have this
 # machine's programs, nothing of the project, and no network but loopback. A command that can't run
 # there is named with the reason.
 set -eu
-page=docs/install.md
+page=docs/start/install.md
 here=cmd/ringbin/package/try
 
 left_out() {
