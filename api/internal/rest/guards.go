@@ -15,6 +15,7 @@ import (
 // CallerHandler is a handler that is called with an authenticated caller.
 type CallerHandler func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error
 
+// Bearer returns the bearer token of a request, or "" if it has none.
 func Bearer(r *http.Request) string { return Authorization(r, "bearer") }
 
 // Authorization returns the credentials in Authorization if their scheme is the argument `want`.

@@ -12,6 +12,7 @@ import (
 	"ringbin/storage"
 )
 
+// NewKeyJSON describes a new key, including its secret.
 type NewKeyJSON struct {
 	ID      string  `json:"id"`
 	Key     string  `json:"key"`
@@ -92,6 +93,7 @@ func renderCredential(c accounts.Credential) credentialJSON {
 	return shown
 }
 
+// ListCredentials responds with one page of an account's keys and logins.
 func ListCredentials(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account string) error {
 	all, next, err := ReadPage(r, func(limit int, at string) (state.Page[accounts.Credential], error) {
 		return s.Accounts.Credentials(r.Context(), c, account, limit, at)
@@ -115,6 +117,8 @@ type createdKeyJSON struct {
 	Revoked   bool             `json:"revoked"`
 }
 
+// RevokeCredential revokes a key or login of an account. With the query parameter with_created=true,
+// it also revokes the keys that were created with it.
 func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account, id string) error {
 	withCreated := false
 	switch value := r.URL.Query().Get("with_created"); value {

@@ -48,6 +48,7 @@ func Timestamp(ms int64) string {
 	return time.UnixMilli(ms).UTC().Truncate(time.Second).Format(time.RFC3339)
 }
 
+// TimestampOrNull is like [Timestamp], but returns nil for 0.
 func TimestampOrNull(ms int64) *string {
 	if ms == 0 {
 		return nil
