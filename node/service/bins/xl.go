@@ -61,23 +61,10 @@ func (in *IncomingXL) Size() int64 { return in.received.CID.Size() }
 // sends anything, it checks that the account's quota has room.
 func (in *IncomingXL) Commit(ctx context.Context, name string, private bool) (meta.Bin, error) {
 	s := in.s
-	release, err := s.content.AcquireUpload(ctx)
-	if err != nil {
-		return meta.Bin{}, err
-	}
-	defer release()
-	stored, err := s.content.Store(ctx, in.claim, in.received)
-	if err != nil {
-		return meta.Bin{}, err
-	}
-	cmd := meta.CreateBin{Account: in.caller.Account, CID: stored.CID, Name: name, Private: private, XL: true}
 	b, err := ids.DrawPart(func(random meta.RandomID) (meta.Bin, error) {
-		cmd.Random = random
-		b, _, err := content.CommitStored[meta.Bin](ctx, s.content, in.caller, stored, nil, func(r []storage.Receipt) meta.Command {
-			cmd.Receipts = r
-			return cmd
+		return content.Commit[meta.Bin](ctx, s.content, in.caller, in.claim, in.received, func(cid storage.CID, r []storage.Receipt) meta.Command {
+			return meta.CreateBin{Account: in.caller.Account, CID: cid, Name: name, Private: private, XL: true, Random: random, Receipts: r}
 		})
-		return b, err
 	})
 	return b, in.caller.KeyError(err)
 }

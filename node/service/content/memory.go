@@ -40,48 +40,21 @@ func (s *Service) ReserveMemory(ctx context.Context, op string, size, sizeMax in
 	return s.records.Take(ctx, op, size, recordsWait)
 }
 
-// CommitRecord is like [CommitContent], for callers that authenticate with a key of the JSONBin API. If the key became
+// CommitRecord is like [Commit] for content in memory, and for callers that authenticate with a key of the JSONBin API. If the key became
 // invalid before the command was applied, it returns the error for an unknown key (see [accounts.Caller.KeyError]).
 func CommitRecord[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, content []byte, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {
-	v, err := CommitContent[T](ctx, s, c, claim, content, with)
+	v, err := Commit[T](ctx, s, c, claim, Bytes(content), with)
 	return v, c.KeyError(err)
-}
-
-// CommitContent stores content from memory on its owner nodes. It then calls the argument
-// `with` to build the command that refers to the content, and proposes that command. If the
-// quota or the daily allowance has no room, it returns the same errors as CheckRoom.
-func CommitContent[T any](
-	ctx context.Context, s *Service, c accounts.Caller, claim Claim, content []byte, with func(storage.CID, []storage.Receipt) meta.Command,
-) (T, error) {
-	var none T
-	release, err := s.AcquireUpload(ctx)
-	if err != nil {
-		return none, err
-	}
-	defer release()
-	size := int64(len(content))
-	unclaim, err := s.claim(ctx, claim, size)
-	if err != nil {
-		return none, err
-	}
-	defer unclaim()
-	kept, err := s.storeRecord(ctx, content)
-	if err != nil {
-		s.notSent(ctx, claim, size)
-		return none, err
-	}
-	v, _, err := CommitStored[T](ctx, s, c, kept, nil, func(r []storage.Receipt) meta.Command { return with(kept.CID, r) })
-	return v, err
 }
 
 // storeRecord stores content on the nodes that the hash ring assigns to it. These nodes may already
 // have the content, for example when a client saves an unchanged document. In that case it only asks
 // them to confirm their copies, and does not send the bytes.
-func (s *Service) storeRecord(ctx context.Context, content []byte) (*Stored, error) {
+func (s *Service) storeRecord(ctx context.Context, content []byte) (*storedContent, error) {
 	digest := storage.DigestOf(content)
-	kept := &Stored{
+	kept := &storedContent{
 		CID:   digest.CID,
 		again: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
 	}

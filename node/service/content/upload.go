@@ -53,7 +53,7 @@ type Incoming struct {
 	earlier *meta.UploadResult // result of an earlier request with the same Idempotency-Key, if any
 	head    []byte             // first bytes of the body
 	kept    *Received          // the spooled body if its CID was not known before; else nil
-	stored  *Stored
+	stored  *storedContent
 }
 
 // Begin starts an upload, and makes all checks that do not need its body. Their order is part
@@ -95,7 +95,7 @@ func (in *Incoming) begin(ctx context.Context) error {
 
 // acquireSlot takes one of the node's upload slots until Close.
 func (in *Incoming) acquireSlot(ctx context.Context) error {
-	release, err := in.s.AcquireUpload(ctx)
+	release, err := in.s.acquireUpload(ctx)
 	if err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 	}
 	in.head = head.head
 	in.close = append(in.close, s.keepCopies(ctx, *in.u.CID))
-	in.stored = &Stored{CID: *in.u.CID, receipts: receipts, again: s.readBack(*in.u.CID)}
+	in.stored = &storedContent{CID: *in.u.CID, receipts: receipts, again: s.readBack(*in.u.CID)}
 	return nil
 }
 
@@ -225,7 +225,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedType(contentType, in.head), EntryID: ids.Entry(s.state.Now()),
 		Filename: s.keptFilename(in.u.Filename),
 	}
-	return CommitStored[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
+	return commitStored[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
 		cmd.Receipts = r
 		return cmd
 	})
@@ -286,14 +286,14 @@ func (s *Service) CheckLeader() error {
 	return nil
 }
 
-// AcquireUpload takes one of this node's 256 upload slots. One tenant, an account or a
-// client address, gets at most 128. AcquireUpload returns KindUnavailable if no slot
+// acquireUpload takes one of this node's 256 upload slots. One tenant, an account or a
+// client address, gets at most 128. acquireUpload returns KindUnavailable if no slot
 // became free within 5 s (overloaded), or there is no leader (no_leader).
-func (s *Service) AcquireUpload(ctx context.Context) (release func(), err error) {
+func (s *Service) acquireUpload(ctx context.Context) (release func(), err error) {
 	if err := s.CheckLeader(); err != nil {
 		return nil, err
 	}
-	return s.uploads.Take(ctx, "content.AcquireUpload", 1, uploadsWait)
+	return s.uploads.Take(ctx, "content.acquireUpload", 1, uploadsWait)
 }
 
 // Received is a request body that was saved to a temporary file, with its CID and its first bytes.
@@ -302,7 +302,10 @@ type Received struct {
 
 	Head []byte
 
-	release func() // releases the quota that is reserved for the content; nil: none is reserved
+	// The result of the last attempt to store the body. Its quota stays reserved until Close.
+	claim   Claim
+	stored  *storedContent
+	release func() // releases the quota; nil: none is reserved
 }
 
 // Close removes the body from the spool.
@@ -325,56 +328,8 @@ func (s *Service) Receive(ctx context.Context, body io.Reader, limit, declared i
 	return &Received{File: kept, Head: h.head}, nil
 }
 
-// Stored is content that a write quorum of its owner nodes has stored. No metadata record refers to
-// it yet.
-type Stored struct {
-	CID      storage.CID
-	receipts []storage.Receipt
-	again    bodySource
-}
-
-// Store sends a received body to the nodes that own its CID. The account is not charged.
-// The caller must not close the body before the content is committed. If the quota or
-// the daily allowance has no room, Store returns the same errors as CheckRoom.
-func (s *Service) Store(ctx context.Context, c Claim, received *Received) (*Stored, error) {
-	size := received.CID.Size()
-	if received.release != nil {
-		received.release() // an earlier attempt has reserved quota for the same body
-	}
-	var err error
-	if received.release, err = s.claim(ctx, c, size); err != nil {
-		return nil, err
-	}
-	stored, err := s.send(ctx, received)
-	if err != nil {
-		s.notSent(ctx, c, size)
-	}
-	return stored, err
-}
-
-// StoreKnown is like Store for content that the cluster probably has, such as a copied object. It
-// asks the owner nodes first, and sends the bytes only if too few have them. It then calls the
-// argument `again` to open them. The caller calls release once the content is committed.
-func (s *Service) StoreKnown(
-	ctx context.Context, c Claim, cid storage.CID, again func(context.Context) (io.ReadCloser, error),
-) (stored *Stored, release func(), err error) {
-	if release, err = s.claim(ctx, c, cid.Size()); err != nil {
-		return nil, nil, err
-	}
-	stored = &Stored{CID: cid, again: again}
-	if !cid.Inline() {
-		stored.receipts, err = s.renew(ctx, cid, again)
-	}
-	if err != nil {
-		s.notSent(ctx, c, cid.Size())
-		release()
-		return nil, nil, err
-	}
-	return stored, release, nil
-}
-
 // send sends a received body to its owners.
-func (s *Service) send(ctx context.Context, received *Received) (*Stored, error) {
+func (s *Service) send(ctx context.Context, received *Received) (*storedContent, error) {
 	body, err := received.Open()
 	if err != nil {
 		return nil, err
@@ -383,7 +338,7 @@ func (s *Service) send(ctx context.Context, received *Received) (*Stored, error)
 	if err = errors.Join(err, body.Close()); err != nil {
 		return nil, err
 	}
-	return &Stored{
+	return &storedContent{
 		CID: received.CID, receipts: receipts,
 		again: func(context.Context) (io.ReadCloser, error) { return received.Open() },
 	}, nil
@@ -421,33 +376,6 @@ func verifyInline(cid storage.CID, body io.Reader) error {
 		}
 	}
 	return nil
-}
-
-// CommitStored proposes the command that refers to stored content. The command contains
-// receipts, the owners' confirmations that they store the content. Apply refuses the
-// command without effect if the receipts are no longer valid: the ring has changed, they
-// are too old, or the content was marked for erasure. CommitStored then proposes the
-// command up to twice more with new receipts, under a new request id and the same
-// Idempotency-Key.
-func CommitStored[T any](
-	ctx context.Context, s *Service, c accounts.Caller, content *Stored, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
-) (T, bool, error) {
-	for try := 1; ; try++ {
-		r, replayed, err := state.SubmitUnder[T](ctx, s.state, c, with(content.receipts), idem)
-		if err == nil || try == commitTries || storage.CodeOf(err) != "not_enough_replicas" {
-			return r, replayed, ExplainQuota(err)
-		}
-		if try == commitTries-1 {
-			select {
-			case <-time.After(ownersLag):
-			case <-ctx.Done():
-				return r, false, err
-			}
-		}
-		if content.receipts, err = s.renew(ctx, content.CID, content.again); err != nil {
-			return r, false, err
-		}
-	}
 }
 
 // bodySource opens an upload's bytes again from the start.

@@ -34,7 +34,7 @@ func (s *Service) ImportNote(ctx context.Context, c accounts.Caller, cmd meta.Cr
 		return err
 	}
 	cmd.Imported, cmd.Code, cmd.Language = true, cmp.Or(cmd.Code, ids.Random(longCodeSymbols)), cmp.Or(cmd.Language, plainLanguage)
-	_, err = content.CommitContent[meta.Note](ctx, s.content, c, content.Claim{Account: cmd.Account}, prepared.content,
+	_, err = content.Commit[meta.Note](ctx, s.content, c, content.Claim{Account: cmd.Account}, content.Bytes(prepared.content),
 		func(cid storage.CID, r []storage.Receipt) meta.Command {
 			cmd.CID, cmd.Receipts = cid, r
 			return cmd

@@ -88,7 +88,7 @@ func (s *Service) editNote(ctx context.Context, op string, c accounts.Caller, n 
 		return meta.Note{}, err
 	}
 	claim := content.Claim{Account: n.Account, Replaces: &n.CID}
-	return content.CommitContent[meta.Note](ctx, s.content, c, claim, prepared.content, func(cid storage.CID, r []storage.Receipt) meta.Command {
+	return content.Commit[meta.Note](ctx, s.content, c, claim, content.Bytes(prepared.content), func(cid storage.CID, r []storage.Receipt) meta.Command {
 		cmd.Content = &meta.NoteContent{CID: cid, Sealed: sealed, Receipts: r}
 		return timed()
 	})

@@ -154,7 +154,7 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 		if cmd.Sealed, err = prepared.sealedKey(s.sealers, hash); err != nil {
 			return meta.Note{}, err
 		}
-		return content.CommitContent[meta.Note](ctx, s.content, c, content.Claim{Account: c.Account}, prepared.content, func(cid storage.CID, r []storage.Receipt) meta.Command {
+		return content.Commit[meta.Note](ctx, s.content, c, content.Claim{Account: c.Account}, content.Bytes(prepared.content), func(cid storage.CID, r []storage.Receipt) meta.Command {
 			cmd.CID, cmd.Receipts, cmd.Created = cid, r, state.Second(s.state.Now())
 			cmd.Expires = n.Expiry.expiresAt(cmd.Created)
 			return cmd

@@ -260,7 +260,7 @@ func (s *Service) Put(
 
 // replace stores a received body as an object, in place of the object `old` if there is one.
 func (s *Service) replace(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
-	written, err := commit(ctx, s, c, claimOf(c, old), in, func(r []storage.Receipt) meta.Command {
+	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claimOf(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
 			Match: w.Condition.match(), Call: w.call(), Receipts: r, Properties: s.propertiesFor(w, old.Bucket),
@@ -301,23 +301,6 @@ func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finis
 		return incoming{}, err
 	}
 	return in, nil
-}
-
-// commit sends a received body to the nodes that store it, and then proposes the Raft command that `with` builds.
-func commit(
-	ctx context.Context, s *Service, c accounts.Caller, claim content.Claim, in incoming, with func([]storage.Receipt) meta.Command,
-) (meta.ObjectWritten, error) {
-	release, err := s.content.AcquireUpload(ctx)
-	if err != nil {
-		return meta.ObjectWritten{}, err
-	}
-	defer release()
-	stored, err := s.content.Store(ctx, claim, in.Received)
-	if err != nil {
-		return meta.ObjectWritten{}, err
-	}
-	written, _, err := content.CommitStored[meta.ObjectWritten](ctx, s.content, c, stored, nil, with)
-	return written, err
 }
 
 // copyTries is how often a copy is tried while its source is being replaced.

@@ -138,7 +138,7 @@ func (s *Service) PutPart(
 		return Part{}, err
 	}
 	defer in.Close()
-	written, err := commit(ctx, s, c, claim, in, func(r []storage.Receipt) meta.Command {
+	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutPart{Upload: upload, Number: int64(number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r}
 	})
 	if err != nil {
@@ -190,17 +190,8 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	if err != nil {
 		return Part{}, err
 	}
-	done, err := s.content.AcquireUpload(ctx)
-	if err != nil {
-		return Part{}, err
-	}
-	defer done()
-	stored, release, err := s.content.StoreKnown(ctx, claim, known.cid, open)
-	if err != nil {
-		return Part{}, err
-	}
-	defer release()
-	written, _, err := content.CommitStored[meta.ObjectWritten](ctx, s.content, c, stored, nil, func(r []storage.Receipt) meta.Command {
+	body := content.Known{CID: known.cid, Open: open}
+	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, body, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutPart{Upload: upload, Number: int64(number), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
 	})
 	if err != nil {

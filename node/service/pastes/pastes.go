@@ -117,27 +117,17 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 	if err != nil {
 		return meta.Paste{}, "", err
 	}
-	release, err := s.content.AcquireUpload(ctx)
-	if err != nil {
-		return meta.Paste{}, "", err
-	}
-	defer release()
-	stored, err := s.content.Store(ctx, in.claim, in.received)
-	if err != nil {
-		return meta.Paste{}, "", err
-	}
 	deleteKey := ids.Random(deleteKeySymbols)
 	cmd := meta.CreatePaste{
-		Account: c.Account, CID: stored.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
+		Account: c.Account, CID: in.received.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
 		UTF8: p.UTF8, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),
 	}
 	made, err := ids.Draw("pastes.Commit", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
 		cmd.ID = id
-		made, _, err := content.CommitStored[meta.Paste](ctx, s.content, c, stored, nil, func(r []storage.Receipt) meta.Command {
+		return content.Commit[meta.Paste](ctx, s.content, c, in.claim, in.received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 			cmd.Receipts = r
 			return cmd
 		})
-		return made, err
 	})
 	if err != nil {
 		return meta.Paste{}, "", err

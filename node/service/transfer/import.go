@@ -229,20 +229,10 @@ func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
 // commit stores the content of an imported item, and then proposes the Raft command that creates its record. The
 // callback `with` builds that command. T is the type of the command's result.
 func commit[T any](ctx context.Context, s *Service, c accounts.Caller, in Incoming, with func(storage.CID, []storage.Receipt) meta.Command) error {
-	claim := content.Claim{Account: in.Account}
-	if in.Received == nil {
-		_, err := content.CommitContent[T](ctx, s.content, c, claim, in.Content, with)
-		return err
+	var body content.Body = content.Bytes(in.Content)
+	if in.Received != nil {
+		body = in.Received
 	}
-	release, err := s.content.AcquireUpload(ctx)
-	if err != nil {
-		return err
-	}
-	defer release()
-	stored, err := s.content.Store(ctx, claim, in.Received)
-	if err != nil {
-		return err
-	}
-	_, _, err = content.CommitStored[T](ctx, s.content, c, stored, nil, func(r []storage.Receipt) meta.Command { return with(stored.CID, r) })
+	_, err := content.Commit[T](ctx, s.content, c, content.Claim{Account: in.Account}, body, with)
 	return err
 }
