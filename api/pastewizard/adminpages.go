@@ -18,7 +18,7 @@ func (v *visit) showTokens() error {
 	query := v.query()
 	user := query["user_id"].text
 	in := query.input()
-	account := v.d.account(v.r.Context(), v.caller, in)
+	account := v.d.account(v.R.Context(), v.Caller, in)
 	if in.err != nil {
 		return in.err
 	}
@@ -27,7 +27,7 @@ func (v *visit) showTokens() error {
 		return err
 	}
 	page.User, page.New = user, scopeBoxes{adminScopes, userScopes}
-	page.NewSecret = site.TakeSecret(v.w, v.r)
+	page.NewSecret = site.TakeSecret(v.W, v.R)
 	return v.renderTokens("tokens", "All tokens", page)
 }
 
@@ -51,7 +51,7 @@ func (v *visit) changeTokens() error {
 // createAnyToken creates a token for any account.
 func (v *visit) createAnyToken(form fields) error {
 	in := form.dropBlank().input()
-	t := accounts.NewToken{Scopes: form.ticked(adminScopes), Account: v.d.account(v.r.Context(), v.caller, in)}
+	t := accounts.NewToken{Scopes: form.ticked(adminScopes), Account: v.d.account(v.R.Context(), v.Caller, in)}
 	t.RatePerMinute = in.parseNumber("rate_limit_per_minute", 0, rateMax)
 	return v.createToken(t, in, tokensPath)
 }
@@ -68,7 +68,7 @@ func (v *visit) editToken(form fields, back string) error {
 		return in.err
 	}
 	patch := accounts.TokenPatch{Name: &name, Scopes: &scopes, RatePerMinute: limit}
-	if _, err := v.service().Accounts.EditToken(v.r.Context(), v.caller, number, patch); err != nil {
+	if _, err := v.service().Accounts.EditToken(v.R.Context(), v.Caller, number, patch); err != nil {
 		return err
 	}
 	return v.redirect(http.StatusSeeOther, back)
@@ -99,7 +99,7 @@ func (v *visit) showLogs() error {
 	err := in.err
 	var list requestlog.Page
 	if err == nil {
-		list, err = v.service().Requests.Browse(v.r.Context(), v.caller, q)
+		list, err = v.service().Requests.Browse(v.R.Context(), v.Caller, q)
 	}
 	if storage.KindOf(err) == storage.KindInvalid { // show the form again, with the filters as typed
 		var status int

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node/service/notes"
 )
@@ -21,8 +22,14 @@ func IsAPI(path string) bool {
 func PageRoutes() []web.Route {
 	var all []web.Route
 	for _, rt := range pageRoutes() {
-		if rt.pattern != notePattern {
-			all = append(all, web.Route{Method: rt.method, Pattern: rt.pattern})
+		if rt.pattern == notePattern {
+			continue
+		}
+		if rt.show != nil {
+			all = append(all, web.Route{Method: http.MethodGet, Pattern: rt.pattern})
+		}
+		if rt.post != nil {
+			all = append(all, web.Route{Method: http.MethodPost, Pattern: rt.pattern})
 		}
 	}
 	return all
@@ -70,11 +77,11 @@ func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 // find reports whether an id names a note (a paste of this API), a paste of package paste69, or nothing that the
 // visitor may see.
 func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
-	v := visit{d: d, r: r}
-	if err := v.identify(); err != nil {
+	caller, err := site.Logins{Accounts: d.s.Accounts}.User(r.Context(), r)
+	if err != nil {
 		return notes.FoundNothing, err
 	}
-	return d.s.Notes.Find(r.Context(), notes.NoteReader{Caller: v.caller}, id)
+	return d.s.Notes.Find(r.Context(), notes.NoteReader{Caller: caller}, id)
 }
 
 // Lengths of paste ids ("hashes") in characters. New ids always have hashDrawn characters, but imported pastes

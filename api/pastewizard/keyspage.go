@@ -22,7 +22,7 @@ func (v *visit) tokenList(path, account string, query fields) (tokensPage, error
 	if in.err != nil {
 		return page, in.err
 	}
-	list, err := v.service().Accounts.Tokens(v.r.Context(), v.caller, q)
+	list, err := v.service().Accounts.Tokens(v.R.Context(), v.Caller, q)
 	if err != nil {
 		return page, err
 	}
@@ -79,19 +79,19 @@ func tokensQuery(asked fields) string {
 }
 
 func (v *visit) showKeys() error {
-	page, err := v.tokenList(keysPath, v.caller.Account, v.query())
+	page, err := v.tokenList(keysPath, v.Caller.Account, v.query())
 	if err != nil {
 		return err
 	}
 	page.New = scopeBoxes{userScopes, userScopes}
-	page.NewSecret = site.TakeSecret(v.w, v.r)
+	page.NewSecret = site.TakeSecret(v.W, v.R)
 	return v.renderTokens("keys", "My API Keys", page)
 }
 
 func (v *visit) renderTokens(name, title string, page tokensPage) error {
-	f := v.buildPage(name, title, page)
+	f := v.NewPage(name, title, page)
 	f.Secret = page.NewSecret != ""
-	return v.d.pages.show(v.w, v.r, f)
+	return v.d.pages.show(v.W, v.R, f)
 }
 
 // changeKeys handles the form on the page that lists a user's API tokens. It either creates a token with the
@@ -130,11 +130,11 @@ func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	if in.err != nil {
 		return in.err
 	}
-	_, token, err := v.service().Accounts.CreateToken(v.r.Context(), v.caller, t)
+	_, token, err := v.service().Accounts.CreateToken(v.R.Context(), v.Caller, t)
 	if err != nil {
 		return err
 	}
-	site.KeepSecret(v.w, back, token)
+	site.KeepSecret(v.W, back, token)
 	return v.redirect(http.StatusSeeOther, back)
 }
 
@@ -146,11 +146,11 @@ func (v *visit) revokeToken(form fields, back string) error {
 	if in.err != nil {
 		return in.err
 	}
-	key, err := v.service().Accounts.RevokeToken(v.r.Context(), v.caller, number)
+	key, err := v.service().Accounts.RevokeToken(v.R.Context(), v.Caller, number)
 	if err != nil {
 		return err
 	}
-	left, err := v.service().Accounts.CreatedTokens(v.caller, key)
+	left, err := v.service().Accounts.CreatedTokens(v.Caller, key)
 	if err != nil {
 		return err
 	}

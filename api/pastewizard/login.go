@@ -15,10 +15,11 @@ import (
 // loginKeyMax is the length of the longest API key that the login form accepts, in bytes.
 const loginKeyMax = 256
 
-// identify sets v.caller to the user who is logged in. Without a valid session it
+// identify sets v.Caller to the user who is logged in. Without a valid session it
 // stays zero.
 func (v *visit) identify() (err error) {
-	v.caller, err = v.logins().User(v.r.Context(), v.r)
+	v.Caller, err = v.logins().User(v.R.Context(), v.R)
+	v.Visitor = v.logins().Visitor(v.Caller)
 	return err
 }
 
@@ -34,7 +35,7 @@ func AfterLogin(to string) string {
 
 func (v *visit) showLogin() error {
 	to := v.query().input().text("to") // "" if it is not valid text
-	return v.render("login", "Log in", loginPage{To: AfterLogin(to), Lost: v.at.Untrusted})
+	return v.render("login", "Log in", loginPage{To: AfterLogin(to), Lost: v.At.Untrusted})
 }
 
 // Messages of the login page for keys that are refused.
@@ -53,12 +54,12 @@ func (v *visit) login() error {
 	if len(key) > loginKeyMax {
 		key = "" // never a valid key
 	}
-	_, cookie, err := v.service().Accounts.OpenSession(v.r.Context(), key)
+	_, cookie, err := v.service().Accounts.OpenSession(v.R.Context(), key)
 	if err == nil {
-		site.SetLogin(v.w, cookie)
+		site.SetLogin(v.W, cookie)
 		return v.redirect(http.StatusSeeOther, AfterLogin(to))
 	}
-	page := loginPage{To: AfterLogin(to), Lost: v.at.Untrusted}
+	page := loginPage{To: AfterLogin(to), Lost: v.At.Untrusted}
 	switch {
 	case storage.KindOf(err) == storage.KindUnauthenticated:
 		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.addr()); err != nil {
@@ -74,11 +75,11 @@ func (v *visit) login() error {
 }
 
 func (v *visit) logout() error {
-	if cookie := site.LoginCookie(v.r); cookie != "" {
-		if err := v.service().Accounts.CloseSession(v.r.Context(), cookie); err != nil {
+	if cookie := site.LoginCookie(v.R); cookie != "" {
+		if err := v.service().Accounts.CloseSession(v.R.Context(), cookie); err != nil {
 			return err
 		}
 	}
-	site.SetLogin(v.w, "")
+	site.SetLogin(v.W, "")
 	return v.redirect(http.StatusSeeOther, loginPath)
 }

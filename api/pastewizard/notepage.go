@@ -28,10 +28,10 @@ const (
 // logged in with an API key that lacks the read scope counts as anonymous.
 func (v *visit) noteReader(hash string) notes.NoteReader {
 	r := notes.NoteReader{Web: true, Addr: v.addr()}
-	if v.caller.Can(meta.TokenRead) {
-		r.Caller = v.caller
+	if v.Caller.Can(meta.TokenRead) {
+		r.Caller = v.Caller
 	}
-	if cookie, err := v.r.Cookie(unlockCookie + hash); err == nil {
+	if cookie, err := v.R.Cookie(unlockCookie + hash); err == nil {
 		r.Unlock = cookie.Value
 	}
 	return r
@@ -40,9 +40,9 @@ func (v *visit) noteReader(hash string) notes.NoteReader {
 // showNote answers GET for a note. If the note burns after reading, it shows a
 // warning instead: browsers and chat programs that prefetch a link must not burn it.
 func (v *visit) showNote() error {
-	hash := v.params.ByName("hash")
+	hash := v.Params.ByName("hash")
 	reader := v.noteReader(hash)
-	n, err := v.service().Notes.CheckNote(v.r.Context(), reader, hash)
+	n, err := v.service().Notes.CheckNote(v.R.Context(), reader, hash)
 	switch {
 	case needsPassword(err):
 		return v.askPassword(hash, false)
@@ -55,8 +55,8 @@ func (v *visit) showNote() error {
 		}
 		return v.render("warning", title, page)
 	case v.isHead():
-		site.SetHeaders(v.w.Header())
-		v.w.WriteHeader(http.StatusOK)
+		site.SetHeaders(v.W.Header())
+		v.W.WriteHeader(http.StatusOK)
 		return nil
 	}
 	return v.deliver(reader, n)
@@ -65,7 +65,7 @@ func (v *visit) showNote() error {
 // openNote handles the two forms that a reader can submit for a note: the password prompt, and the confirmation
 // to show and delete a burn-after-reading note.
 func (v *visit) openNote() error {
-	hash := v.params.ByName("hash")
+	hash := v.Params.ByName("hash")
 	form, err := v.form()
 	if err != nil {
 		return err
@@ -78,12 +78,12 @@ func (v *visit) openNote() error {
 	}
 	unlock := ""
 	if reader.Password != "" {
-		if unlock, err = v.service().Notes.UnlockNote(v.r.Context(), reader, hash); err != nil {
+		if unlock, err = v.service().Notes.UnlockNote(v.R.Context(), reader, hash); err != nil {
 			return v.handleReadError(err, hash)
 		}
 		reader.Password, reader.Unlock = "", unlock // replaces the password, and is faster to check
 	}
-	n, err := v.service().Notes.CheckNote(v.r.Context(), reader, hash)
+	n, err := v.service().Notes.CheckNote(v.R.Context(), reader, hash)
 	switch {
 	case err != nil:
 		return v.handleReadError(err, hash)
@@ -99,10 +99,10 @@ func (v *visit) openNote() error {
 // ready returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
 // the author, or if the paste is neither burn-after-reading nor protected by a password.
 func (v *visit) ready(n meta.Note) *site.Ready {
-	if n.Account != v.caller.Account || !n.Burn && n.Password == "" {
+	if n.Account != v.Caller.Account || !n.Burn && n.Password == "" {
 		return nil
 	}
-	at := v.siteData()
+	at := v.Site
 	card := &site.Ready{
 		Encrypted: n.Title == encrypted.Name, // judged by the title, since reading the content could burn the note
 		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: at.Path(site.DashboardPath + "/files/note/" + n.Hash),
@@ -143,16 +143,16 @@ func (v *visit) askPassword(hash string, wrong bool) error {
 }
 
 func (v *visit) setUnlock(hash, unlock string) {
-	http.SetCookie(v.w, &http.Cookie{ //nolint:gosec // Secure on HTTPS only: on plain HTTP browsers would drop it
-		Name: unlockCookie + hash, Value: unlock, Path: v.at.Prefix + "/p/" + hash, MaxAge: unlockSeconds,
-		HttpOnly: true, Secure: v.at.Secure, SameSite: http.SameSiteLaxMode,
+	http.SetCookie(v.W, &http.Cookie{ //nolint:gosec // Secure on HTTPS only: on plain HTTP browsers would drop it
+		Name: unlockCookie + hash, Value: unlock, Path: v.At.Prefix + "/p/" + hash, MaxAge: unlockSeconds,
+		HttpOnly: true, Secure: v.At.Secure, SameSite: http.SameSiteLaxMode,
 	})
 }
 
 // deliver reads a paste and responds with the page that shows it. It reserves memory for the page before it
 // reads. Reading deletes a burn-after-reading paste, so running out of memory afterwards would lose the content.
 func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
-	ctx := v.r.Context()
+	ctx := v.R.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
 		release, err := v.d.renderBudget.Take(ctx, size)
 		if err != nil {
@@ -165,7 +165,7 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 		return v.handleReadError(err, n.Hash)
 	}
 	defer view.Close()
-	if asked := v.r.URL.Query(); !view.Note.Burn && (asked.Has("raw") || asked.Has("download")) {
+	if asked := v.R.URL.Query(); !view.Note.Burn && (asked.Has("raw") || asked.Has("download")) {
 		return v.sendText(view, asked.Has("download"))
 	}
 	page := notePage{
@@ -182,19 +182,19 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 		page.Owner = view.Owner.Name
 	}
 	title := cmp.Or(view.Note.Title, "Paste "+view.Note.Hash)
-	f := v.buildPage("note", title, nil)
+	f := v.NewPage("note", title, nil)
 	if !view.Note.Burn && view.Note.Privacy != meta.PrivacyPrivate {
 		f.About = f.URL("/p/" + n.Hash)
 		if view.Note.Password == "" && !encrypted.Is(view.Content) {
 			f.Preview = &site.Preview{Link: f.About, Text: site.Excerpt(view.Content)}
 		}
 	}
-	return v.d.pages.note(v.w, v.r, f, page, view.Content, v.r.URL.Query().Get("view") == "rendered")
+	return v.d.pages.note(v.W, v.R, f, page, view.Content, v.R.URL.Query().Get("view") == "rendered")
 }
 
 // sendText responds with a paste's content as plain text, without an HTML page around it.
 func (v *visit) sendText(view *notes.NoteView, download bool) error {
-	h := v.w.Header()
+	h := v.W.Header()
 	site.SetHeaders(h)
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
@@ -206,8 +206,8 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 		}
 		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	}
-	v.w.WriteHeader(http.StatusOK)
-	_, _ = v.w.Write(view.Content) // fails only if the connection is broken
+	v.W.WriteHeader(http.StatusOK)
+	_, _ = v.W.Write(view.Content) // fails only if the connection is broken
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (v *visit) followCode() error {
 	if err := v.service().Limits.CheckWrongSecrets(v.addr()); err != nil {
 		return err
 	}
-	n, err := v.service().Notes.NoteByCode(v.r.Context(), notes.NoteReader{Caller: v.caller}, v.params.ByName("code"))
+	n, err := v.service().Notes.NoteByCode(v.R.Context(), notes.NoteReader{Caller: v.Caller}, v.Params.ByName("code"))
 	if storage.KindOf(err) == storage.KindNotFound {
 		if limited := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.addr()); limited != nil {
 			return limited

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/node"
@@ -22,7 +23,7 @@ var OpenAPI []byte
 // Dialect answers PasteWizard's requests on one node.
 type Dialect struct {
 	s            *node.Service
-	pageRouter   *web.Router
+	forms        *forms.Handler
 	pages        *pages
 	renderBudget *highlight.Budget // memory for notes that are being shown
 }
@@ -36,7 +37,7 @@ func New(s *node.Service) *Dialect {
 		panic(err) // the templates are part of the program
 	}
 	d := &Dialect{s: s, pages: pages, renderBudget: highlight.NewBudget()}
-	d.pageRouter = d.newPageRouter()
+	d.forms = d.newForms()
 	return d
 }
 

@@ -62,7 +62,7 @@ func (v *visit) sendReport() error {
 	if in.err != nil {
 		return in.err
 	}
-	err = v.service().Abuse.Report(v.r.Context(), v.addr(), r)
+	err = v.service().Abuse.Report(v.R.Context(), v.addr(), r)
 	if err == nil {
 		return v.render("report", "Thank you", reportPage{Sent: true})
 	}

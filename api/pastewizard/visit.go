@@ -7,9 +7,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/julienschmidt/httprouter"
-
 	"ringbin/api/site"
+	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
@@ -27,29 +26,23 @@ const (
 	adminRequired // the login of an administrator
 )
 
-// pageRoute is one method of one page.
+// pageRoute is one page, with its handlers for GET and POST. Either may be nil.
 type pageRoute struct {
-	method, pattern string
-	access          access
-	do              func(*visit) error
+	pattern    string
+	access     access
+	show, post func(*visit) error
 }
 
 func pageRoutes() []pageRoute {
-	const get, post = http.MethodGet, http.MethodPost
 	return []pageRoute{
-		{get, notePattern, loginOptional, (*visit).showNote},
-		{post, notePattern, loginOptional, (*visit).openNote},
-		{get, "/s/:code", loginOptional, (*visit).followCode},
-		{get, loginPath, loginIgnored, (*visit).showLogin},
-		{post, loginPath, loginIgnored, (*visit).login},
-		{post, logoutPath, loginIgnored, (*visit).logout},
-		{get, keysPath, loginRequired, (*visit).showKeys},
-		{post, keysPath, loginRequired, (*visit).changeKeys},
-		{get, tokensPath, adminRequired, (*visit).showTokens},
-		{post, tokensPath, adminRequired, (*visit).changeTokens},
-		{get, logsPath, adminRequired, (*visit).showLogs},
-		{get, reportPath, loginIgnored, (*visit).showReport},
-		{post, reportPath, loginIgnored, (*visit).sendReport},
+		{notePattern, loginOptional, (*visit).showNote, (*visit).openNote},
+		{"/s/:code", loginOptional, (*visit).followCode, nil},
+		{loginPath, loginIgnored, (*visit).showLogin, (*visit).login},
+		{logoutPath, loginIgnored, nil, (*visit).logout},
+		{keysPath, loginRequired, (*visit).showKeys, (*visit).changeKeys},
+		{tokensPath, adminRequired, (*visit).showTokens, (*visit).changeTokens},
+		{logsPath, adminRequired, (*visit).showLogs, nil},
+		{reportPath, loginIgnored, (*visit).showReport, (*visit).sendReport},
 	}
 }
 
@@ -65,29 +58,40 @@ const (
 	logsPath   = "/admin/api_logs"
 )
 
-// newPageRouter returns the router for the HTML pages.
-func (d *Dialect) newPageRouter() *web.Router {
-	router := web.NewRouter(accounts.APIPasteWizard, d.WritePageError, func(w http.ResponseWriter, _ *http.Request, _ []string) {
-		w.WriteHeader(http.StatusNoContent)
-	})
+// newForms returns the handler of the HTML pages.
+func (d *Dialect) newForms() *forms.Handler {
+	var all []forms.Page
 	for _, rt := range pageRoutes() {
-		router.Handle(rt.method, rt.pattern, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
-			v := &visit{d: d, w: w, r: r, params: p, at: d.addressOf(r)}
-			if r.Method == http.MethodPost && !v.at.IsOwn(r) {
-				return &storage.Error{Op: "pastewizard.ServePage", Kind: storage.KindForbidden, Text: site.CrossSite}
-			}
-			admitted, err := v.authorize(rt.access)
-			if err != nil || !admitted {
-				return err
-			}
-			return rt.do(v)
-		})
+		all = append(all, forms.Page{Pattern: rt.pattern, Show: d.guard(rt.access, rt.show), Post: d.guard(rt.access, rt.post)})
 	}
-	return router
+	return forms.New(forms.Options{
+		Name: accounts.APIPasteWizard, Pages: d.pages.frame, Address: d.addressOf, Now: d.s.Now, Enter: d.enter, WriteError: d.WritePageError,
+	}, all)
+}
+
+// enter fills in the footer of a page. The pages differ in the login that they need, so guard reads it.
+func (d *Dialect) enter(v *forms.Visit) (login string, err error) {
+	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
+	v.Visitor = site.Logins{Accounts: d.s.Accounts}.Visitor(v.Caller)
+	return "", nil
+}
+
+// guard returns a handler that calls handle if the visitor's login suffices. It returns nil if handle is nil.
+func (d *Dialect) guard(need access, handle func(*visit) error) func(*forms.Visit) error {
+	if handle == nil {
+		return nil
+	}
+	return func(entered *forms.Visit) error {
+		v := &visit{Visit: entered, d: d}
+		if admitted, err := v.authorize(need); err != nil || !admitted {
+			return err
+		}
+		return handle(v)
+	}
 }
 
 // ServePage answers a request for a page.
-func (d *Dialect) ServePage(w http.ResponseWriter, r *http.Request) { d.pageRouter.ServeHTTP(w, r) }
+func (d *Dialect) ServePage(w http.ResponseWriter, r *http.Request) { d.forms.ServeHTTP(w, r) }
 
 // adminsOnly is the message for users on a page for administrators.
 const adminsOnly = "This page is for administrators"
@@ -101,30 +105,27 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		web.SetRetryAfter(w.Header(), err)
 	}
-	v := &visit{d: d, w: w, r: r, at: d.addressOf(r)}
-	_ = v.identify() // on failure, the page is shown without the user's name
-	if d.pages.frame.ShowProblem(w, r, v.siteData(), site.Problem{Status: status, Message: message}, err) != nil {
+	v := &visit{Visit: d.forms.NewVisit(w, r, nil), d: d}
+	_, _ = d.enter(v.Visit) // never fails
+	_ = v.identify()        // on failure, the page is shown without the user's name
+	if d.pages.frame.ShowProblem(w, r, v.Site, site.Problem{Status: status, Message: message}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
 }
 
 // visit is one request for a page.
 type visit struct {
-	d       *Dialect
-	w       http.ResponseWriter
-	r       *http.Request
-	params  httprouter.Params
-	at      site.Address
-	caller  accounts.Caller // who is logged in; zero for nobody
-	expires int64           // end of the operator's login in Unix milliseconds; 0: caller is no operator
+	*forms.Visit
+
+	d *Dialect
 }
 
 func (v *visit) service() *node.Service { return v.d.s }
 
-func (v *visit) isHead() bool { return v.r.Method == http.MethodHead }
+func (v *visit) isHead() bool { return v.R.Method == http.MethodHead }
 
 func (v *visit) addr() netip.Addr {
-	return web.ClientAddr(v.r, v.service().Config().TrustedProxies)
+	return web.ClientAddr(v.R, v.service().Config().TrustedProxies)
 }
 
 // authorize reads the login and checks that it suffices for the page. It returns
@@ -136,28 +137,31 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	if err := v.identify(); err != nil {
 		return false, err
 	}
-	if need == adminRequired && !v.caller.Can(meta.TokenAdmin) && v.service().Settings().AdminAPI {
-		if c, expires := v.logins().Operator(v.r); c.Operator {
-			v.caller, v.expires = c, expires
+	if need == adminRequired && !v.Caller.Can(meta.TokenAdmin) && v.service().Settings().AdminAPI {
+		if c, expires := v.logins().Operator(v.R); c.Operator {
+			v.Caller, v.Visitor = c, site.OperatorVisitor(v.Now, expires)
+			v.Tabs, v.Numbers = site.OperatorTabs(v.service().Health())
 			return true, nil
 		}
 	}
 	switch {
 	case need == loginOptional:
-	case v.caller.Account == "":
-		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.r.URL.Path}}.Encode())
-	case !v.caller.Can(meta.TokenRead) && !v.caller.Can(meta.TokenWrite):
+		return true, nil
+	case v.Caller.Account == "":
+		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.R.URL.Path}}.Encode())
+	case !v.Caller.Can(meta.TokenRead) && !v.Caller.Can(meta.TokenWrite):
 		return false, refused(storage.KindForbidden, insufficientScope)
-	case need == adminRequired && !v.caller.Can(meta.TokenAdmin):
+	case need == adminRequired && !v.Caller.Can(meta.TokenAdmin):
 		return false, refused(storage.KindForbidden, adminsOnly)
 	}
+	v.Tabs = site.Tabs(v.Caller)
 	return true, nil
 }
 
 // redirectStatus returns 303 after a POST, so that the browser follows with GET,
 // and 302 otherwise.
 func (v *visit) redirectStatus() int {
-	if v.r.Method == http.MethodPost {
+	if v.R.Method == http.MethodPost {
 		return http.StatusSeeOther
 	}
 	return http.StatusFound
@@ -165,36 +169,14 @@ func (v *visit) redirectStatus() int {
 
 // redirect responds with a redirect to another route of this site.
 func (v *visit) redirect(status int, route string) error {
-	h := v.w.Header()
+	h := v.W.Header()
 	site.SetHeaders(h)
 	h.Del("Content-Type")
 	h.Set("Cache-Control", "no-store") // as in earlier releases
-	h.Set("Location", v.at.Prefix+route)
+	h.Set("Location", v.At.Prefix+route)
 	h.Set("Content-Length", "0")
-	v.w.WriteHeader(status)
+	v.W.WriteHeader(status)
 	return nil
-}
-
-// siteData returns the data for the layout that all pages share, such as the header and footer.
-func (v *visit) siteData() site.Site {
-	shown := site.Site{Base: v.at.Base, Now: v.service().Now(), Reports: v.service().Abuse.Open(), Contact: v.service().Settings().Contact, Visitor: v.logins().Visitor(v.caller)}
-	if v.expires != 0 {
-		shown.Visitor = site.OperatorVisitor(shown.Now, v.expires)
-	}
-	return shown
-}
-
-// buildPage builds the site.Page for the template `name`: the page's own data, plus the shared header and navigation.
-func (v *visit) buildPage(name, title string, body any) site.Page {
-	f := site.Page{Site: v.siteData(), Name: name, Title: title, Body: body}
-	switch {
-	case name != "keys" && name != "tokens" && name != "logs" && name != "revoked":
-	case v.caller.Operator:
-		f.Tabs, f.Numbers = site.OperatorTabs(v.service().Health())
-	default:
-		f.Tabs = site.Tabs(v.caller)
-	}
-	return f
 }
 
 func (v *visit) render(name, title string, body any) error {
@@ -202,9 +184,9 @@ func (v *visit) render(name, title string, body any) error {
 }
 
 func (v *visit) renderAs(status int, name, title string, body any) error {
-	page := v.buildPage(name, title, body)
+	page := v.NewPage(name, title, body)
 	page.Status = status
-	return v.d.pages.show(v.w, v.r, page)
+	return v.d.pages.show(v.W, v.R, page)
 }
 
 // pageFormMax is the largest body of a form, in bytes.
@@ -212,15 +194,15 @@ const pageFormMax = 64 << 10
 
 // form reads the fields of a form in the body.
 func (v *visit) form() (fields, error) {
-	body, _, err := readBody(v.r, pageFormMax, func(int64) (func(), error) { return func() {}, nil })
+	body, _, err := readBody(v.R, pageFormMax, func(int64) (func(), error) { return func() {}, nil })
 	if err != nil {
 		return nil, err
 	}
-	return parseBody(v.r.Header.Get("Content-Type"), body)
+	return parseBody(v.R.Header.Get("Content-Type"), body)
 }
 
 // query reads the fields of a form in the URL.
-func (v *visit) query() fields { return parseForm(v.r.URL.RawQuery).dropBlank() }
+func (v *visit) query() fields { return parseForm(v.R.URL.RawQuery).dropBlank() }
 
 // dropBlank removes blank fields from f and returns f. Browsers submit every input of a form, even those that
 // the user left empty.

@@ -26,7 +26,7 @@ import (
 // map Do. If the handler succeeds, the browser is redirected to Visit.Next.
 type Page struct {
 	Pattern string
-	Show    func(*Visit) error
+	Show    func(*Visit) error // nil: the path has no GET
 	Do      map[string]func(*Visit) error
 	// Max returns the size limit of the page's forms in bytes. If Max is set, memory is reserved for each form;
 	// if it is nil, the limit is formMax.
@@ -34,6 +34,9 @@ type Page struct {
 	// Files handles file uploads from forms, and PUT and DELETE requests from the page's JavaScript. It must
 	// read the request body itself, because the body may not fit into memory. Files may be nil.
 	Files func(*Visit) error
+	// Post replaces Do on a page whose forms have a released format of their own. It reads the request body and
+	// sends the response itself. Post may be nil.
+	Post func(*Visit) error
 }
 
 // formMax is the size of the largest form in bytes, unless the page has another limit.
@@ -50,6 +53,8 @@ type Options struct {
 	Enter func(*Visit) (login string, err error)
 	// Reserve reserves memory for a large form.
 	Reserve func(r *http.Request, size int64) (release func(), err error)
+	// WriteError replaces [Handler.WriteError] for pages with released error messages. It may be nil.
+	WriteError func(http.ResponseWriter, *http.Request, error)
 }
 
 // Handler serves pages with forms.
@@ -61,21 +66,18 @@ type Handler struct {
 // New returns a handler for pages.
 func New(o Options, pages []Page) *Handler {
 	h := &Handler{o: o}
-	h.router = web.NewRouter(o.Name, h.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
+	if o.WriteError == nil {
+		o.WriteError = h.WriteError
+	}
+	h.router = web.NewRouter(o.Name, o.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
 	for _, p := range pages {
-		h.router.Handle(http.MethodGet, p.Pattern, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
-			v := h.visit(w, r, params)
-			login, err := h.o.Enter(v)
-			if err != nil {
-				return err
-			}
-			if login != "" {
-				return site.Redirect(w, http.StatusSeeOther, v.Path(login))
-			}
-			return p.Show(v)
-		})
+		if p.Show != nil {
+			h.router.Handle(http.MethodGet, p.Pattern, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
+				return h.enter(h.NewVisit(w, r, params), p.Show)
+			})
+		}
 		var methods []string
-		if p.Do != nil {
+		if p.Do != nil || p.Post != nil {
 			methods = append(methods, http.MethodPost)
 		}
 		if p.Files != nil {
@@ -83,7 +85,7 @@ func New(o Options, pages []Page) *Handler {
 		}
 		for _, method := range methods {
 			h.router.Handle(method, p.Pattern, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
-				return h.receive(h.visit(w, r, params), p)
+				return h.receive(h.NewVisit(w, r, params), p)
 			})
 		}
 	}
@@ -96,7 +98,20 @@ func (h *Handler) Routes() []web.Route { return h.router.Routes() }
 // ServeHTTP answers a request for a page.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.router.ServeHTTP(w, r) }
 
-func (h *Handler) visit(w http.ResponseWriter, r *http.Request, p httprouter.Params) *Visit {
+// enter identifies the visitor and calls handle, or redirects to the login page.
+func (h *Handler) enter(v *Visit, handle func(*Visit) error) error {
+	login, err := h.o.Enter(v)
+	if err != nil {
+		return err
+	}
+	if login != "" {
+		return site.Redirect(v.W, http.StatusSeeOther, v.Path(login))
+	}
+	return handle(v)
+}
+
+// NewVisit returns the Visit of a request, before [Options.Enter] has identified the visitor.
+func (h *Handler) NewVisit(w http.ResponseWriter, r *http.Request, p httprouter.Params) *Visit {
 	v := &Visit{W: w, R: r, Params: p, At: h.o.Address(r), fields: r.URL.Query(), pages: h.o.Pages}
 	v.Base, v.Now = v.At.Base, h.o.Now()
 	return v
@@ -107,6 +122,9 @@ func (h *Handler) visit(w http.ResponseWriter, r *http.Request, p httprouter.Par
 func (h *Handler) receive(v *Visit, p Page) error {
 	if !v.At.IsOwn(v.R) {
 		return &storage.Error{Op: "forms.receive", Kind: storage.KindForbidden, Text: site.CrossSite}
+	}
+	if p.Post != nil {
+		return h.enter(v, p.Post)
 	}
 	login, err := h.o.Enter(v)
 	if p.Files != nil && !isTyped(v.R) {
@@ -217,7 +235,7 @@ func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		_ = web.WriteJSON(w, status, map[string]any{"success": false, "error": message}) // strings: they encode
 		return
 	}
-	v := h.visit(w, r, nil)
+	v := h.NewVisit(w, r, nil)
 	if isTyped(r) && v.At.IsOwn(r) {
 		release, _ := h.read(v, Page{}, true) // on failure, the page is shown without the input
 		defer release()
@@ -371,9 +389,16 @@ func (v *Visit) ShowSecret(name, title string, body any) error {
 
 func (v *Visit) show(name, title string, body any, secret bool) error {
 	v.sent = true
-	return v.pages.Show(v.W, v.R, site.Page{
-		Site: v.Site, Name: name, Title: title, Tabs: v.Tabs, Waiting: v.Waiting, Numbers: v.Numbers, Status: v.status, Script: v.Script, Secret: secret || v.Field("q") != "", Body: view{v, body},
-	})
+	page := v.NewPage(name, title, view{v, body})
+	page.Secret = page.Secret || secret
+	return v.pages.Show(v.W, v.R, page)
+}
+
+// NewPage returns the page for the template `name`, with the header and navigation of this visit.
+func (v *Visit) NewPage(name, title string, body any) site.Page {
+	return site.Page{
+		Site: v.Site, Name: name, Title: title, Tabs: v.Tabs, Waiting: v.Waiting, Numbers: v.Numbers, Status: v.status, Script: v.Script, Secret: v.Field("q") != "", Body: body,
+	}
 }
 
 // messages are the error texts that pages show to users, for errors that carry no text of their own.
