@@ -1364,6 +1364,7 @@ paths:
       operationId: setSettings
       tags: [operator]
       summary: Change settings
+      description: A size or a duration may also be a string with a unit, such as "5GiB" or "2d".
       security: [{operator: []}, {operatorHeader: []}]
       requestBody:
         required: true

@@ -2,13 +2,11 @@ package web
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
 	"maps"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -175,32 +173,6 @@ func (o *Object) Int(name string) *int64 {
 	return &v
 }
 
-// Decode decodes the member `name`, a nested object, into a T. It returns nil if the member is absent. If the nested
-// object has members that T lacks, Decode records an error for o.Err. Unknown members of o itself are allowed.
-func Decode[T any](o *Object, name string) *T {
-	raw := o.member(name)
-	if raw == nil {
-		return nil
-	}
-	v := new(T)
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(v); err != nil {
-		o.wrong = append(o.wrong, Fault{faultIn(name, err), "must be as documented"})
-		return nil
-	}
-	return v
-}
-
-// faultIn returns the path of the nested member that caused the decoding error, as "name.field". If err names
-// no field, it returns just `name`.
-func faultIn(name string, err error) string {
-	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && e.Field != "" {
-		return name + "." + e.Field
-	}
-	return name
-}
-
 // Err returns an error that lists the invalid members among those read so far, or nil. If some have the wrong
 // type, it lists only those. Otherwise it lists the integers that are out of range.
 func (o *Object) Err() error {
@@ -230,13 +202,5 @@ func (o *Object) Canonical() string {
 	return string(b)
 }
 
-// Unasked returns the name of a member that the client sent but the handler never read, or "". Handlers that
-// change settings use it to reject unknown members, so that a misspelt setting is not silently ignored.
-func (o *Object) Unasked() string {
-	for _, name := range slices.Sorted(maps.Keys(o.members)) {
-		if _, asked := o.asked[name]; !asked && string(o.members[name]) != "null" {
-			return cmp.Or(name, `""`) // an empty name must not read as "none"
-		}
-	}
-	return ""
-}
+// Members returns all members, for a handler that does not know their names in advance.
+func (o *Object) Members() map[string]json.RawMessage { return o.members }

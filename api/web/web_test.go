@@ -91,9 +91,6 @@ func TestObject(t *testing.T) {
 	if got, want := o.Canonical(), `{"b":false,"l":["a"],"n":-5,"s":"é","twice":2}`; got != want {
 		t.Errorf("canonical %s, want %s", got, want)
 	}
-	if got := o.Unasked(); got != "S" {
-		t.Errorf("unasked is %q", got)
-	}
 }
 
 func TestObjectFaults(t *testing.T) {
@@ -352,17 +349,5 @@ func TestHeaderText(t *testing.T) {
 		if got := web.HeaderText(value); got != want {
 			t.Errorf("%q is %q, want %q", value, got, want)
 		}
-	}
-}
-
-// TestMemberWithoutName checks that an empty name is reported, too. It sorts first, so it could hide all others.
-func TestMemberWithoutName(t *testing.T) {
-	t.Parallel()
-	o, err := readObject(t, `{"":1,"misspelt":2}`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := o.Unasked(); got != `""` {
-		t.Errorf("unasked is %q", got)
 	}
 }

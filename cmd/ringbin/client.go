@@ -18,8 +18,9 @@ import (
 	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"
+	"ringbin/storage/quantity"
 )
 
 // Limits for commands that read an HTTP response, or dial a node, without the help of client.Client.
@@ -53,7 +54,7 @@ func bindNodes(cmd *cobra.Command) *clientOptions {
 	f := cmd.Flags()
 	f.StringSliceVar(&o.urls, "url", []string{"http://" + defaultHTTP}, "URLs of nodes; when one does not answer, the next is tried")
 	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) of a node, or of the authority that signed it, to trust besides the system's")
-	quantity.TimeVar(f, &o.timeout, "timeout", time.Minute, "how long to go on trying")
+	option.TimeVar(f, &o.timeout, "timeout", time.Minute, "how long to go on trying")
 	cmd.Annotations = map[string]string{annotationLogin: "yes"}
 	return o
 }

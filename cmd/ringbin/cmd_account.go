@@ -14,7 +14,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/service/accounts"
 )
 
@@ -218,7 +218,7 @@ func keyCreate() *cobra.Command {
 	f.StringVar(&accountID, "account", "", "the account's id, with the operator's token")
 	f.StringVar(&in.Name, "name", "", "name (required for hashbin, paste69 and s3)")
 	ignoreEnvironment(f, "name")
-	quantity.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
+	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
 	f.StringVar(&in.API, "api", "hashbin", "API that it is for, with the operator's token: hashbin, paste69, jsonbin, where it replaces the account's master key, pastewizard, or s3")
 	f.StringSliceVar(&in.Scopes, "scopes", nil, "what the key may do, for pastewizard: read, write, admin; for s3: read, write, or append, which adds objects but does not replace or delete any, or get, list, put, delete, bypass; when left out, read and write")
 	f.StringVar(&in.AccessKey, "access-key", "", "access key id for s3, of 3 to 128 letters, digits and ._@-; when left out, a random one")

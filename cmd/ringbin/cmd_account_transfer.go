@@ -16,8 +16,9 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/storage/quantity"
 )
 
 // Defaults of "ringbin account fetch". They keep the load on a third-party service low.
@@ -123,7 +124,7 @@ func accountFetch() *cobra.Command {
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
 	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), or the XL bins of jsonbin")
 	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) to trust besides the system's")
-	quantity.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to go on trying one request")
+	option.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to go on trying one request")
 	ignoreEnvironment(f, "from")
 	ignoreEnvironment(f, "ids")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -191,9 +192,9 @@ func accountQuota() *cobra.Command {
 	}
 	o, f := bindEither(cmd), cmd.Flags()
 	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
-	quantity.SizeVar(f, &more.Bytes, "bytes", 0, "size of a move, to check whether it fits")
+	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a move, to check whether it fits")
 	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins of a move, to check whether they fit")
-	quantity.SizeVar(f, &own, "set", 0, "quota of the ACCOUNT, in place of those in the settings; 0: those again")
+	option.SizeVar(f, &own, "set", 0, "quota of the ACCOUNT, in place of those in the settings; 0: those again")
 	for _, option := range []string{"bytes", "items", "set"} {
 		ignoreEnvironment(f, option)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/storage"
@@ -42,8 +42,8 @@ func addAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 // scheduleFlags adds the options for a node's scheduled backups.
 func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	f.StringVar(&s.To, "backup-to", "", "while this node leads, it makes backups to this directory or s3:https://HOST/BUCKET/PREFIX")
-	quantity.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
-	quantity.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
+	option.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
+	option.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
 	addAccessFlags(f, &s.Access)
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/bench"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 )
 
 func benchCommand() *cobra.Command {
@@ -25,7 +25,7 @@ func benchCommand() *cobra.Command {
 	cmd.Annotations = nil // ignore the stored login: others may use that cluster
 	f := cmd.Flags()
 	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the order of url")
-	quantity.TimeVar(f, &o.Duration, "duration", o.Duration, "time for each kind and size")
+	option.TimeVar(f, &o.Duration, "duration", o.Duration, "time for each kind and size")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "requests to begin each second, whether or not others are answered; 0: the next one when one is answered")
 	f.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "requests under way at once; 0: 64, of more than 1 KiB 16, of more than 64 KiB 8, of more than 1 MiB 4")
 	f.StringSliceVar(&o.Sizes, "sizes", o.Sizes, "sizes of content")

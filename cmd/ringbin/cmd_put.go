@@ -18,7 +18,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/storage/meta"
 )
 
@@ -50,7 +50,7 @@ terminal the command also prints a URL for each file, and only a total for folde
 	}
 	o := bindClient(cmd)
 	parallel := bindParallel(cmd)
-	quantity.DaysVar(cmd.Flags(), &days, "days", 30, "how long to keep them: a multiple of 30 days, such as 90 or 3mo")
+	option.DaysVar(cmd.Flags(), &days, "days", 30, "how long to keep them: a multiple of 30 days, such as 90 or 3mo")
 	cmd.Flags().StringVar(&name, "name", "", "another name for the one file or folder, or a name for standard input")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

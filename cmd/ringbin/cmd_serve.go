@@ -27,7 +27,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/loglines"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
@@ -146,7 +146,7 @@ func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 func addCertificateFlags(f *pflag.FlagSet, cfg *node.Config) {
 	f.StringVar(&cfg.TLSCert, "tls-cert", "", "certificate of the public API; read again on SIGHUP")
 	f.StringVar(&cfg.TLSKey, "tls-key", "", "its key")
-	quantity.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert: browsers use only HTTPS for this host for so long after a visit; 0: a day (1d), -1s: don't ask them to")
+	option.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert: browsers use only HTTPS for this host for so long after a visit; 0: a day (1d), -1s: don't ask them to")
 }
 
 // Sampling rates of the mutex and block profiles.
@@ -206,12 +206,12 @@ func setDefaultPeerPorts(c *node.Config) {
 
 // storeFlags adds the options of the blob store and its disk.
 func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
-	quantity.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "refuse uploads below so much free space; 0: 5 % or 2 GiB, -1: never")
-	quantity.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "reserve so much of the disk for the day when it is full; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
+	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "refuse uploads below so much free space; 0: 5 % or 2 GiB, -1: never")
+	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "reserve so much of the disk for the day when it is full; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
-	quantity.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "memory of the blob store for new and often read content; 0: 64 MiB")
-	quantity.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes each second that this node fetches for ring changes and repair; 0: no limit")
-	quantity.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "read and hash every stored copy within this time; 0: 14 days (14d), -1s: never")
+	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "memory of the blob store for new and often read content; 0: 64 MiB")
+	option.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes each second that this node fetches for ring changes and repair; 0: no limit")
+	option.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "read and hash every stored copy within this time; 0: 14 days (14d), -1s: never")
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
 }
 

@@ -7,15 +7,13 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/storage/meta"
 )
 
 func settingsCommand() *cobra.Command {
@@ -85,66 +83,21 @@ func setNested(in map[string]any, name string, value any) error {
 	}
 }
 
-// listSettings are the settings whose values are lists. Each entry is the last part of a dotted name.
-var listSettings = []string{"cors_origins", "fetch_ports", "fetch_deny"}
-
-// settingValue converts a value to JSON. Numbers, true and false keep their type,
-// and lists are split at commas. A size or a time with a unit becomes a number in the unit of the
-// setting.
-func settingValue(name, value string) (any, error) {
-	last := name[strings.LastIndexByte(name, '.')+1:]
-	if slices.Contains(listSettings, last) {
-		list := []any{}
-		for item := range strings.SplitSeq(value, ",") {
-			if item != "" {
-				list = append(list, scalar(item))
-			}
-		}
-		return list, nil
-	}
-	if _, err := strconv.ParseInt(value, 10, 64); err == nil {
-		return scalar(value), nil
-	}
-	var n int64
-	var err error
+// settingValue converts a value to JSON. A name that this version does not know may be a setting of a newer node, so
+// its value is passed on: as it is if it is JSON, and otherwise as a string, which the node parses if it has a unit.
+func settingValue(name, text string) (json.RawMessage, error) {
+	info, known := meta.FindSetting(name)
 	switch {
-	case strings.HasSuffix(last, "_bytes"), slices.Contains(sizeSettings, last):
-		n, err = quantity.ParseSize(value)
-	case strings.HasSuffix(last, "_days"):
-		var days int
-		days, err = quantity.ParseDays(value)
-		n = int64(days)
-	case strings.HasSuffix(last, "_seconds"):
-		n, err = wholeUnits(value, time.Second)
-	case strings.HasSuffix(last, "_millis"):
-		n, err = wholeUnits(value, time.Millisecond)
-	default:
-		return scalar(value), nil
+	case known:
+		value, err := info.Parse(text)
+		if err != nil {
+			return nil, exitcode.Usagef("%s: %w", name, err)
+		}
+		return value, nil
+	case json.Valid([]byte(text)):
+		return json.RawMessage(text), nil
 	}
-	if err != nil {
-		return nil, exitcode.Usagef("%s: %w", name, err)
-	}
-	return n, nil
-}
-
-// sizeSettings are the settings that count bytes although their names do not end in _bytes. Each
-// entry is the last part of a dotted name.
-var sizeSettings = []string{"max_upload", "max_upload_key", "retention_reference"}
-
-// wholeUnits parses a duration and returns it as a multiple of `unit`. A remainder is an error.
-func wholeUnits(text string, unit time.Duration) (int64, error) {
-	d, err := quantity.ParseTime(text)
-	if err == nil && d%unit != 0 {
-		err = fmt.Errorf("%q is no whole number of %s", text, strings.TrimPrefix(unit.String(), "1"))
-	}
-	return int64(d / unit), err
-}
-
-func scalar(text string) any {
-	if json.Valid([]byte(text)) {
-		return json.RawMessage(text)
-	}
-	return text
+	return json.Marshal(text)
 }
 
 // printSettings prints all settings, or those with the given names.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/quantity"
+	"ringbin/cmd/ringbin/internal/option"
 )
 
 // memoryOptions set the garbage collector's trade-off between memory and CPU time.
@@ -30,7 +30,7 @@ const memoryMin = 64 << 20
 
 func (o *memoryOptions) bind(f *pflag.FlagSet) {
 	f.IntVar(&o.gcPercent, "gc-percent", 0, "how much the heap may grow, in percent of what is in use, before it is collected; 0: GOGC, or by load; -1: only at the memory limit")
-	quantity.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "collect more often from so much memory on, 64MiB at least; 0: GOMEMLIMIT, or no limit")
+	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "collect more often from so much memory on, 64MiB at least; 0: GOMEMLIMIT, or no limit")
 }
 
 // set applies the options to the runtime.

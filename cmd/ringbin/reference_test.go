@@ -11,12 +11,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v4"
@@ -163,7 +161,7 @@ func settingsPage(t *testing.T) string {
 		if !nested {
 			api = ""
 		}
-		rows[api] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.Name, tableCell(s.Text), tableCell(readable(s.Name, s.Range)), tableCell(readable(s.Name, s.Default)))
+		rows[api] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.Name, tableCell(s.Text), tableCell(s.Range), tableCell(s.Default))
 	}
 	for _, part := range [][2]string{
 		{"", "All APIs, and HashBin"},
@@ -180,27 +178,6 @@ func settingsPage(t *testing.T) string {
 		t.Errorf("settings without a section: %v", rows)
 	}
 	return b.String()
-}
-
-var number = regexp.MustCompile(`\b\d+\b`)
-
-// readable returns a value or a range of a setting as people write it: sizes have a unit, and lists
-// no brackets.
-func readable(name, value string) string {
-	last := name[strings.LastIndexByte(name, '.')+1:]
-	if strings.HasSuffix(last, "_bytes") || slices.Contains(sizeSettings, last) {
-		value = number.ReplaceAllStringFunc(value, func(digits string) string {
-			n, err := strconv.ParseUint(digits, 10, 64)
-			if err != nil || n < 1024 {
-				return digits
-			}
-			return strings.Replace(humanize.IBytes(n), ".0 ", " ", 1)
-		})
-	}
-	if value == "null" || value == `""` {
-		return ""
-	}
-	return strings.NewReplacer(`"`, "", "[", "", "]", "").Replace(value)
 }
 
 var metricHelp = regexp.MustCompile(`(?m)^# HELP (ringbin_\w+) (.*)\n# TYPE \w+ (\w+)$`)

@@ -1,10 +1,7 @@
 package meta
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,32 +9,44 @@ import (
 	"ringbin/storage"
 )
 
-// settingRule describes one setting: its valid values and its help text. The defaults are in settings_defaults.go.
+// settingRule describes one setting: its unit, its valid values and its help text. The API, the command line and
+// the operator's page all take them from here, see [SettingInfo]. The defaults are in settings_defaults.go.
 type settingRule struct {
 	name string // as in "ringbin settings set NAME=VALUE"
+	unit settingUnit
 	// minimum and maximum bound a number, or the length of a text or list. If maximum is 0, no range is checked.
 	minimum, maximum int64
+	floor            func(*Settings) int64  // replaces minimum if the lower bound depends on another setting
+	choices          []string               // the valid values of a text; nil: any
 	level            Level                  // the setting is stored from this feature level on
 	wrong            func(*Settings) string // if the setting is invalid, describes valid values; nil: check the range
 	text             string                 // what it does
 }
 
+// lowerBound returns the smallest valid value of the setting, given the other settings in s.
+func (r settingRule) lowerBound(s *Settings) int64 {
+	if r.floor != nil {
+		return r.floor(s)
+	}
+	return r.minimum
+}
+
 // settingRules are checked in this order. The refusal names the first invalid setting, and all
 // members must store the same refusal. So new rules are only added at the end.
 var settingRules = []settingRule{
-	{name: "max_upload_bytes", maximum: storage.ContentMax, text: "Largest content that HashBin accepts."},
+	{name: "max_upload_bytes", unit: unitBytes, maximum: storage.ContentMax, text: "Largest content that HashBin accepts."},
 	{name: "price_cents_per_gib_month", maximum: priceMax, text: "What an account pays for 1 GiB kept for a month, in cents. Each upload costs at least 1 cent; with 0 everything is free."},
 	{name: "rate_limit_key_per_minute", maximum: rateMax, text: "Requests to HashBin or S3 a minute with one key. 0: no limit."},
 	{name: "rate_limit_ip_per_minute", maximum: rateMax, text: "Requests to HashBin or S3 a minute from one address without a valid key. 0: no limit."},
-	{name: "quota_bytes", maximum: quotaMax, text: "What an account may store. An account can have a quota of its own. 0: no quota."},
-	{name: "anonymous_quota_bytes", maximum: quotaMax, text: "What all uploads without a key may take together. 0: no quota."},
-	{name: "free_quota_bytes", maximum: quotaMax, level: Level2, text: "What an account may store without paying for it. 0: no quota."},
-	{name: "anonymous_daily_bytes", maximum: quotaMax, level: Level2, text: "What one address may store in a day through each node, without a key. 0: no limit."},
+	{name: "quota_bytes", unit: unitBytes, maximum: quotaMax, text: "What an account may store. An account can have a quota of its own. 0: no quota."},
+	{name: "anonymous_quota_bytes", unit: unitBytes, maximum: quotaMax, text: "What all uploads without a key may take together. 0: no quota."},
+	{name: "free_quota_bytes", unit: unitBytes, maximum: quotaMax, level: Level2, text: "What an account may store without paying for it. 0: no quota."},
+	{name: "anonymous_daily_bytes", unit: unitBytes, maximum: quotaMax, level: Level2, text: "What one address may store in a day through each node, without a key. 0: no limit."},
 	{name: "copies", minimum: 1, maximum: storage.OwnersMax, text: "Copies of each content, on as many nodes."},
 	{name: "voter_target", maximum: storage.OwnersMax, text: "Nodes that vote in Raft. 0: chosen by the number of nodes."},
 	{name: "cors_origins", maximum: originsMax, text: "Sites whose pages may call HashBin or S3 in a browser; * stands for all."},
-	{name: "deletion_grace_seconds", minimum: 1, maximum: graceMax, text: "How long deleted content stays on the disks, so that a takedown can be undone."},
-	{name: "clock_proof_seconds", maximum: graceMax, level: Level3, text: "How long the clocks must agree on a date before anything that ended by it is removed. A clock that is wrong for a shorter time costs no content; 0 for 3 days."},
+	{name: "deletion_grace_seconds", unit: unitSeconds, minimum: 1, maximum: graceMax, text: "How long deleted content stays on the disks, so that a takedown can be undone."},
+	{name: "clock_proof_seconds", unit: unitSeconds, maximum: graceMax, level: Level3, text: "How long the clocks must agree on a date before anything that ended by it is removed. A clock that is wrong for a shorter time costs no content; 0 for 3 days."},
 	{name: "concurrent_requests_key", maximum: rateMax, level: Level2, text: "Requests that the keys of one account may have open on a node. 0: no limit."},
 	{name: "concurrent_requests_ip", maximum: rateMax, level: Level2, text: "Requests that one address may have open on a node without a key. 0: no limit."},
 	{name: "hide_after_reports", maximum: ReportersMax, level: Level2, text: "How many people must report something as abuse to hide it until the operator has looked. 0: never."},
@@ -54,43 +63,41 @@ var settingRules = []settingRule{
 	{name: "jsonbin.name_max", minimum: 1, maximum: nameCharsMax, text: "Characters in the name of a key, a collection or a schema doc."},
 	{name: "jsonbin.bin_name_max", minimum: 1, maximum: nameCharsMax, text: "Characters in the name of a bin."},
 	{name: "jsonbin.versions_max", maximum: binVersionsMax, text: "Versions of a bin, in addition to its first content."},
-	{name: "jsonbin.record_max_bytes", minimum: 1, maximum: recordBytesMax, text: "Largest record of a bin."},
-	{name: "jsonbin.xl_max_bytes", minimum: 1, maximum: storage.ContentMax, text: "Largest record of an XL bin."},
-	{name: "jsonbin.schema_max_bytes", minimum: 1, maximum: schemaBytesMax, text: "Largest schema doc."},
+	{name: "jsonbin.record_max_bytes", unit: unitBytes, minimum: 1, maximum: recordBytesMax, text: "Largest record of a bin."},
+	{name: "jsonbin.xl_max_bytes", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Largest record of an XL bin."},
+	{name: "jsonbin.schema_max_bytes", unit: unitBytes, minimum: 1, maximum: schemaBytesMax, text: "Largest schema doc."},
 	{name: "jsonbin.page_size", minimum: 1, maximum: pageSizeMax, text: "Entries in a page of a list."},
 	{name: "jsonbin.requests_per_month", maximum: balanceMax, text: "Requests of an account in a month. 0: no limit."},
 	{name: "jsonbin.requests_per_minute", maximum: rateMax, text: "Requests of an account in a minute. 0: no limit."},
 	{name: "jsonbin.pricing_url", maximum: urlMaxBytes, text: "Link to prices in messages about limits."},
 	{name: "jsonbin.upgrade_url", maximum: urlMaxBytes, text: "Link to a larger plan in messages about limits."},
-	{name: "jsonbin.log_retention_days", minimum: 1, maximum: daysAheadMax, text: "How long usage logs are kept."},
+	{name: "jsonbin.log_retention_days", unit: unitDays, minimum: 1, maximum: daysAheadMax, text: "How long usage logs are kept."},
 	{name: "jsonbin.versioning", text: "Whether updates keep former records as versions: for public bins by default, for private ones if the request asks for it."},
 	{name: "jsonbin.public_update", text: "Whether public bins can be updated without a key."},
 	{name: "jsonbin.allow_blank", text: "Whether empty records are accepted."},
 
-	{name: "pastewizard.content_max_bytes", minimum: 1, maximum: noteBytesMax, text: "Largest text of a paste."},
+	{name: "pastewizard.content_max_bytes", unit: unitBytes, minimum: 1, maximum: noteBytesMax, text: "Largest text of a paste."},
 	{name: "pastewizard.rate_limit_default", maximum: TokenRateMax, text: "Requests a minute of a token that was made without a limit. 0: no limit."},
-	{name: "pastewizard.expired_keep_days", maximum: daysAheadMax, text: "How long an expired paste is reported as expired, and not as unknown."},
-	{name: "pastewizard.log_retention_days", minimum: 1, maximum: daysAheadMax, text: "How long the API log is kept."},
+	{name: "pastewizard.expired_keep_days", unit: unitDays, maximum: daysAheadMax, text: "How long an expired paste is reported as expired, and not as unknown."},
+	{name: "pastewizard.log_retention_days", unit: unitDays, minimum: 1, maximum: daysAheadMax, text: "How long the API log is kept."},
 	{name: "pastewizard.base_url", maximum: urlMaxBytes, text: "Beginning of the links in answers; empty: the host of the request."},
 	{name: "pastewizard.cors", text: "Whether pages of other sites may call PasteWizard in a browser."},
 
-	{name: "s3.lock_days", maximum: daysAheadMax, level: Level3, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
-	{name: "s3.upload_days", maximum: daysAheadMax, level: Level2, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
+	{name: "s3.lock_days", unit: unitDays, maximum: daysAheadMax, level: Level3, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
+	{name: "s3.upload_days", unit: unitDays, maximum: daysAheadMax, level: Level2, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
 	{name: "s3.encrypted_volumes", level: Level3, text: "Whether the volumes of all nodes are encrypted, by your word. Answers then say that objects are encrypted (AES256), and clients can ask for it."},
 
-	{name: "paste69.max_upload", minimum: 1, maximum: storage.ContentMax, text: "Largest paste without a key."},
-	{name: "paste69.max_upload_key", minimum: 1, maximum: storage.ContentMax, text: "Largest paste with a key."},
-	{name: "paste69.anonymous_min_days", minimum: 1, maximum: daysAheadMax, text: "How long a large paste without a key is kept."},
-	{name: "paste69.anonymous_max_days", wrong: func(s *Settings) string {
-		return between(s.Paste69.AnonymousMaxDays, s.Paste69.AnonymousMinDays, daysAheadMax)
-	}, text: "How long a small paste without a key is kept."},
-	{name: "paste69.key_min_days", minimum: 1, maximum: daysAheadMax, text: "How long a large paste with a key is kept."},
-	{name: "paste69.key_max_days", wrong: func(s *Settings) string { return between(s.Paste69.KeyMaxDays, s.Paste69.KeyMinDays, daysAheadMax) }, text: "How long a small paste with a key is kept."},
-	{name: "paste69.retention_reference", minimum: 1, maximum: storage.ContentMax, text: "Size from which a paste counts as large. Pastes in between are kept for a time in between."},
+	{name: "paste69.max_upload", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Largest paste without a key."},
+	{name: "paste69.max_upload_key", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Largest paste with a key."},
+	{name: "paste69.anonymous_min_days", unit: unitDays, minimum: 1, maximum: daysAheadMax, text: "How long a large paste without a key is kept."},
+	{name: "paste69.anonymous_max_days", unit: unitDays, maximum: daysAheadMax, floor: func(s *Settings) int64 { return s.Paste69.AnonymousMinDays }, text: "How long a small paste without a key is kept."},
+	{name: "paste69.key_min_days", unit: unitDays, minimum: 1, maximum: daysAheadMax, text: "How long a large paste with a key is kept."},
+	{name: "paste69.key_max_days", unit: unitDays, maximum: daysAheadMax, floor: func(s *Settings) int64 { return s.Paste69.KeyMinDays }, text: "How long a small paste with a key is kept."},
+	{name: "paste69.retention_reference", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Size from which a paste counts as large. Pastes in between are kept for a time in between."},
 	{name: "paste69.fetch_ports", maximum: fetchPortsMax, text: "Ports that nodes may fetch from."},
 	{name: "paste69.fetch_deny", maximum: fetchDenyMax, text: "Networks that nodes must not fetch from, in addition to private ones."},
 	{name: "paste69.cors_origins", maximum: originsMax, text: "Sites whose pages may call Paste69 in a browser; * stands for all."},
-	{name: "paste69.flush_millis", minimum: 1, maximum: flushMillisMax, text: "How long views and clicks are counted in memory before they are written. A crash loses them."},
+	{name: "paste69.flush_millis", unit: unitMillis, minimum: 1, maximum: flushMillisMax, text: "How long views and clicks are counted in memory before they are written. A crash loses them."},
 	{name: "paste69.flush_count", minimum: 1, maximum: flushCountMax, text: "How many views and clicks are written at once at the latest."},
 	{name: "paste69.fetch_ports", wrong: func(s *Settings) string {
 		for _, port := range s.Paste69.FetchPorts {
@@ -104,15 +111,15 @@ var settingRules = []settingRule{
 	{name: "paste69.rates.key_requests_per_day_email", maximum: rateMax, text: "Keys that may be asked for in a day for one mail address. 0: no limit."},
 	{name: "paste69.rates.wrong_secrets_per_minute", maximum: rateMax, text: "Wrong passwords, delete keys and short codes that one address may try in a minute. 0: no limit."},
 	{name: "paste69.rates.write_addr.per_second", maximum: rateMax, text: "Writes a second from one address, without a key. 0: no limit."},
-	{name: "paste69.rates.write_addr.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.WriteAddr.burst() }, text: "Such writes that may come at once."},
+	{name: "paste69.rates.write_addr.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.WriteAddr.burstMin() }, text: "Such writes that may come at once."},
 	{name: "paste69.rates.write_key.per_second", maximum: rateMax, text: "Writes a second with one key. 0: no limit."},
-	{name: "paste69.rates.write_key.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.WriteKey.burst() }, text: "Such writes that may come at once."},
+	{name: "paste69.rates.write_key.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.WriteKey.burstMin() }, text: "Such writes that may come at once."},
 	{name: "paste69.rates.read_addr.per_second", maximum: rateMax, text: "Reads a second from one address, without a key. 0: no limit."},
-	{name: "paste69.rates.read_addr.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.ReadAddr.burst() }, text: "Such reads that may come at once."},
+	{name: "paste69.rates.read_addr.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.ReadAddr.burstMin() }, text: "Such reads that may come at once."},
 	{name: "paste69.rates.read_key.per_second", maximum: rateMax, text: "Reads a second with one key. 0: no limit."},
-	{name: "paste69.rates.read_key.burst", wrong: func(s *Settings) string { return s.Paste69.Rates.ReadKey.burst() }, text: "Such reads that may come at once."},
-	{name: "paste69.retention_never", wrong: func(s *Settings) string { return oneOf(s.Paste69.RetentionNever, "key", "nobody", "anyone") }, text: "Who may make pastes that never expire."},
-	{name: "paste69.keys_mode", wrong: func(s *Settings) string { return oneOf(s.Paste69.KeysMode, "closed", "log", "open") }, text: "What POST /keys/request does without a mail server: closed refuses it, log writes the link to the key into the node's log, open answers with the key."},
+	{name: "paste69.rates.read_key.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.ReadKey.burstMin() }, text: "Such reads that may come at once."},
+	{name: "paste69.retention_never", choices: []string{"key", "nobody", "anyone"}, text: "Who may make pastes that never expire."},
+	{name: "paste69.keys_mode", choices: []string{"closed", "log", "open"}, text: "What POST /keys/request does without a mail server: closed refuses it, log writes the link to the key into the node's log, open answers with the key."},
 	{name: "paste69.fetch_deny", wrong: func(s *Settings) string {
 		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
 		// library's parser.
@@ -169,21 +176,19 @@ func between(v, minimum, maximum int64) string {
 	return orElse(minimum <= v && v <= maximum, fmt.Sprintf("%d to %d", minimum, maximum))
 }
 
-func oneOf(v string, all ...string) string {
+func oneOf(all []string) string {
 	last := len(all) - 1
-	return orElse(slices.Contains(all, v), strings.Join(all[:last], ", ")+" or "+all[last])
+	return strings.Join(all[:last], ", ") + " or " + all[last]
 }
 
-// burst returns "" if r.Burst is valid, and otherwise the valid range. While the limit is on, a burst
-// of 0 is invalid, because it would let no request through.
-func (r Rate) burst() string { return between(r.Burst, min(r.PerSecond, 1), rateMax) }
+// burstMin returns the smallest valid burst. While the limit is on, a burst of 0 would let no request through.
+func (r Rate) burstMin() int64 { return min(r.PerSecond, 1) }
 
 // eachSetting calls `each` with the name and value of every setting in a [Settings], or of every
 // setting that a [SettingsPatch] sets.
 func eachSetting(prefix string, v reflect.Value, each func(name string, v reflect.Value)) {
 	for i := range v.NumField() {
-		name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
-		f := v.Field(i)
+		name, f := jsonName(v.Type().Field(i)), v.Field(i)
 		if f.Kind() == reflect.Pointer {
 			if f.IsNil() {
 				continue
@@ -198,6 +203,11 @@ func eachSetting(prefix string, v reflect.Value, each func(name string, v reflec
 	}
 }
 
+func jsonName(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	return name
+}
+
 // checkSettings returns an error for the first setting that is wrong.
 func checkSettings(s *Settings) error {
 	values := map[string]reflect.Value{}
@@ -207,9 +217,11 @@ func checkSettings(s *Settings) error {
 		switch v := values[r.name]; {
 		case r.wrong != nil:
 			want = r.wrong(s)
+		case r.choices != nil:
+			want = orElse(slices.Contains(r.choices, v.String()), oneOf(r.choices))
 		case r.maximum == 0:
 		case v.CanInt():
-			want = between(v.Int(), r.minimum, r.maximum)
+			want = between(v.Int(), r.lowerBound(s), r.maximum)
 		default:
 			want = between(int64(v.Len()), r.minimum, r.maximum)
 		}
@@ -237,62 +249,3 @@ func (p SettingsPatch) needs() (level Level) {
 }
 
 func (c SetSettings) needs() Level { return c.Patch.needs() }
-
-// SettingInfo describes one setting to people.
-type SettingInfo struct {
-	Name    string // as in "ringbin settings set NAME=VALUE"
-	Text    string // what it does
-	Range   string // the values that are accepted
-	Default string // the value in a new cluster, as JSON
-}
-
-// DescribeSettings describes all settings, in the order of their fields. A test checks that each
-// has a Text.
-func DescribeSettings() (all []SettingInfo) {
-	s := NewClusterSettings(LevelNewest, 0)
-	eachSetting("", reflect.ValueOf(&s).Elem(), func(name string, v reflect.Value) {
-		value, err := json.Marshal(v.Interface())
-		if err != nil {
-			panic(err) // settings are numbers, words and lists of them
-		}
-		info := SettingInfo{Name: name, Range: rangeOf(&s, name, v), Default: string(value)}
-		if text := volumeDefaults[name]; text != "" {
-			info.Default = text
-		}
-		if i := slices.IndexFunc(settingRules, func(r settingRule) bool { return r.name == name }); i >= 0 {
-			info.Text = settingRules[i].text
-		}
-		all = append(all, info)
-	})
-	return all
-}
-
-// rangeOf describes the values that a setting accepts. It briefly sets v, the setting's field in s, to an invalid value
-// and takes the description from the error of checkSettings. So the description always matches the validation.
-func rangeOf(s *Settings, name string, v reflect.Value) string {
-	was := reflect.ValueOf(v.Interface())
-	defer v.Set(was)
-	switch v.Kind() { //nolint:exhaustive // the default case covers lists, the only other kind of setting
-	case reflect.Bool:
-		return "true or false"
-	case reflect.Int, reflect.Int64:
-		v.SetInt(math.MinInt64)
-	case reflect.String:
-		v.SetString("\x00")
-	default:
-		return "a list, separated by commas"
-	}
-	if e, ok := errors.AsType[*storage.Error](checkSettings(s)); ok {
-		if want, ok := e.Details[name].(string); ok {
-			return want
-		}
-	}
-	return "text"
-}
-
-// volumeDefaults are the defaults that depend on the size of the disks.
-var volumeDefaults = map[string]string{
-	"anonymous_quota_bytes": "a tenth of the smallest node's volume",
-	"free_quota_bytes":      "a tenth of that volume, at most 10 GiB",
-	"anonymous_daily_bytes": "a hundredth of that volume, at most 1 GiB",
-}

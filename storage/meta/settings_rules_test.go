@@ -12,7 +12,7 @@ func TestSettingsAreDescribed(t *testing.T) {
 	known := map[string]SettingInfo{}
 	for _, s := range DescribeSettings() {
 		known[s.Name] = s
-		if !strings.HasSuffix(s.Text, ".") || s.Range == "" || s.Default == "" {
+		if !strings.HasSuffix(s.Text, ".") || s.Range == "" {
 			t.Errorf("%s: text %q, range %q, default %q", s.Name, s.Text, s.Range, s.Default)
 		}
 	}
@@ -24,6 +24,8 @@ func TestSettingsAreDescribed(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"copies":                              "1 to 7",
+		"quota_bytes":                         "0 to less than 4EiB",
+		"deletion_grace_seconds":              "1s to 3650d",
 		"admin_api":                           "true or false",
 		"paste69.keys_mode":                   "closed, log or open",
 		"paste69.rates.write_addr.per_second": "0 to 1000000000",

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,7 +8,6 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/health"
-	"ringbin/storage/meta"
 )
 
 // The first sentence says what is wrong, and the next ones what it means.
@@ -107,41 +105,5 @@ func TestDatesOfCluster(t *testing.T) {
 	}}, node.Health{}, 0)
 	if want := (certificate{at(8).UnixMilli(), "c"}); page.Certificate != want {
 		t.Errorf("the certificate is %v, want %v", page.Certificate, want)
-	}
-}
-
-// Each setting can be sent back as the page shows it, and means the same.
-func TestSettingsReadBack(t *testing.T) {
-	t.Parallel()
-	want := meta.NewClusterSettings(meta.LevelNewest, 1<<40)
-	want.CORSOrigins, want.MaxUploadBytes = []string{"https://a.example", "https://b.example"}, 5<<30+1
-	all, err := allSettings(want, func(_, value string) string { return value })
-	if err != nil || len(all) < 50 {
-		t.Fatalf("%d settings, %v", len(all), err)
-	}
-	patch, err := patchOf(all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	flat := func(v any) map[string]json.RawMessage {
-		text, err := json.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		values := map[string]json.RawMessage{}
-		flatten("", text, values)
-		return values
-	}
-	got := flat(patch)
-	for name, value := range flat(want) {
-		if plainText(got[name]) != plainText(value) {
-			t.Errorf("%s is %s, want %s", name, got[name], value)
-		}
-	}
-	for typed, want := range map[string]string{"5 GiB": "5368709120", "10KiB": "10240", "7": "7", "x": "", "1e3": "", "9999999999 GiB": ""} {
-		p, err := patchOf([]setting{{SettingInfo: meta.SettingInfo{Name: "quota_bytes"}, Typed: typed, kind: '0'}})
-		if (err == nil) != (want != "") || err == nil && string(flat(p)["quota_bytes"]) != want {
-			t.Errorf("%q: %s, %v", typed, flat(p)["quota_bytes"], err)
-		}
 	}
 }

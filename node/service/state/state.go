@@ -146,6 +146,3 @@ const DayMillis = 86_400_000
 // Second rounds a time in milliseconds down to a whole second. Lifetimes start at such a time, because
 // clients see only whole seconds.
 func Second(millis int64) int64 { return millis / 1000 * 1000 }
-
-// DescribeSettings describes all settings, in the order in which documents list them.
-func DescribeSettings() []meta.SettingInfo { return meta.DescribeSettings() }

@@ -1,5 +1,5 @@
-// Package quantity parses sizes and durations as people write them, such as 64MiB and 7d, and
-// provides flags for them. A plain number is read in the flag's own unit.
+// Package quantity parses and prints numbers, sizes and durations as people write them, such as 64MiB and 7d.
+// Options, settings and the lifetimes of pastes all use it, so they accept the same input.
 package quantity
 
 import (
@@ -10,15 +10,30 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
-	"github.com/spf13/pflag"
-
-	"ringbin/api/web/expiry"
 )
 
 const day = 24 * time.Hour
 
 // monthDays is the length of a month in days, as used for storage prices.
 const monthDays = 30
+
+// ParseInt reads a whole number in decimal notation.
+func ParseInt(text string) (int64, error) {
+	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a whole number", text)
+	}
+	return n, nil
+}
+
+// ParseBool reads true or false, in the forms of [strconv.ParseBool].
+func ParseBool(text string) (bool, error) {
+	on, err := strconv.ParseBool(strings.TrimSpace(text))
+	if err != nil {
+		return false, fmt.Errorf("%q is neither true nor false", text)
+	}
+	return on, nil
+}
 
 // ParseSize reads a number of bytes: 64MiB is 64 * 2^20, and 64MB is 64 * 10^6. A plain number, which
 // may be negative, counts bytes.
@@ -41,8 +56,8 @@ func ParseTime(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	e, err := expiry.ParseDuration(text, time.Now())
-	if err != nil || e.Never || e.Months != 0 || e.Seconds > math.MaxInt64/int64(time.Second) {
+	e, err := ParseSpan(text)
+	if err != nil || e.Months != 0 || e.Seconds > math.MaxInt64/int64(time.Second) {
 		return 0, fmt.Errorf("%q is not a time such as 90s, 12h or 7d", text)
 	}
 	return time.Duration(e.Seconds) * time.Second, nil
@@ -54,9 +69,9 @@ func ParseDays(text string) (int, error) {
 	if n, err := strconv.Atoi(text); err == nil {
 		return n, nil
 	}
-	e, err := expiry.ParseDuration(text, time.Now())
+	e, err := ParseSpan(text)
 	perDay := int64(day / time.Second)
-	if err != nil || e.Never || e.Seconds%perDay != 0 {
+	if err != nil || e.Seconds%perDay != 0 {
 		return 0, fmt.Errorf("%q is not a number of days such as 30, 90d or 6mo", text)
 	}
 	return int(e.Months*monthDays + e.Seconds/perDay), nil
@@ -66,10 +81,10 @@ func ParseDays(text string) (int, error) {
 func SizeText(n int64) string {
 	const step = 1 << 10
 	unit := 0
-	for ; n != 0 && n%step == 0 && unit < 4; unit++ {
+	for ; n != 0 && n%step == 0 && unit < 6; unit++ {
 		n /= step
 	}
-	return strconv.FormatInt(n, 10) + []string{"", "KiB", "MiB", "GiB", "TiB"}[unit]
+	return strconv.FormatInt(n, 10) + []string{"", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}[unit]
 }
 
 // TimeText formats a duration without trailing zero units: 1h, not 1h0m0s. [ParseTime] parses the result.
@@ -88,45 +103,4 @@ func TimeText(d time.Duration) string {
 		text = strings.TrimSuffix(text, "0m")
 	}
 	return text
-}
-
-// value is a flag of type T.
-type value[T any] struct {
-	p    *T
-	kind string
-	read func(string) (T, error)
-	text func(T) string
-}
-
-// String implements pflag.Value.
-func (v *value[T]) String() string { return v.text(*v.p) }
-
-// Type implements pflag.Value. The help text shows the result after the flag's name.
-func (v *value[T]) Type() string { return v.kind }
-
-// Set implements pflag.Value.
-func (v *value[T]) Set(text string) error {
-	n, err := v.read(text)
-	if err == nil {
-		*v.p = n
-	}
-	return err
-}
-
-// SizeVar adds a flag for a number of bytes.
-func SizeVar(f *pflag.FlagSet, p *int64, name string, standard int64, usage string) {
-	*p = standard
-	f.Var(&value[int64]{p, "size", ParseSize, SizeText}, name, usage)
-}
-
-// TimeVar adds a flag for a duration.
-func TimeVar(f *pflag.FlagSet, p *time.Duration, name string, standard time.Duration, usage string) {
-	*p = standard
-	f.Var(&value[time.Duration]{p, "duration", ParseTime, TimeText}, name, usage)
-}
-
-// DaysVar adds a flag for a number of days.
-func DaysVar(f *pflag.FlagSet, p *int, name string, standard int, usage string) {
-	*p = standard
-	f.Var(&value[int]{p, "days", ParseDays, strconv.Itoa}, name, usage)
 }

@@ -4,8 +4,6 @@ import (
 	"math"
 	"testing"
 	"time"
-
-	"github.com/spf13/pflag"
 )
 
 func TestSize(t *testing.T) {
@@ -70,25 +68,5 @@ func TestValuesReadBack(t *testing.T) {
 		if got, err := ParseTime(TimeText(d)); err != nil || got != d {
 			t.Errorf("%s becomes %q, which is %s, %v", d, TimeText(d), got, err)
 		}
-	}
-}
-
-func TestFlags(t *testing.T) {
-	t.Parallel()
-	var size int64
-	var span time.Duration
-	var days int
-	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	SizeVar(f, &size, "size", 64<<20, "")
-	TimeVar(f, &span, "time", time.Minute, "")
-	DaysVar(f, &days, "days", 30, "")
-	if size != 64<<20 || span != time.Minute || days != 30 || f.Lookup("size").DefValue != "64MiB" || f.Lookup("time").DefValue != "1m" {
-		t.Errorf("defaults: %d, %s, %d; %q, %q", size, span, days, f.Lookup("size").DefValue, f.Lookup("time").DefValue)
-	}
-	if err := f.Parse([]string{"--size=1GiB", "--time=7d", "--days=3mo"}); err != nil || size != 1<<30 || span != 7*24*time.Hour || days != 90 {
-		t.Errorf("%d, %s, %d: %v", size, span, days, err)
-	}
-	if err := f.Parse([]string{"--size=much"}); err == nil || size != 1<<30 {
-		t.Errorf("%d: %v", size, err)
 	}
 }

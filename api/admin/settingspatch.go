@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringbin/api/web"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// patchReader turns the body of PATCH /api/admin/settings into a patch.
+type patchReader struct {
+	settings []meta.SettingInfo
+	current  meta.Settings
+	patch    meta.SettingsPatch
+	faults   map[string][]web.Fault // by error code
+}
+
+// readSettingsPatch returns the patch that a request asks for. Unknown members are errors, so that a misspelt
+// setting is not silently ignored. The error lists the members of the wrong type, if there are any.
+func readSettingsPatch(in *web.Object, current meta.Settings) (meta.SettingsPatch, error) {
+	const op = "admin.readSettingsPatch"
+	r := patchReader{settings: meta.DescribeSettings(), current: current, faults: map[string][]web.Fault{}}
+	r.readGroup("", in.Members())
+	return r.patch, cmp.Or(
+		web.Faults(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...),
+		web.Faults(op, web.CodeInvalidParameter, r.faults[web.CodeInvalidParameter]...),
+	)
+}
+
+// readGroup reads the members of a group of settings. The prefix is "" or the group's name with a dot.
+func (r *patchReader) readGroup(prefix string, members map[string]json.RawMessage) {
+	for _, key := range slices.Sorted(maps.Keys(members)) {
+		name := key
+		if prefix != "" {
+			name = prefix + strings.ToLower(key) // released versions ignore the case of nested names
+		}
+		switch {
+		case string(members[key]) == "null":
+		case !strings.Contains(key, ".") && r.readMember(name, members[key]):
+		case prefix == "":
+			r.reject(web.CodeInvalidParameter, cmp.Or(key, `""`), "is not a setting")
+		default:
+			group, _, _ := strings.Cut(prefix, ".")
+			r.reject(web.CodeInvalidJSON, group, prefix+key+" is not a setting")
+		}
+	}
+}
+
+// readMember reads a setting or a group of settings, and reports whether the name is known.
+func (r *patchReader) readMember(name string, value json.RawMessage) (known bool) {
+	for _, info := range r.settings {
+		switch {
+		case info.Name == name:
+			if e, ok := errors.AsType[*storage.Error](info.Set(&r.patch, r.current, value)); ok {
+				want, _ := e.Details[name].(string)
+				r.reject(e.Code, name, want)
+			}
+			return true
+		case strings.HasPrefix(info.Name, name+"."):
+			var members map[string]json.RawMessage
+			if json.Unmarshal(value, &members) != nil {
+				r.reject(web.CodeInvalidJSON, name, "must be an object with settings such as "+info.Name)
+			}
+			r.readGroup(name+".", members)
+			return true
+		}
+	}
+	return false
+}
+
+func (r *patchReader) reject(code, field, want string) {
+	r.faults[code] = append(r.faults[code], web.Fault{Field: field, Want: want})
+}

@@ -1,0 +1,282 @@
+package meta
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringbin/storage"
+	"ringbin/storage/quantity"
+)
+
+// Nothing in this file runs in Apply: it turns input into a [SettingsPatch] before the command is proposed, and
+// settings into text. So it may change without a new feature level.
+
+// settingUnit is what a numeric setting counts.
+type settingUnit uint8
+
+const (
+	unitNone settingUnit = iota
+	unitBytes
+	unitDays
+	unitSeconds
+	unitMillis
+)
+
+// parse reads a plain number, which counts in the unit u, or a size or duration with a unit of its own.
+func (u settingUnit) parse(text string) (int64, error) {
+	n, err := quantity.ParseInt(text)
+	if err == nil {
+		return n, nil
+	}
+	switch u {
+	case unitBytes:
+		return quantity.ParseSize(text)
+	case unitDays:
+		days, err := quantity.ParseDays(text)
+		return int64(days), err
+	case unitSeconds:
+		return wholeUnits(text, time.Second, "seconds")
+	case unitMillis:
+		return wholeUnits(text, time.Millisecond, "milliseconds")
+	case unitNone:
+	}
+	return 0, err
+}
+
+func wholeUnits(text string, unit time.Duration, name string) (int64, error) {
+	d, err := quantity.ParseTime(text)
+	if err == nil && d%unit != 0 {
+		err = fmt.Errorf("%q is not a whole number of %s", text, name)
+	}
+	return int64(d / unit), err
+}
+
+// format returns text that parse reads as n.
+func (u settingUnit) format(n int64) string {
+	switch u {
+	case unitBytes:
+		return quantity.SizeText(n)
+	case unitSeconds:
+		return quantity.TimeText(time.Duration(n) * time.Second)
+	case unitMillis:
+		return quantity.TimeText(time.Duration(n) * time.Millisecond)
+	case unitNone, unitDays:
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// SettingInfo describes one setting, and parses and prints its values.
+type SettingInfo struct {
+	Name    string // with dots between the names of nested groups: paste69.rates.read_key.burst
+	Text    string // what it does
+	Range   string // the values that it accepts, in words
+	Default string // in a new cluster; "": empty
+
+	unit settingUnit
+	typ  reflect.Type
+}
+
+// DescribeSettings describes all settings, in the order of their fields.
+func DescribeSettings() (all []SettingInfo) {
+	s := NewClusterSettings(LevelNewest, 0)
+	eachSetting("", reflect.ValueOf(&s).Elem(), func(name string, v reflect.Value) {
+		var rule settingRule
+		if i := slices.IndexFunc(settingRules, func(r settingRule) bool { return r.name == name }); i >= 0 {
+			rule = settingRules[i]
+		}
+		info := SettingInfo{Name: name, Text: rule.text, Range: rule.describeRange(&s, v), unit: rule.unit, typ: v.Type()}
+		info.Default = cmp.Or(volumeDefaults[name], info.format(v))
+		all = append(all, info)
+	})
+	return all
+}
+
+// FindSetting returns the description of the setting with the given name.
+func FindSetting(name string) (info SettingInfo, found bool) {
+	for _, info := range DescribeSettings() {
+		if info.Name == name {
+			return info, true
+		}
+	}
+	return SettingInfo{}, false
+}
+
+// volumeDefaults are the defaults that depend on the size of the disks.
+var volumeDefaults = map[string]string{
+	"anonymous_quota_bytes": "a tenth of the smallest node's volume",
+	"free_quota_bytes":      "a tenth of that volume, at most 10 GiB",
+	"anonymous_daily_bytes": "a hundredth of that volume, at most 1 GiB",
+}
+
+// describeRange describes the valid values of the setting v, given the other settings in s.
+func (r settingRule) describeRange(s *Settings, v reflect.Value) string {
+	switch {
+	case r.choices != nil:
+		return oneOf(r.choices)
+	case v.Kind() == reflect.Bool:
+		return "true or false"
+	case v.Kind() == reflect.String:
+		return "text"
+	case v.Kind() == reflect.Slice:
+		return "a list, separated by commas"
+	}
+	upper := r.unit.format(r.maximum)
+	if next := r.unit.format(r.maximum + 1); r.unit == unitBytes && len(next) < len(upper) {
+		upper = "less than " + next
+	}
+	return r.unit.format(r.lowerBound(s)) + " to " + upper
+}
+
+// IsFlag reports whether the setting is either true or false.
+func (i SettingInfo) IsFlag() bool { return i.typ.Kind() == reflect.Bool }
+
+// IsSize reports whether the setting is a number of bytes.
+func (i SettingInfo) IsSize() bool { return i.unit == unitBytes }
+
+// Format returns the setting's value in s as text that [SettingInfo.Parse] reads: 5GiB, 1d, or "80, 443".
+func (i SettingInfo) Format(s Settings) string {
+	v := reflect.ValueOf(s)
+	for name := range strings.SplitSeq(i.Name, ".") {
+		v = fieldNamed(v, name)
+	}
+	return i.format(v)
+}
+
+func (i SettingInfo) format(v reflect.Value) string {
+	switch {
+	case v.CanInt():
+		return i.unit.format(v.Int())
+	case v.Kind() == reflect.Slice:
+		items := make([]string, v.Len())
+		for n := range items {
+			items[n] = i.format(v.Index(n))
+		}
+		return strings.Join(items, ", ")
+	}
+	return fmt.Sprint(v)
+}
+
+// Parse converts a value as people write it to JSON. It checks the type but not the range, which may depend on
+// other settings and on the node's version. Texts and lists may also be in JSON, as "ringbin settings get" prints them.
+func (i SettingInfo) Parse(text string) (json.RawMessage, error) {
+	v, err := i.parse(i.typ, text)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(v.Interface())
+}
+
+func (i SettingInfo) parse(typ reflect.Type, text string) (reflect.Value, error) {
+	text = strings.TrimSpace(text)
+	v := reflect.New(typ).Elem()
+	switch {
+	case v.CanInt():
+		n, err := i.unit.parse(text)
+		if err == nil && v.OverflowInt(n) {
+			err = fmt.Errorf("%q is out of range", text)
+		}
+		v.SetInt(n)
+		return v, err
+	case v.Kind() == reflect.Bool:
+		on, err := quantity.ParseBool(text)
+		v.SetBool(on)
+		return v, err
+	case strings.IndexAny(text, `"[`) == 0 && json.Unmarshal([]byte(text), v.Addr().Interface()) == nil:
+		return v, nil
+	case v.Kind() == reflect.String:
+		v.SetString(text)
+		return v, nil
+	case strings.ContainsAny(text, `"'`):
+		return v, fmt.Errorf("%q is not a list such as a,b: remove the quotes", text)
+	}
+	list := reflect.MakeSlice(typ, 0, 0)
+	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }) {
+		item, err := i.parse(typ.Elem(), word)
+		if err != nil {
+			return v, err
+		}
+		list = reflect.Append(list, item)
+	}
+	return list, nil
+}
+
+// Set adds a new value for the setting to a patch. A size or duration may be a JSON string with a unit. The error
+// is KindInvalid, with the code invalid_json if the value has the wrong type.
+//
+// A patch can only replace a [Rate] as a whole, so Set takes its other half from the current settings.
+func (i SettingInfo) Set(p *SettingsPatch, current Settings, value json.RawMessage) error {
+	v, err := i.decode(value)
+	if err != nil {
+		return err
+	}
+	to, from := reflect.ValueOf(p).Elem(), reflect.ValueOf(current)
+	for name := range strings.SplitSeq(i.Name, ".") {
+		to, from = fieldNamed(to, name), fieldNamed(from, name)
+		if to.Kind() == reflect.Pointer && to.IsNil() {
+			to.Set(reflect.New(to.Type().Elem()))
+			if from.Type() == reflect.TypeFor[Rate]() {
+				to.Elem().Set(from)
+			}
+		}
+		to = reflect.Indirect(to)
+	}
+	to.Set(v)
+	return nil
+}
+
+// decode reads a JSON value of the setting's type.
+func (i SettingInfo) decode(value json.RawMessage) (reflect.Value, error) {
+	const op = "meta.Set"
+	var text string
+	if i.unit != unitNone && json.Unmarshal(value, &text) == nil {
+		v, err := i.parse(i.typ, text)
+		if err != nil {
+			return v, storage.Invalid(op, "invalid_json", i.Name, err.Error())
+		}
+		return v, nil
+	}
+	v := reflect.New(i.typ).Elem()
+	if json.Unmarshal(value, v.Addr().Interface()) == nil && !hasNullItem(value) {
+		return v, nil
+	}
+	if _, err := strconv.ParseInt(string(value), 10, strconv.IntSize); v.CanInt() && errors.Is(err, strconv.ErrRange) {
+		return v, storage.Invalid(op, "invalid_parameter", i.Name, "out of range")
+	}
+	return v, storage.Invalid(op, "invalid_json", i.Name, "must be "+describeType(i.typ))
+}
+
+// hasNullItem reports whether a JSON value is a list that contains null, which would be decoded as "" or 0.
+func hasNullItem(value json.RawMessage) bool {
+	var items []json.RawMessage
+	return json.Unmarshal(value, &items) == nil && slices.ContainsFunc(items, func(item json.RawMessage) bool { return bytes.Equal(item, []byte("null")) })
+}
+
+func describeType(typ reflect.Type) string {
+	switch typ {
+	case reflect.TypeFor[bool]():
+		return "true or false"
+	case reflect.TypeFor[string]():
+		return "a string"
+	case reflect.TypeFor[[]string]():
+		return "a list of strings"
+	case reflect.TypeFor[[]int64]():
+		return "a list of integers"
+	}
+	return "an integer"
+}
+
+// fieldNamed returns the field of a struct that has the given name in JSON.
+func fieldNamed(v reflect.Value, name string) reflect.Value {
+	return v.FieldByNameFunc(func(goName string) bool {
+		f, _ := v.Type().FieldByName(goName)
+		return jsonName(f) == name
+	})
+}
