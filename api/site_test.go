@@ -25,6 +25,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // desk is a node with an account that has one key of each kind.
@@ -131,6 +132,7 @@ func (d *desk) compose(cookie string, fields ...string) response {
 
 // A login may do what its key may do: each pair of a kind of key and an act.
 func TestLoginsHaveTheRightsOfTheirKeys(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	bearer := func(key string) []string { return []string{"Authorization", "Bearer " + d.keys[key]} }

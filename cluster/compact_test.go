@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"ringbin/testcluster/testenv"
 )
 
 func TestSnapshotDue(t *testing.T) {
@@ -65,6 +67,7 @@ func TestTrailingEntriesAreLimitedBySize(t *testing.T) {
 // TestLargeSnapshotsAreRare checks that a node with much metadata takes a snapshot
 // only after many entries, also after a restart.
 func TestLargeSnapshotsAreRare(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // follower returns a node other than the leader.
@@ -25,6 +26,7 @@ func (tt *tailTest) follower(leader *tailNode) *tailNode {
 // TestFollowerIsBack checks that a follower that was away for a minute, under
 // load, has all entries within a second after its return.
 func TestFollowerIsBack(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, away := range map[string]func(tt *tailTest, node *tailNode) (back func()){
 		"its port refused": func(tt *tailTest, node *tailNode) func() {
@@ -359,6 +361,7 @@ func TestPartIsNotTheWhole(t *testing.T) {
 // TestSlowLink sends a follower the 12 MiB that it missed over a link of 2 MB a
 // second. That takes longer than the timeout of a request without data.
 func TestSlowLink(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, size := range map[string]int{"24 entries": 512 << 10, "one large entry": 12 << 20} {
 		t.Run(name, func(t *testing.T) {

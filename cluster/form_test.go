@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // formTest runs nodes that send hellos to each other in memory. It keeps a
@@ -344,6 +345,7 @@ func TestFormPromiseFails(t *testing.T) {
 // from fewer than two full sets of founders. Once the network works, exactly
 // the expected nodes found one.
 func TestFormProperty(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		expect := rapid.IntRange(1, 4).Draw(rt, "expect")

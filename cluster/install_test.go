@@ -21,6 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // pipes is a network in memory, for virtual time. A node that is cut off can't
@@ -374,6 +375,7 @@ func (tt *tailTest) checkAgreement() {
 // TestLogOfRestartingNodes checks that nodes compact their logs although none of them runs until
 // Raft looks at the length of its log.
 func TestLogOfRestartingNodes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
@@ -464,6 +466,7 @@ func TestInFlightMax(t *testing.T) {
 // TestSnapshotOutlivesTerm checks that a new member receives its snapshot once, although
 // the leader steps down in the middle.
 func TestSnapshotOutlivesTerm(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const size, rate = 12 << 20, 1 << 20 // bytes, and bytes a second

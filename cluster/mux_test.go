@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ringbin/cluster/internal/admission"
+	"ringbin/testcluster/testenv"
 )
 
 // pipeListener is a net.Listener in memory.
@@ -214,6 +215,7 @@ func TestMuxNoProtocol(t *testing.T) {
 // is no matter whether the member's address is known, or is one of the
 // strangers'.
 func TestMuxUnauthenticatedPeersHoldConnections(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name, from string

@@ -20,6 +20,7 @@ import (
 	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 var binKeyForm = regexp.MustCompile(`^\$2b\$10\$[./A-Za-z0-9]{53}$`)
@@ -66,6 +67,7 @@ func TestAuthenticateBin(t *testing.T) {
 // TestRotationKillsTheOldKey checks that every node refuses a rotated master key
 // within 5 s, also for requests under way. Access keys stay valid.
 func TestRotationKillsTheOldKey(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx, old, caller := t.Context(), r.master, r.caller(0)
@@ -103,6 +105,7 @@ func TestRotationKillsTheOldKey(t *testing.T) {
 // TestAccessKeyLimit creates keys through all nodes at once. The account must not
 // get more than its limit.
 func TestAccessKeyLimit(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx := t.Context()
@@ -269,6 +272,7 @@ func (b backupOf) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, err
 // from that. Each has a new id, and must still list the keys that were sealed under
 // an old one. Bins keep their records.
 func TestSealedKeysOutliveARestore(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir, secret := t.TempDir(), cluster.NewSecret()
 	n := openIn(t, filepath.Join(dir, "0"), secret, nil)

@@ -14,6 +14,7 @@ import (
 	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // binRig has nodes, and an account with a master key.
@@ -106,6 +107,7 @@ func recordOf(size int, mark string) []byte {
 // TestBinRecordsThroughAnyNode checks that every node returns a record byte for
 // byte as soon as it was acknowledged.
 func TestBinRecordsThroughAnyNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprint(n, " nodes"), func(t *testing.T) {
@@ -196,6 +198,7 @@ func TestBinVersions(t *testing.T) {
 // TestEqualRecordsShareABlob checks that equal records are one blob. An update with
 // the same record copies no bytes.
 func TestEqualRecordsShareABlob(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	record := recordOf(100_000, "same")
@@ -226,6 +229,7 @@ func TestEqualRecordsShareABlob(t *testing.T) {
 // TestIfMatchLetsOneThrough checks that exactly one of many writers with the same
 // revision succeeds, whichever nodes they use.
 func TestIfMatchLetsOneThrough(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	b := r.bin(0, bins.NewBin{Record: recordOf(10, "first"), Private: true})
@@ -359,6 +363,7 @@ func TestBinRights(t *testing.T) {
 // TestSchemaUsed checks that a record is refused if it was validated by another
 // schema than the current one.
 func TestSchemaUsed(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx := t.Context()
@@ -402,6 +407,7 @@ func TestSchemaUsed(t *testing.T) {
 // TestBinsOfCollection checks the order and the pages of a list, also while its
 // bins are being deleted.
 func TestBinsOfCollection(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx, c := t.Context(), r.caller(0)

@@ -14,6 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // place is a data directory and the configuration of the node that runs there.
@@ -154,6 +155,7 @@ func TestWrongCluster(t *testing.T) {
 // does not start. It finds the first one through --join, through the copied
 // directory, or through another member. The first one continues.
 func TestCopiedDirectory(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	secret := cluster.NewSecret()
 	original, member := newPlace(t, secret), newPlace(t, secret)

@@ -13,6 +13,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // hook is a target of events. It drops those that it had before, as receivers should.
@@ -79,6 +80,7 @@ func (h *hook) has(test func() bool) func() bool {
 
 // TestEventsArrive checks that a target gets all events in their order, although it fails at first and the leader changes.
 func TestEventsArrive(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r, h := newBinRig(t, 3), newHook(t)
 	waitUntil(t, "newest cluster level", func() bool {

@@ -55,6 +55,7 @@ func gated(c *testcluster.Cluster, i int) meta.Command {
 // even while it is down and under another leader. The others keep working and name
 // that member. After its upgrade the level rises.
 func TestOldMemberHoldsLevel(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
@@ -137,6 +138,7 @@ func TestHealthNamesUnfinishedUpgrade(t *testing.T) {
 // was deposed after it had asked the members, nor while a node joins. Otherwise an
 // old member would halt.
 func TestDeposedLeaderRaisesNothing(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, 3, func(t *testing.T) {
 		t.Helper()
@@ -218,6 +220,7 @@ func (l *lines) has(text string) bool {
 // node, and that the node logs which version it needs. After its upgrade the node
 // joins.
 func TestOldNodeIsNotLetIn(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, 4, func(t *testing.T) {
 		t.Helper()

@@ -20,6 +20,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func plain(*node.Service) node.Handlers {
@@ -111,6 +112,7 @@ func testLogger(i int) *slog.Logger {
 // TestUploadThroughAnyNode checks that an upload is stored and charged once, that
 // any node serves it, and that the metadata passes its audit.
 func TestUploadThroughAnyNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, n := range []int{1, 2, 3} {
 		t.Run(fmt.Sprint(n, " nodes"), func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // noteRig has nodes, and two accounts with tokens.
@@ -90,6 +91,7 @@ func (r *noteRig) read(i int, token, hash string) (*notes.NoteView, error) {
 // TestNotesThroughAnyNode checks that every node returns a note byte for byte as
 // soon as it was acknowledged. A burn-after-read note is returned once.
 func TestNotesThroughAnyNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -297,6 +299,7 @@ func TestNoteEdits(t *testing.T) {
 // TestNoteLimits checks that content over the limit is refused before it is sent
 // anywhere. It also checks that bodies in memory are limited.
 func TestNoteLimits(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newNoteRig(t, 1)
 	ctx, s, owner := t.Context(), r.s(0), r.as(0, r.owner)
@@ -348,6 +351,7 @@ func TestNoteLimits(t *testing.T) {
 // TestFindOnEachNode checks that every node finds notes and pastes under their ids, and
 // somebody else's private note nowhere.
 func TestFindOnEachNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newNoteRig(t, 3)
 	n := r.note(0, notes.NewNote{Content: []byte("x"), Burn: true})
@@ -380,6 +384,7 @@ func TestFindOnEachNode(t *testing.T) {
 // TestBurnHasOneReader has 64 readers ask all nodes at once. Exactly one gets the content, even if
 // the leader changes (invariant I9).
 func TestBurnHasOneReader(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const rounds, readers = 5, 64
 	r := newNoteRig(t, 3)
@@ -456,6 +461,7 @@ func TestBurnWithoutACopy(t *testing.T) {
 // TestUnlockOnEveryNode checks that all nodes accept a note's password after one
 // node has checked it.
 func TestUnlockOnEveryNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newNoteRig(t, 3)
 	n := r.note(0, notes.NewNote{Content: []byte("x"), Password: "sesame", Burn: true})
@@ -485,6 +491,7 @@ func TestUnlockOnEveryNode(t *testing.T) {
 // never exceed the true number. The others get what a node has counted when it
 // stops cleanly.
 func TestNoteViewsOnAllNodes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newNoteRig(t, 3)
 	n := r.note(0, notes.NewNote{Content: []byte("x")})
@@ -535,6 +542,7 @@ func TestNoteViewsOnAllNodes(t *testing.T) {
 // under a new cluster secret. They then open without the old secret, and with the
 // same password.
 func TestNotesOutliveASecret(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir, first := t.TempDir(), cluster.NewSecret()
 	_, text, _ := strings.Cut(cluster.NewSecret(), ":")

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // objectKey is a key of S3.
@@ -192,6 +193,7 @@ func TestUploadRefusals(t *testing.T) {
 // TestOneWriterWins lets many writers write an object that must not exist yet, through
 // three nodes. One of them succeeds, also when it repeats its call, and the object is its.
 func TestOneWriterWins(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	k := newObjectKey(t, r)
@@ -447,6 +449,7 @@ func TestUnfinishedBody(t *testing.T) {
 // bucket's rule ends it, that the leader removes it then, and that objects without a rule
 // stay.
 func TestObjectsExpire(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	clock := &minuteClock{}
 	r := binRigOf(t, openEdited(t, 3, clock.set))
@@ -542,6 +545,7 @@ func TestPublicBucket(t *testing.T) {
 // TestSharedBucketOfAccount checks what an account reads and writes in the bucket of another one, through three nodes, and
 // that all bytes count for the owner.
 func TestSharedBucketOfAccount(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	k := newObjectKey(t, r)

@@ -12,6 +12,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 func (r *binRig) limits(p meta.JSONBinPatch) {
@@ -25,6 +26,7 @@ func (r *binRig) limits(p meta.JSONBinPatch) {
 // TestMonthlyQuota sends requests through all nodes. No request above the quota may
 // be admitted, and each node may keep at most one block in reserve.
 func TestMonthlyQuota(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, quota := range []int64{1, 7, 1000} {
 		t.Run(fmt.Sprint(quota), func(t *testing.T) {
@@ -75,6 +77,7 @@ func TestMonthlyQuota(t *testing.T) {
 // TestQuotaOfTheNextMonth checks that each month has the full quota. The reserve of
 // a node that stops is lost.
 func TestQuotaOfTheNextMonth(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir, secret := filepath.Join(t.TempDir(), "n"), cluster.NewSecret()
 	quota := int64(301) // reserved in blocks of 4

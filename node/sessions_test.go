@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 var cookieForm = regexp.MustCompile(`^[0-9A-Za-z]{43}$`)
@@ -42,6 +43,7 @@ func (r *binRig) keyOf(api string) (meta.Key, string) {
 // TestSessionScopes checks that any key opens a session, and that every node gives the
 // session the same rights. They follow from the key and the role of its account.
 func TestSessionScopes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx := t.Context()
@@ -95,6 +97,7 @@ func TestSessionScopes(t *testing.T) {
 // TestSessionsExpire checks that a session ends on every node within 5 s when its key
 // or its account does, or when it is closed.
 func TestSessionsExpire(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx := t.Context()

@@ -15,6 +15,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // minuteClock is a clock that starts at the beginning of a minute and can be
@@ -74,6 +75,7 @@ func (r *binRig) wizard(i int, secret string) accounts.Caller {
 // limit, plus those that a node admitted without an answer from the token's
 // counter. After the counter stops, each other node admits its share.
 func TestAdmitToken(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const limit, share = 60, 5
 	r := binRigOf(t, openEdited(t, 3, (&minuteClock{}).set))
@@ -313,6 +315,7 @@ func TestTokensAreManaged(t *testing.T) {
 // TestRevokedTokenEverywhere checks that every node refuses a revoked token within
 // 5 s. A new token works at once.
 func TestRevokedTokenEverywhere(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	k, secret := r.token(0)

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/requestlog"
 	"ringbin/storage"
 	"ringbin/storage/apilog"
+	"ringbin/testcluster/testenv"
 )
 
 // usedOn reads the whole log of the requests on the bins of a caller on one day, and checks that it
@@ -38,6 +39,7 @@ func (r *binRig) usedOn(i int, c accounts.Caller, day int64) (numbers []int, mis
 // TestUsageOfAllNodes checks that every node merges the logs of all nodes by time, and names a node
 // that does not answer.
 func TestUsageOfAllNodes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	c := r.caller(0)

@@ -9,6 +9,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // xl makes an XL bin through node i.
@@ -28,6 +29,7 @@ func (r *binRig) xl(i int, record string) (meta.Bin, error) {
 // TestXLBins checks that an XL bin made through one node is read through the others, that it uses
 // the quota of its account before owners get bytes, and that a takedown blocks it.
 func TestXLBins(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newBinRig(t, 3)
 	ctx, c := t.Context(), r.caller(0)

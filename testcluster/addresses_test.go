@@ -16,6 +16,7 @@ import (
 // that joined later contacts them, and so they learn its address. The address
 // book must then have all new addresses.
 func TestSimAllAddressesChange(t *testing.T) {
+	testenv.Long(t)
 	seed := simSeed(t)
 	r := testcluster.Simulate(t, seed, func(t *testing.T) {
 		t.Helper()

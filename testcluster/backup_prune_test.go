@@ -118,6 +118,7 @@ func (s lossySource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, 
 
 // TestIncompleteBackupIsNoDefault checks that lost content is missing, and that its backup must be selected explicitly.
 func TestIncompleteBackupIsNoDefault(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, dir := testcluster.Start(t, 1, testcluster.Options{}), t.TempDir()
 	_, key := c.Account(1000)

@@ -80,6 +80,7 @@ func verify(t *testing.T, dir string) backup.VerifyReport {
 // TestBackupAndRestore restores a backup of three nodes into a new cluster of
 // three. Everything that clients can see must be unchanged.
 func TestBackupAndRestore(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	account, key := c.Account(100_000)

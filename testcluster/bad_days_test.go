@@ -17,6 +17,7 @@ import (
 // and writes go on. The killed node catches up after its restart and fetches its
 // copies.
 func TestLeaderIsKilled(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1_000_000)

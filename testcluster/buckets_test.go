@@ -65,6 +65,7 @@ func (k bucketKey) client(t *testing.T, c *testcluster.Cluster, node int, invoca
 // through all nodes. Each client repeats its call until it gets an answer. One of them succeeds, and
 // the object is its.
 func TestOneConditionalWriteWins(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	k := newBucketKey(t, c)
@@ -131,6 +132,7 @@ func (k bucketKey) wants(t *testing.T, c *testcluster.Cluster, node int, bucket,
 // TestUploadOutlivesItsNode begins an upload on one node, sends parts to the others, and completes it
 // when the first one is dead.
 func TestUploadOutlivesItsNode(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	k := newBucketKey(t, c)

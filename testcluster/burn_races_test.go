@@ -104,6 +104,7 @@ func (b burnRaces) one(t *testing.T, i int) *testcluster.OpenBurn {
 // kinds of requests. Meanwhile the leader is killed, cut off or hands over, and the owner edits the
 // paste. One reader must get the text, or none if the winner's connection broke (invariant I9).
 func TestBurnRaces(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	burnRaces{

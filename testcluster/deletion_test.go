@@ -58,6 +58,7 @@ func deleteAll(t *testing.T, c *testcluster.Cluster, key string, cids []storage.
 // TestDeletedBytesGo deletes content, which must disappear from every disk while
 // other content stays. The same content can be uploaded again at any time.
 func TestDeletedBytesGo(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	kept, gone := putAll(t, c, key, 1), putAll(t, c, key, 2)
@@ -131,6 +132,7 @@ func TestAwayWhileCondemned(t *testing.T) {
 // TestOrphansGo stores bytes for an upload that is never committed. They must be
 // erased once no receipt for them counts any more.
 func TestOrphansGo(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	kept := putAll(t, c, key, 1)
@@ -185,6 +187,7 @@ func TestFormerOwnersErase(t *testing.T) {
 // its bytes disappear after the grace. A takedown that is revoked within the
 // grace has no effect.
 func TestTakedownErases(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	kept := putAll(t, c, key, 1)

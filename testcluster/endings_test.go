@@ -11,11 +11,13 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestOneGetsTheCustomID lets 1,000 clients ask for one ending of a short link, through all nodes at once. One gets it, and
 // the link leads where that client wants.
 func TestOneGetsTheCustomID(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	account, _ := c.Account(0)

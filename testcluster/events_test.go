@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // happened returns what a node knows of the cluster's past, the newest first.
@@ -30,6 +31,7 @@ func happened(t *testing.T, c *testcluster.Cluster, through int) (all []string) 
 // TestClusterRemembers loses the leader for some minutes, and checks that each node tells what happened, also after all of
 // them have restarted.
 func TestClusterRemembers(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Configure: named("a", "b", "c")})

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 func fsck(t *testing.T, dir string) offline.FsckReport {
@@ -26,6 +27,7 @@ func fsck(t *testing.T, dir string) offline.FsckReport {
 // TestFsck checks that fsck reports no problem in an intact directory, and
 // reports each kind of damage. fsck must not change anything.
 func TestFsck(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 1, testcluster.Options{})
 	_, key := c.Account(1000)

@@ -131,6 +131,7 @@ func reasons(t *testing.T, c *testcluster.Cluster, i int) map[string]bool {
 // nodes and reads it through each node. With one or two nodes, every owner must
 // have its copy before the answer.
 func TestUploadsThroughAnyNode(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	for _, n := range []int{1, 2, 3} {
 		t.Run(fmt.Sprintf("%d nodes", n), func(t *testing.T) {
@@ -218,6 +219,7 @@ func TestLaggingMembersReadStrongly(t *testing.T) {
 // TestManyClients uploads the same and different contents concurrently for two
 // accounts. Each account must pay once for each content.
 func TestManyClients(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, rich := c.Account(1000)
@@ -247,6 +249,7 @@ func TestManyClients(t *testing.T) {
 // TestPoorAccounts uploads concurrently through all nodes with too little money. The balance must
 // never be negative (invariant I6).
 func TestPoorAccounts(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(5)

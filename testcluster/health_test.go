@@ -11,6 +11,7 @@ import (
 	nodehealth "ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -39,6 +40,7 @@ func untilHealth(t *testing.T, c *testcluster.Cluster, i int, what string, holds
 // TestHealthNamesWhatIsLost checks that health reports each lost safety margin with a count and a
 // start time, and only while it is lost (invariant I18).
 func TestHealthNamesWhatIsLost(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(10_000)

@@ -174,6 +174,7 @@ func TestDeadMemberComesBackInTime(t *testing.T) {
 // TestReplaceByOrder uses --replace. It takes the place of a dead member at once,
 // and never that of a live one.
 func TestReplaceByOrder(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		replace := []string{"", "", "", "b", "nobody", "a"}
@@ -208,6 +209,7 @@ func TestReplaceByOrder(t *testing.T) {
 // TestReplacedCloneLeavesItsName replaces a node by a machine from the same
 // image. The new node must also get the old one's default name.
 func TestReplacedCloneLeavesItsName(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Configure: named("", "b", "c")})

@@ -75,6 +75,7 @@ func TestStrongReadsWhileLeadershipFlaps(t *testing.T) {
 // can confirm its leadership before the other follower has caught up. It must not answer a strong
 // read until it has committed the entry (invariant I4).
 func TestNewLeaderKnowsAll(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const rounds, readers = 3, 4
 	c := testcluster.Start(t, 3, testcluster.Options{})
@@ -123,6 +124,7 @@ func TestNewLeaderKnowsAll(t *testing.T) {
 // TestOneCopyIsNotEnough blocks the disks of two of three owners. No upload may be acknowledged
 // then. Content that is acknowledged later survives the loss of any one disk (invariant I1).
 func TestOneCopyIsNotEnough(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, chaosOptions)
 	_, key := c.Account(1000)
@@ -154,6 +156,7 @@ func TestOneCopyIsNotEnough(t *testing.T) {
 // TestPowerLossOfAll cuts the power of all nodes at once, first without any unsynced data and then
 // with half of it. Acknowledged content must survive (invariants I1, I3).
 func TestPowerLossOfAll(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, chaosOptions)
 	_, key := c.Account(1_000_000)
@@ -239,6 +242,7 @@ func TestAbsenceErasesNothing(t *testing.T) {
 // (invariant I7). Several uploads at the same time pass the nodes' own checks, so that the quota is
 // decided in the Raft log.
 func TestRefusedIsFree(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	const opening, quota, size, rounds, atOnce = 1000, 8000, 5000, 5, 9
 	c := testcluster.Start(t, 3, testcluster.Options{})

@@ -74,6 +74,7 @@ func TestSimOneAddressFillsNoDisk(t *testing.T) {
 // TestNewClusterHasQuotas checks that a new cluster stores the quotas that fit its
 // members' volumes, and that health reports missing ones as advice.
 func TestNewClusterHasQuotas(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	s := c.Node(0).Service().Settings()

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestReadyMeansCaughtUp restarts one node after the other, as a rolling update
@@ -15,6 +16,7 @@ import (
 // receives the leader's messages long before it has all log entries. It must not
 // be ready before it has them.
 func TestReadyMeansCaughtUp(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})
@@ -68,6 +70,7 @@ func waitReadyz(t *testing.T, c *testcluster.Cluster, i int) {
 // TestReadySmallClusters tests clusters of one and two nodes. When one of two
 // nodes is down, the other is not ready, because it can't take writes.
 func TestReadySmallClusters(t *testing.T) {
+	testenv.Long(t)
 	for _, nodes := range []int{1, 2} {
 		testcluster.Simulate(t, 1, func(t *testing.T) {
 			t.Helper()
@@ -106,6 +109,7 @@ func unready(t *testing.T, c *testcluster.Cluster, i int, code string) {
 // other nodes. When too few disks have room for an upload, health reports it. The
 // nodes stay ready for reads, and for deletions, which free space.
 func TestReadyWithFullDisks(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})
@@ -134,6 +138,7 @@ func TestReadyWithFullDisks(t *testing.T) {
 // TestReadyUnderLoad checks that a node that is always a few entries behind stays
 // ready.
 func TestReadyUnderLoad(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})

@@ -71,6 +71,7 @@ func filtered(t *testing.T, nodes int) (*testcluster.Cluster, []*dialFilter) {
 // TestRelay uses a node that receives the leader's messages but can't connect to
 // it. The node must write and read through another member.
 func TestRelay(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, filters := filtered(t, 3)
 	_, key := c.Account(100_000)

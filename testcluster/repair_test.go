@@ -305,6 +305,7 @@ func repaired(n *node.Node) bool {
 // TestReadRepair corrupts a copy and reads it through its owner. The read
 // succeeds, and the owner repairs its copy.
 func TestReadRepair(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1_000_000)

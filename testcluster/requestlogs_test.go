@@ -94,6 +94,7 @@ func (l *requestLogs) check(t *testing.T, logs []requestlog.Found, nodes ...int)
 // entry must appear once and in order, also after restarts, kills and power
 // losses. If a node can't be reached, the answer must name it.
 func TestRequestLogs(t *testing.T) {
+	testenv.Long(t)
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})
@@ -154,6 +155,7 @@ func TestRequestLogs(t *testing.T) {
 // TestRequestLogFilters tests each filter, and that only callers with permission
 // can read the logs.
 func TestRequestLogFilters(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Simulate(t, 2, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})

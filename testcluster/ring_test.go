@@ -344,6 +344,7 @@ func TestNewOwnerDies(t *testing.T) {
 // fewer copies remain. The leader hands over its leadership and its copies. Then
 // a second node leaves, and the last one has all content.
 func TestLeaderLeaves(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1_000_000)
@@ -423,6 +424,7 @@ func TestNodeWithSameNameReplacesDeadVoter(t *testing.T) {
 // That member's answer must not count towards the majority that a strong read
 // needs.
 func TestStrongReadNeedsVoters(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Joining: 1})
 	c.WaitConverged()

@@ -68,6 +68,7 @@ var simScenarios = []struct {
 // TestSimScenarios runs the tests of normal operation and of failures in virtual
 // time.
 func TestSimScenarios(t *testing.T) {
+	testenv.Long(t)
 	for i, s := range simScenarios {
 		if s.long && simTime(t) == 0 {
 			continue
@@ -440,6 +441,7 @@ func (l *simLoad) stop(t *testing.T) {
 // have replaced the entries that they share with it by a snapshot. The old leader must catch up, and
 // restart afterwards.
 func TestSimSnapshots(t *testing.T) {
+	testenv.Long(t)
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) { simSnapshots(t, kind) })
 	}
@@ -477,6 +479,7 @@ func simSnapshots(t *testing.T, kind cluster.LogKind) {
 // ahead. Its leader knows the cluster's times only after it has applied its log again. The jump must not count as time that
 // has passed, or content would be erased for good.
 func TestSimStartsWithWrongClocks(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		const jump = 40 * 24 * time.Hour

@@ -252,6 +252,7 @@ func TestWrongClockExpiresNoLock(t *testing.T) {
 // TestTakedownSparesLockedContent takes down two objects, and allows them again after their grace. The one with a lock
 // has the same bytes again. Those of the other one are gone from all disks.
 func TestTakedownSparesLockedContent(t *testing.T) {
+	testenv.Long(t)
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.CollectEvery = collectEvery }})

@@ -12,6 +12,7 @@ import (
 // A record of the largest size is stored and read back unchanged. One more byte gives
 // 413, with and without a Content-Length, and the client can read that answer.
 func TestLargestRecord(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const limit = 10 << 20
 	r := dialect.NewFixture(t, nil)

@@ -24,6 +24,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // sent is a create request.
@@ -368,6 +369,7 @@ func rawJSON(content string) parsedPaste {
 }
 
 func TestCreate(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, tt := range createTests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // To strangers, a private note is answered like one that does not exist: with the same
 // status, headers and body, on each path and for each method.
 func TestPrivateNoteIsAnsweredLikeNone(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := dialect.NewFixture(t, nil)
 	r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"paste69":{"rates":{

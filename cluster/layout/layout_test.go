@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func TestVoterTarget(t *testing.T) {
@@ -113,6 +114,7 @@ func checkZones(t rapid.TB, ring *storage.Ring) {
 // It places nothing on a node without capacity, and the same input gives the
 // same ring.
 func TestPlaceProperty(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		zones := []string{"", "a", "b", "c"}
@@ -214,6 +216,7 @@ func equalNodes(n int) []storage.RingNode {
 // A node that joins gets its share, and nothing moves between the other nodes.
 // When a node leaves, little more moves than its own copies.
 func TestPlaceMovesTheFewest(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for copies := 1; copies <= 3; copies++ {
 		ring := mustPlace(t, nil, equalNodes(copies), copies)

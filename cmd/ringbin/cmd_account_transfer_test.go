@@ -315,6 +315,7 @@ func (h *host) addBuckets() (links []link) {
 
 // TestExportAndImport moves an account with every kind of item to another cluster.
 func TestExportAndImport(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	from, to, dir := startHost(t, 100), startHost(t, 10), t.TempDir()
 	files := map[string]string{"trip/cat.txt": long("cat"), "trip/copy.txt": long("cat"), "short": "hi", "nothing": "", "trip/empty/": ""}
 	for name, content := range files {

@@ -17,6 +17,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/testcluster/links"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -104,6 +105,7 @@ func composeNodes(t *testing.T) map[string]composeNode {
 // addresses of this test. It sends the form for new pastes to the address that each container
 // publishes. A browser that follows the response must find the paste.
 func TestComposeLinksOpen(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	secret := filepath.Join(dir, "secret")

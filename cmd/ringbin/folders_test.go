@@ -134,7 +134,9 @@ func roundTrip(t *testing.T, nodes, n int) {
 	}
 }
 
-func TestFolderComesOutEqual(t *testing.T) { roundTrip(t, 1, 120) } //nolint:paralleltest // a whole node, which looks for leaked goroutines
+func TestFolderComesOutEqual(t *testing.T) { //nolint:paralleltest // a whole node, which looks for leaked goroutines
+	roundTrip(t, 1, 120)
+}
 
 func TestTenThousandFiles(t *testing.T) { //nolint:paralleltest // a whole cluster
 	testenv.Long(t)

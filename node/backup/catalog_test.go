@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // wantBackups checks the indexes of the backups in a directory, oldest first, and which one is the default.
@@ -127,6 +128,7 @@ func TestIncompleteBackupOfRelease(t *testing.T) {
 
 // TestDamagedManifestExpires checks that a damaged manifest stops pruning only while its backup may be retained.
 func TestDamagedManifestExpires(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const day = 24 * time.Hour
 	for _, damage := range []string{`{"format": 2, "na`, `{}`} {

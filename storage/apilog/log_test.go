@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 const testDir = "data/logs"
@@ -375,6 +376,7 @@ func TestLogDiskFails(t *testing.T) {
 // before Pebble would make writers wait. It can still be read and closed, and
 // goes on once the disk works.
 func TestLogFlushFails(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	var failing atomic.Bool
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(o errorfs.Op) error {

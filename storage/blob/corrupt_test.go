@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // readFile returns the content of a file in a vfs.FS.
@@ -97,6 +98,7 @@ func filledTables(t *testing.T) *vfs.MemFS {
 // TestFlippedBits (invariants I2, I16): one flipped bit anywhere in a table causes an error and a
 // call of OnCorrupt, but never wrong or missing bytes. A Put of the blob repairs it.
 func TestFlippedBits(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	fs := filledTables(t)
 	clean := map[string][]byte{}

@@ -18,6 +18,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/durable"
+	"ringbin/testcluster/testenv"
 )
 
 // crashDisk is a disk that can lose power at any time. A bare MemFS can't: its
@@ -240,6 +241,7 @@ func (c *crasher) run() {
 // the first ones of a new store. Acknowledged blobs are there with the right bytes and generation,
 // and erased ones are not.
 func TestPowerLossAtEveryWrite(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newCrasher(t)
 	c.run()

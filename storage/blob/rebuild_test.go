@@ -280,6 +280,7 @@ func TestPowerLossWhileReplacing(t *testing.T) {
 // exception. In the last 32 KiB of a log Pebble can't distinguish corruption from a torn write. The
 // next pass finds what was lost there.
 func TestRotInWhatADatabaseIsOpenedWith(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	fs := vfs.NewMem()
 	s, err := Open(testDir, testOptions(fs))

@@ -18,6 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // storeModel compares a Store with a map that it must behave like.
@@ -186,6 +187,7 @@ func (m *storeModel) check(t *rapid.T) {
 // TestStoreIsAMap (invariant I2): a Store is a map from CIDs to bytes and marks, also after it was
 // reopened.
 func TestStoreIsAMap(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		m := newStoreModel(t)

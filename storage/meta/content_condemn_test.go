@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 func (w *world) standing(cid storage.CID) storage.Standing {
@@ -184,6 +185,7 @@ func TestSettingsWithoutAGrace(t *testing.T) {
 // references go without a refund, a limited number at a time. Then the content is
 // condemned.
 func TestTakedown(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newCluster(t)
 	cid := sized(1000, 1)

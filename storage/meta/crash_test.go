@@ -197,6 +197,7 @@ func (h *chronicle) replay(t *testing.T, disk *crashDisk, minimum uint64) {
 // must then match the log at its index, and be no older than the last snapshot.
 // Replaying the rest must give the state of a node that never crashed.
 func TestPowerLossAtEveryWrite(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	h := madeUp(t, 45)
 	c := newCrasher()

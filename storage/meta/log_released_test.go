@@ -23,6 +23,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // keptMax is the largest number of entries in a log that keepLog writes. Tests of limits have longer logs,
@@ -113,6 +114,7 @@ func releasedLogs(t *testing.T) map[string][]releasedLog {
 // TestReleasedLogs checks that a cluster with old members gets the same state as they do, entry by entry.
 // Otherwise the nodes of the minority would stop.
 func TestReleasedLogs(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for release, logs := range releasedLogs(t) {
 		t.Run(release, func(t *testing.T) {

@@ -491,6 +491,7 @@ func newBinScript(rt *rapid.T, w *world) *binScript {
 // TestBinModel checks that the metadata of JSONBin answers as the model predicts
 // and has the same contents, and that neither check nor audit finds a problem.
 func TestBinModel(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)

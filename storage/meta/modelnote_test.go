@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // noteModel predicts the behaviour of the metadata of notes, in code as simple as
@@ -434,6 +435,7 @@ func (s *noteScript) aside() {
 // contents. No note may be burned for two readers (invariant I9), and neither check nor audit may
 // find a problem.
 func TestNoteModel(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)
@@ -525,6 +527,7 @@ func (m *noteModel) compare(t *testing.T, rt *rapid.T, w *world) {
 // TestNoteDeterminism checks that one log gives one state, however its entries
 // are batched, and even if a snapshot replaces its beginning.
 func TestNoteDeterminism(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // objectModel predicts the behaviour of the metadata of the S3 API, in code as simple as
@@ -621,6 +622,7 @@ func newObjectScript(w *world, pick func(n int) int) *objectScript {
 // TestObjectModel checks that the metadata of S3 answers as the model predicts and has
 // the same contents, and that neither check nor audit finds a problem.
 func TestObjectModel(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)
@@ -837,6 +839,7 @@ func listAll(t tester, f *FSM, l ObjectList) []string {
 // TestObjectDeterminism checks that one log gives one state, however its entries are
 // batched, and even if a snapshot replaces its beginning.
 func TestObjectDeterminism(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)

@@ -12,6 +12,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // newStore returns a cluster at Level2 in which ann has the bucket "one".
@@ -142,6 +143,7 @@ func TestUploadsExpire(t *testing.T) {
 
 // TestListSeeksBehindPrefix checks that a folder costs a list one step, however many names it has.
 func TestListSeeksBehindPrefix(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newStore(t)
 	b, _, err := w.f.Bucket("one")

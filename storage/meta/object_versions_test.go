@@ -9,6 +9,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // versionModel predicts the versions of the names in a bucket, in code as simple as possible.
@@ -194,6 +195,7 @@ func (s *versionScript) compare() {
 // TestVersionModel checks that a bucket keeps its versions as the model predicts, that locked ones stay, and that
 // neither check nor audit finds a problem.
 func TestVersionModel(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		w, done := modelWorld(t, rt)

@@ -26,6 +26,7 @@ var (
 // upload, deletion, Condemn, erasing, ring changes and crashes, each reference
 // still has W copies on owners.
 func TestNothingReferencedIsErased(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const depth = 6
 	for _, c := range []struct {
@@ -68,6 +69,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 // TestSearchHasTeeth checks that the search finds a bug for each rule that is
 // left out.
 func TestSearchHasTeeth(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name  string

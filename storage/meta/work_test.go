@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/testcluster/testenv"
 )
 
 // stepsPerRowMax is how many iterator steps a row may cost in work that counts as linear.
@@ -57,6 +59,7 @@ func (w *world) costsAtMost(limit int, work func()) {
 }
 
 func TestDeletingNewestFirstIsLinear(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const versions = 2000
 	for _, perCommand := range []int{1, deletionsMax} {
@@ -76,6 +79,7 @@ func TestDeletingNewestFirstIsLinear(t *testing.T) {
 // TestUndoingWritesIsLinear writes two versions and deletes them again, which leaves tombstones between the newest
 // and the oldest version of a name.
 func TestUndoingWritesIsLinear(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const rounds = 1000
 	w := newVersioned(t)

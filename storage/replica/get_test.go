@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // read opens a range and reads it to its end, alternating between Next and Read.
@@ -234,6 +235,7 @@ func TestGetNeverEndsCleanlyWithoutTheBytes(t *testing.T) {
 // TestGetProperty: whatever fails at the holders, a read returns the right bytes
 // and a clean end, or an error.
 func TestGetProperty(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const size = 600 << 10
 	b := content(1, size)

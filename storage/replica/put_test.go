@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // outcome is the result of a put in the background.
@@ -231,6 +232,7 @@ func TestPutTooFewLeavesNothing(t *testing.T) {
 // TestPutWrongBodyLeavesNothing (invariants I1, I2): a body that does not match its CID leaves
 // nothing on any node.
 func TestPutWrongBodyLeavesNothing(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	errBody := errors.New("the client is gone")
 	for _, size := range []int{65, 300 << 10, 3 << 20} {
@@ -337,6 +339,7 @@ func TestPutInTwoRings(t *testing.T) {
 // TestPutLaggingOwner: an owner that accepts nothing for two seconds is dropped
 // if W remain. Otherwise the put waits for up to ten seconds.
 func TestPutLaggingOwner(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	b := content(1, 6<<20)
 	cid := storage.SumCID(b)
@@ -383,6 +386,7 @@ func TestPutLaggingOwner(t *testing.T) {
 // nothing, until that owner has accepted one again. Repair restores the copies
 // that it missed.
 func TestPutToLateOwner(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/testcluster/testenv"
 )
 
 // TestFewestCopiesFirst: blobs with the fewest copies are restored first, and
@@ -295,6 +296,7 @@ func TestScrub(t *testing.T) {
 // replaced and filled again. The old database is removed once no receipt for its
 // copies can count.
 func TestReconcileReplacesARottenStore(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
@@ -342,6 +344,7 @@ func TestReconcileReplacesARottenStore(t *testing.T) {
 // TestCopiesOfOthersOutliveTheOldDatabase (invariant I13): a copy of live content is not removed
 // with the old database, even if its node does not own it any more.
 func TestCopiesOfOthersOutliveTheOldDatabase(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"ringbin/testcluster/testenv"
 )
 
 // gapRig is a database whose batches a test applies one by one.
@@ -85,6 +87,7 @@ func compareMoves(rt *rapid.T, r Reader, model map[string]bool) {
 // TestGapsHideNoRow makes iterators record a gap at every move. Batches, refused commands, abandoned batches, views
 // and old snapshots must all still see exactly their own rows.
 func TestGapsHideNoRow(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		g := newGapRig(rt.Fatal)

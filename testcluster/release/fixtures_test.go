@@ -16,6 +16,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/node/openid"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // data is the dialect of the fixtures' dialogues. It accepts requests to all APIs
@@ -82,6 +83,7 @@ func (f *fixture) script(name string) string {
 // TestFixtures opens the data of released programs. It must have everything that
 // clients were told, and accept writes.
 func TestFixtures(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, f := range fixtures(t) {
 		t.Run(name, func(t *testing.T) {

@@ -3,11 +3,14 @@ package release_test
 import (
 	"maps"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 // TestVersionsOfReleasedObjects turns on versions in a bucket that a released version wrote, after the cluster's level has
 // risen. Its objects must be versions, too, and all reads must answer as before.
 func TestVersionsOfReleasedObjects(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, f := range fixtures(t) {
 		if f.Rows["Buckets"] == 0 {

@@ -21,12 +21,3 @@ func Long(tb testing.TB) {
 		tb.Skip("long test: set RINGBIN_TEST_LONG=1 or run make check")
 	}
 }
-
-// Rounds returns long if long tests are enabled, and quick otherwise. It lets a randomized or
-// exhaustive test run a sample of its rounds as a quick test.
-func Rounds(quick, long int) int {
-	if IsLong() {
-		return long
-	}
-	return quick
-}

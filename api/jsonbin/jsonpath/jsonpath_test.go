@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ringbin/api/web/rawjson"
+	"ringbin/testcluster/testenv"
 )
 
 func free(int64) error { return nil }
@@ -199,6 +200,7 @@ func (l *countdownContext) Err() error {
 // Every pass over a text looks at the context in proportion to its length, and the first
 // look that finds it ended is the last.
 func TestEvaluationStops(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const items = 100_000
 	const aPass = 2 * items / (64 << 10) // looks

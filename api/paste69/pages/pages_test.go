@@ -17,6 +17,7 @@ import (
 	"ringbin/api/site/chart"
 	"ringbin/api/site/highlight"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // evil is the text of users in the sample pages.
@@ -211,6 +212,7 @@ func TestSecretsAreNotStored(t *testing.T) {
 
 // A page shows the text of a paste without any change.
 func TestContentIsShownWhole(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	p := openPages(t)
 	for _, text := range []string{evil, "a\nb", "a\nb\n", "\n\n", "x", "\tif a < b && c > d {\n\t}\n", "ümläut\u2028\n🙂"} {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/alecthomas/chroma/v2"
 	"github.com/alecthomas/chroma/v2/lexers"
+
+	"ringbin/testcluster/testenv"
 )
 
 func joined(tokens []chroma.Token) string {
@@ -87,6 +89,7 @@ func TestCleanText(t *testing.T) {
 
 // Colours depend on the text alone. Long lines and what follows them have none.
 func TestColoursAreBoundedBySize(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	h := New(time.Minute)
 	line := "var a = 1 // one\n"

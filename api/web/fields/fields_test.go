@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/api/web/rawjson"
+	"ringbin/testcluster/testenv"
 )
 
 // pair is a field as it was read.
@@ -231,6 +232,7 @@ func TestXMLEncodings(t *testing.T) {
 
 // Reading long text takes a bounded amount of memory, whatever the text contains.
 func TestXMLTextIsCut(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, piece := range []string{"x", "\n", "\r\n", "]", "]>", ">", "&#x41;", "é", "\U0001f600", " "} {
 		for _, form := range []string{"<r><a>%s</a></r>", "<r><a><![CDATA[%s]]></a></r>"} {

@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // lockedNote makes a note with the password sesame.
@@ -191,6 +192,7 @@ func TestUnlockAcrossEpochs(t *testing.T) {
 // note all others are refused for a minute, even if they come at the same time.
 // Right passwords don't count. Other notes and other readers are not affected.
 func TestPasswordAttempts(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := bareNotes(t)

@@ -24,6 +24,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // volume is a disk without a limit.
@@ -251,6 +252,7 @@ func readRange(t *testing.T, s *Service, c accounts.Caller, key string, offset, 
 // TestTenThousandParts completes an upload of as many parts as there can be. It reads the object by
 // ranges, copies it and deletes both.
 func TestTenThousandParts(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s, st, c := newService(t)
 	o, parts := uploadParts(t, s, c, "large", meta.PartsMax)
