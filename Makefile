@@ -12,7 +12,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 # The tag only saves time: Pebble then does not compile zstd from C, which ringbin never uses.
 export GOFLAGS := -trimpath -tags=pebblegozstd $(GOFLAGS)
 
-.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -83,8 +83,10 @@ matrix: ## each fault alone on leader, follower and owner, then random pairs
 docs: ## the pages in docs/reference, from the program
 	RINGBIN_DOCS=1 $(GO) test -count=1 -run TestReferenceIsCurrent ./cmd/ringbin
 
-chaos-teeth: ## mistakes planted one by one: each must be caught
-	$(GO) test -tags teeth -count=1 -v -timeout 180m -run TestTeeth ./testcluster
+mutants: ## deliberate bugs, enabled one by one: a test must catch each
+	$(GO) test -tags mutants -count=1 -v -timeout 180m -run TestMutants ./testcluster
+
+chaos-teeth: mutants ## deprecated name of make mutants
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME
 	RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -count=1 -v -timeout 60m -run '^TestSim' ./testcluster

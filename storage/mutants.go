@@ -1,7 +1,7 @@
 package storage
 
 // Bug is a deliberate bug, which proves that the tests notice it. The bugs are compiled in only
-// with the build tag "teeth", and the environment variable RINGBIN_PLANT turns on one of them. Each
+// with the build tag "mutants", and the environment variable RINGBIN_MUTANT turns on one of them. Each
 // bug is at a place where a programmer might make the same mistake, and runs only if [BugEnabled]
 // returns true.
 type Bug string

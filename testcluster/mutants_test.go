@@ -1,4 +1,4 @@
-//go:build teeth
+//go:build mutants
 
 package testcluster_test
 
@@ -18,8 +18,8 @@ import (
 	"ringbin/storage"
 )
 
-// tooth is a bug that is built in on purpose, with the test that must catch it.
-type tooth struct {
+// mutant is a bug that is built in on purpose, with the test that must catch it.
+type mutant struct {
 	bug  storage.Bug
 	pkg  string // package of the test; "": this one
 	test string // name of the test
@@ -30,8 +30,8 @@ type tooth struct {
 // seedsMax is the number of seeds within which a test must catch its bug.
 const seedsMax = 10
 
-// toothTime is the time limit of one run.
-const toothTime = 3 * time.Minute
+// mutantTime is the time limit of one run.
+const mutantTime = 3 * time.Minute
 
 const (
 	formCluster = "cluster in one process"
@@ -41,7 +41,7 @@ const (
 	formRaft    = "Raft alone, in virtual time"
 )
 
-var teeth = []tooth{
+var mutants = []mutant{
 	{storage.BugNoRequestIDs, "", "TestRetriesChargeOnce", `I8: account \S+: ([2-9]|\d\d+) times`, formCluster},
 	{storage.BugStaleLeaderRead, "", "TestNewLeaderKnowsAll", `I4: node`, formCluster},
 	{storage.BugNoBarrier, "", "TestNewLeaderKnowsAll", `I4: node`, formCluster},
@@ -64,27 +64,27 @@ var teeth = []tooth{
 	{storage.BugSplitCommit, "cluster", "TestSplitAppendCommitsOnlyItsEntries", `have applied different commands`, formRaft},
 }
 
-// TestTeeth enables each bug and checks that a test catches it. The same test
-// must pass without the bug. RINGBIN_TEETH may list the bugs to try.
-func TestTeeth(t *testing.T) {
+// TestMutants enables each bug and checks that a test catches it. The same test
+// must pass without the bug. RINGBIN_MUTANTS may list the bugs to try.
+func TestMutants(t *testing.T) {
 	if !storage.BugEnabled("") {
-		t.Skip("a run of somebody's with a mistake planted")
+		t.Skip("RINGBIN_MUTANT is set, so this process is itself a mutant")
 	}
 	bins := map[string]string{}
 	var table strings.Builder
 	out := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	row := func(format string, cells ...any) { _, _ = fmt.Fprintf(out, format+"\n", cells...) } // writing to memory never fails
-	row("mistake\tcaught by\tkind of test\tseeds\tit said")
+	row("mutant\tcaught by\tkind of test\tseeds\tit said")
 	healthy := map[string]bool{}
-	for _, too := range teeth {
-		if only := os.Getenv("RINGBIN_TEETH"); only != "" && !strings.Contains(","+only+",", ","+string(too.bug)+",") {
+	for _, m := range mutants {
+		if only := os.Getenv("RINGBIN_MUTANTS"); only != "" && !strings.Contains(","+only+",", ","+string(m.bug)+",") {
 			continue
 		}
-		bin := binOf(t, bins, too.pkg)
-		if key := too.pkg + too.test; !healthy[key] {
-			if said, err := run(t, bin, tooth{test: too.test, pkg: too.pkg}, 1); err != nil || !strings.Contains(said, "--- PASS: "+too.test+" ") {
-				t.Errorf("%s does not pass without a mistake (%v):\n%s", too.test, err, said)
-				row("%s\tNOT TRIED: %s fails without it\t%s\t\t", too.bug, too.test, too.form)
+		bin := binOf(t, bins, m.pkg)
+		if key := m.pkg + m.test; !healthy[key] {
+			if said, err := run(t, bin, mutant{test: m.test, pkg: m.pkg}, 1); err != nil || !strings.Contains(said, "--- PASS: "+m.test+" ") {
+				t.Errorf("%s does not pass without a mutant (%v):\n%s", m.test, err, said)
+				row("%s\tNOT TRIED: %s fails without it\t%s\t\t", m.bug, m.test, m.form)
 				continue
 			}
 			healthy[key] = true
@@ -92,18 +92,18 @@ func TestTeeth(t *testing.T) {
 		seeds, said := 0, ""
 		for caught := false; !caught && seeds < seedsMax; {
 			seeds++
-			said, caught = bite(t, bin, too, uint64(seeds))
+			said, caught = tryMutant(t, bin, m, uint64(seeds))
 		}
 		if said == "" {
-			t.Errorf("%s was not caught by %s in %d seeds", too.bug, too.test, seeds)
-			row("%s\tNOTHING: %s\t%s\t%d\t", too.bug, too.test, too.form, seeds)
+			t.Errorf("%s was not caught by %s in %d seeds", m.bug, m.test, seeds)
+			row("%s\tNOTHING: %s\t%s\t%d\t", m.bug, m.test, m.form, seeds)
 			continue
 		}
-		t.Logf("%s: caught by %s at seed %d: %s", too.bug, too.test, seeds, said)
-		row("%s\t%s\t%s\t%d\t%s", too.bug, too.test, too.form, seeds, said)
+		t.Logf("%s: caught by %s at seed %d: %s", m.bug, m.test, seeds, said)
+		row("%s\t%s\t%s\t%d\t%s", m.bug, m.test, m.form, seeds, said)
 	}
 	_ = out.Flush() // writing to memory never fails
-	t.Logf("teeth:\n%s", table.String())
+	t.Logf("mutants:\n%s", table.String())
 }
 
 // binOf returns the test binary of a package, built with the bugs.
@@ -114,7 +114,7 @@ func binOf(t *testing.T, bins map[string]string, pkg string) string {
 	}
 	if bins[pkg] == "" {
 		bins[pkg] = filepath.Join(t.TempDir(), filepath.Base(pkg)+".test")
-		cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags", "teeth", "-o", bins[pkg], "ringbin/"+pkg)
+		cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags", "mutants", "-o", bins[pkg], "ringbin/"+pkg)
 		if b, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, b)
 		}
@@ -123,29 +123,29 @@ func binOf(t *testing.T, bins map[string]string, pkg string) string {
 }
 
 // run runs a test with a bug enabled, or with none.
-func run(t *testing.T, bin string, too tooth, seed uint64) (said string, err error) {
+func run(t *testing.T, bin string, m mutant, seed uint64) (said string, err error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), toothTime)
+	ctx, cancel := context.WithTimeout(t.Context(), mutantTime)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, bin, "-test.run", "^"+too.test+"$", "-test.v", "-test.timeout", toothTime.String())
+	cmd := exec.CommandContext(ctx, bin, "-test.run", "^"+m.test+"$", "-test.v", "-test.timeout", mutantTime.String())
 	cmd.Dir = "."
-	if too.pkg != "" {
-		cmd.Dir = filepath.Join("..", too.pkg)
+	if m.pkg != "" {
+		cmd.Dir = filepath.Join("..", m.pkg)
 	}
-	cmd.Env = append(os.Environ(), "RINGBIN_PLANT="+string(too.bug), "RINGBIN_CHAOS_SEED="+strconv.FormatUint(seed, 10), "RINGBIN_CHAOS_TIME=1s", "RINGBIN_CHAOS_KEEP="+t.TempDir())
+	cmd.Env = append(os.Environ(), "RINGBIN_TEST_LONG=1", "RINGBIN_MUTANT="+string(m.bug), "RINGBIN_CHAOS_SEED="+strconv.FormatUint(seed, 10), "RINGBIN_CHAOS_TIME=1s", "RINGBIN_CHAOS_KEEP="+t.TempDir())
 	b, err := cmd.CombinedOutput()
 	return string(b), err
 }
 
-// bite runs a test with a bug enabled. It returns the line of output that shows
+// tryMutant runs a test with a bug enabled. It returns the line of output that shows
 // that the test caught the bug.
-func bite(t *testing.T, bin string, too tooth, seed uint64) (said string, caught bool) {
+func tryMutant(t *testing.T, bin string, m mutant, seed uint64) (said string, caught bool) {
 	t.Helper()
-	all, err := run(t, bin, too, seed)
+	all, err := run(t, bin, m, seed)
 	if err == nil {
 		return "", false
 	}
-	says := regexp.MustCompile(too.says)
+	says := regexp.MustCompile(m.says)
 	for line := range strings.Lines(all) {
 		if says.MatchString(line) {
 			const maximum = 110
@@ -153,6 +153,6 @@ func bite(t *testing.T, bin string, too tooth, seed uint64) (said string, caught
 			return line[:min(len(line), maximum)], true
 		}
 	}
-	t.Logf("%s failed by something else with %s planted:\n%s", too.test, too.bug, all)
+	t.Logf("%s failed by something else with the mutant %s:\n%s", m.test, m.bug, all)
 	return "", false
 }

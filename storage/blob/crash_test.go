@@ -328,9 +328,9 @@ func (c crashed) check(t *testing.T) (lost int) {
 	return lost
 }
 
-// TestPowerLossHasTeeth: without fsync, acknowledged blobs are lost. So the test
+// TestPowerLossCatchesMutant: without fsync, acknowledged blobs are lost. So the test
 // above can fail.
-func TestPowerLossHasTeeth(t *testing.T) {
+func TestPowerLossCatchesMutant(t *testing.T) {
 	t.Parallel()
 	c := newCrasher(t)
 	c.noSync = true

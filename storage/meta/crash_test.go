@@ -247,9 +247,9 @@ func TestPowerLossAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestPowerLossHasTeeth proves that the test above can fail. Without the flush
+// TestPowerLossCatchesMutant proves that the test above can fail. Without the flush
 // before a snapshot, a power loss destroys entries that raft drops.
-func TestPowerLossHasTeeth(t *testing.T) {
+func TestPowerLossCatchesMutant(t *testing.T) {
 	t.Parallel()
 	h := madeUp(t, 20)
 	disk := newCrashDisk()

@@ -33,7 +33,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		name  string
 		start []string
 		deep  int
-		bug   plant
+		bug   mutant
 		grace bool
 	}{
 		{name: "fresh", start: startFresh},
@@ -47,7 +47,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		{name: "orphan", start: startOrphan, grace: true},
 		// Generations alone are enough, too: here neither receipts nor copies have an
 		// age.
-		{name: "by generations alone", start: startForgotten, bug: plant{noAge: true, noOrphans: true}},
+		{name: "by generations alone", start: startForgotten, bug: mutant{noAge: true, noOrphans: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -66,26 +66,26 @@ func TestNothingReferencedIsErased(t *testing.T) {
 	}
 }
 
-// TestSearchHasTeeth checks that the search finds a bug for each rule that is
+// TestSearchCatchesMutants checks that the search finds a bug for each rule that is
 // left out.
-func TestSearchHasTeeth(t *testing.T) {
+func TestSearchCatchesMutants(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		start []string
 		steps int
-		bug   plant
+		bug   mutant
 		grace bool
 	}{
-		{name: "erased without the lock", start: startCondemned, steps: 5, bug: plant{noLock: true}},
-		{name: "erased while a ring makes it an owner again", start: startBack, steps: 7, bug: plant{noLock: true}},
-		{name: "erased by what was known before a crash", start: startBack, steps: 7, bug: plant{noCatchUp: true}},
-		{name: "erased whatever its generation", start: startCondemned, steps: 4, bug: plant{genIgnored: true}},
-		{name: "committed without a look at the Condemn", start: startDying, steps: 7, bug: plant{noCondemn: true}},
-		{name: "committed with old receipts", start: startOrphan, steps: 5, bug: plant{noAge: true}},
-		{name: "condemned records dropped, the floor not raised", start: startForgotten, steps: 3, bug: plant{noAge: true, noOrphans: true, noFloor: true}},
-		{name: "receipts of before a longer grace", start: startOrphan, steps: 5, bug: plant{noChange: true}, grace: true},
+		{name: "erased without the lock", start: startCondemned, steps: 5, bug: mutant{noLock: true}},
+		{name: "erased while a ring makes it an owner again", start: startBack, steps: 7, bug: mutant{noLock: true}},
+		{name: "erased by what was known before a crash", start: startBack, steps: 7, bug: mutant{noCatchUp: true}},
+		{name: "erased whatever its generation", start: startCondemned, steps: 4, bug: mutant{genIgnored: true}},
+		{name: "committed without a look at the Condemn", start: startDying, steps: 7, bug: mutant{noCondemn: true}},
+		{name: "committed with old receipts", start: startOrphan, steps: 5, bug: mutant{noAge: true}},
+		{name: "condemned records dropped, the floor not raised", start: startForgotten, steps: 3, bug: mutant{noAge: true, noOrphans: true, noFloor: true}},
+		{name: "receipts of before a longer grace", start: startOrphan, steps: 5, bug: mutant{noChange: true}, grace: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

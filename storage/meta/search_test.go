@@ -64,8 +64,8 @@ type searchState struct {
 	next   map[string]*searchState // by command; nil: it was refused
 }
 
-// plant selects a bug to plant.
-type plant struct {
+// mutant selects a deliberate bug.
+type mutant struct {
 	noLock     bool // a copy is judged without the lock, and erased some time later
 	genIgnored bool // a copy is erased when its CID is condemned, however new it is
 	noCondemn  bool // a commit ignores the generation of receipts
@@ -79,7 +79,7 @@ type plant struct {
 type search struct {
 	t      *testing.T
 	db     *pebble.DB
-	bug    plant
+	bug    mutant
 	states []*searchState
 	known  map[string]*searchState
 	base   int32 // state that a node falls back to when it crashes
@@ -88,7 +88,7 @@ type search struct {
 	grace  bool // also try to raise the grace
 }
 
-func newSearch(t *testing.T, bug plant) *search {
+func newSearch(t *testing.T, bug mutant) *search {
 	t.Helper()
 	db, err := pebble.Open("search", &pebble.Options{FS: vfs.NewMem(), Logger: quiet{}})
 	if err != nil {
