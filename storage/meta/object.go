@@ -88,16 +88,16 @@ const (
 // PutObject creates or replaces an S3 object. Receipts must prove that enough storage nodes have stored its content.
 // Applying it returns an [ObjectWritten].
 type PutObject struct {
-	Bucket     string            `cbor:"1,keyasint"`
-	Key        string            `cbor:"2,keyasint"`
-	CID        storage.CID       `cbor:"3,keyasint"`
-	ETag       string            `cbor:"4,keyasint"`
-	Header     ObjectHeader      `cbor:"5,keyasint,omitzero"`
-	Checksum   ObjectChecksum    `cbor:"6,keyasint,omitzero"`
-	Match      ObjectMatch       `cbor:"7,keyasint,omitzero"`
-	Call       Call              `cbor:"8,keyasint,omitzero"`
-	Receipts   []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
-	Properties ObjectProperties  `cbor:"10,keyasint,omitzero"`
+	Bucket   string            `cbor:"1,keyasint"`
+	Key      string            `cbor:"2,keyasint"`
+	CID      storage.CID       `cbor:"3,keyasint"`
+	ETag     string            `cbor:"4,keyasint"`
+	Header   ObjectHeader      `cbor:"5,keyasint,omitzero"`
+	Checksum ObjectChecksum    `cbor:"6,keyasint,omitzero"`
+	Match    ObjectMatch       `cbor:"7,keyasint,omitzero"`
+	Call     Call              `cbor:"8,keyasint,omitzero"`
+	Receipts []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
+	Traits   ObjectProperties  `cbor:"10,keyasint,omitzero"`
 }
 
 // CopyObject creates or replaces an S3 object with the content of a source object that the client may read. Unlike
@@ -116,9 +116,9 @@ type CopyObject struct {
 	Header       *ObjectHeader `cbor:"7,keyasint,omitempty"` // nil: copy the header of the source
 	Match        ObjectMatch   `cbor:"8,keyasint,omitzero"`
 	Call         Call          `cbor:"9,keyasint,omitzero"`
-	// Properties are the lock, tags and ACL of the copy. It inherits none from the source.
-	Properties ObjectProperties `cbor:"10,keyasint,omitzero"`
-	Checksum   *ObjectChecksum  `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
+	// Traits are the lock, tags and ACL of the copy. It inherits none from the source.
+	Traits   ObjectProperties `cbor:"10,keyasint,omitzero"`
+	Checksum *ObjectChecksum  `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
 }
 
 // ObjectWritten is the result of a command that has written an object.
@@ -280,7 +280,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	}
 	checkKey(c.Key)
 	checkObject(c.ETag, c.Header, c.Checksum)
-	table.Ensure(b.CheckTraits(h.Actor, c.Properties))
+	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
 	old := currentVersion(t, b, c.Key)
 	seen := t.visible(b, old)
 	if !storage.BugEnabled(storage.BugMatchEarly) {
@@ -292,7 +292,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 		return b.written(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
 	o := Object{
-		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Properties,
+		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
 	}
 	t.lockNew(b, &o)
 	replaced := t.newVersion(b, old, &o)
@@ -337,7 +337,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		return known
 	}
 	checkKey(c.Key)
-	table.Ensure(b.CheckTraits(h.Actor, c.Properties))
+	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
 	if c.FromVersion == "" {
 		source = t.visible(from, source)
 	}
@@ -351,7 +351,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	c.Match.check(seen)
 	t.mayReplace(h, seen)
 	o := *source
-	o.Key, o.Modified, o.Traits, o.Sequence, o.Null = c.Key, t.now.Date, c.Properties, 0, false
+	o.Key, o.Modified, o.Traits, o.Sequence, o.Null = c.Key, t.now.Date, c.Traits, 0, false
 	if c.Header != nil {
 		o.Header = *c.Header
 	}

@@ -41,13 +41,13 @@ func (s ObjectProperties) needs() Level {
 	return Level3
 }
 
-func (c PutObject) needs() Level { return c.Properties.needs() }
+func (c PutObject) needs() Level { return c.Traits.needs() }
 
 func (c CopyObject) needs() Level {
-	return max(c.Properties.needs(), levelIf(c.FromVersion != "" || c.Checksum != nil))
+	return max(c.Traits.needs(), levelIf(c.FromVersion != "" || c.Checksum != nil))
 }
 
-func (c BeginUpload) needs() Level { return max(c.Properties.needs(), levelIf(c.Sums != UploadSums{})) }
+func (c BeginUpload) needs() Level { return max(c.Traits.needs(), levelIf(c.Sums != UploadSums{})) }
 
 // ObjectLock is an S3 object lock, which protects an object version from deletion. The zero value is no lock.
 type ObjectLock struct {

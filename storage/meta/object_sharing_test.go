@@ -79,7 +79,7 @@ func TestSharedBucket(t *testing.T) {
 	refused("eve", commands[0])
 	for _, properties := range []ObjectProperties{{Access: AccessPublic}, {Lock: ObjectLock{Hold: true}}} { // those are up to the owner
 		c := w.object("in/b", 1000)
-		c.Properties = properties
+		c.Traits = properties
 		refused("bob", c)
 	}
 	for _, c := range []Command{
@@ -161,9 +161,9 @@ func TestGrantsAreBounded(t *testing.T) {
 	refused(codePublicBlocked, storage.KindForbidden, Grant{Acts: ActionGet})
 	w.refused(Header{}, UpdateBucket{Name: "one", Public: new(true)}, storage.KindForbidden, codePublicBlocked)
 	public := w.object("in/b", 1000)
-	public.Properties.Access = AccessPublic
+	public.Traits.Access = AccessPublic
 	w.refused(Header{}, public, storage.KindForbidden, codePublicBlocked)
-	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Properties: public.Properties}, storage.KindForbidden, codePublicBlocked)
+	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Traits: public.Traits}, storage.KindForbidden, codePublicBlocked)
 
 	b, _, err := w.f.Bucket("one")
 	if err != nil {

@@ -75,12 +75,12 @@ const (
 
 // BeginUpload begins an upload in parts; applying it returns an [Upload].
 type BeginUpload struct {
-	ID         string           `cbor:"1,keyasint"` // random; refused with id_taken if there is such an upload
-	Bucket     string           `cbor:"2,keyasint"`
-	Key        string           `cbor:"3,keyasint"`
-	Header     ObjectHeader     `cbor:"4,keyasint,omitzero"`
-	Properties ObjectProperties `cbor:"5,keyasint,omitzero"`
-	Sums       UploadSums       `cbor:"30,keyasint,omitzero"`
+	ID     string           `cbor:"1,keyasint"` // random; refused with id_taken if there is such an upload
+	Bucket string           `cbor:"2,keyasint"`
+	Key    string           `cbor:"3,keyasint"`
+	Header ObjectHeader     `cbor:"4,keyasint,omitzero"`
+	Traits ObjectProperties `cbor:"5,keyasint,omitzero"`
+	Sums   UploadSums       `cbor:"30,keyasint,omitzero"`
 }
 
 // PutPart adds a part to an upload, or replaces the part with its number. Applying it
@@ -197,16 +197,16 @@ func (t *tx) completed(id string) Upload {
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	checkKey(c.Key)
-	table.Ensure(b.CheckTraits(h.Actor, c.Properties))
+	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
 	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
-	c.Properties.checkTags()
-	t.checkLock(b, c.Properties.Lock)
+	c.Traits.checkTags()
+	t.checkLock(b, c.Traits.Lock)
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
 	requireWithinCount(b.Uploads, uploadsMax)
 	t.requireIDUnused(uploadKey(c.ID))
 	u := Upload{
-		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Properties, Sums: c.Sums,
+		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
 		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis,
 	}
 	if t.level() >= Level3 {

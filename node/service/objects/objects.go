@@ -263,7 +263,7 @@ func (s *Service) replace(ctx context.Context, c accounts.Caller, w Write, old m
 	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claimOf(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.match(), Call: w.call(), Receipts: r, Properties: s.propertiesFor(w, old.Bucket),
+			Match: w.Condition.match(), Call: w.call(), Receipts: r, Traits: s.propertiesFor(w, old.Bucket),
 		}
 	})
 	if err != nil {
@@ -332,11 +332,11 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		}
 		cmd := meta.CopyObject{
 			FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified,
-			Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Properties: s.propertiesFor(to, b),
+			Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Traits: s.propertiesFor(to, b),
 			FromVersion: s.versionIn(found.Bucket, from.Version),
 		}
 		if to.KeepTags {
-			cmd.Properties.Tags = source.Traits.Tags
+			cmd.Traits.Tags = source.Traits.Tags
 		}
 		if cmd.Checksum, err = s.copiedChecksum(ctx, found, to.Sums.Algorithm); err != nil {
 			return Object{}, err

@@ -44,7 +44,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	if err != nil {
 		return meta.Upload{}, err
 	}
-	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Properties: s.propertiesFor(w, b)}
+	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.propertiesFor(w, b)}
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
 	}
