@@ -119,7 +119,7 @@ func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err er
 	return with, func() { own(); free() }, nil
 }
 
-var errOverloaded = &storage.Error{Op: "api.enter", Kind: storage.KindUnavailable, Code: "overloaded"}
+var errOverloaded = &storage.Error{Op: "api.admit", Kind: storage.KindUnavailable, Code: "overloaded"}
 
 // requestID returns the client's own id if it is safe to log, or else a new one.
 func requestID(given string) string {
