@@ -235,18 +235,18 @@ func (n *Node) knownPeer(ctx context.Context) error {
 
 // wasRemoved reports whether a node was removed. Raft uses it to ignore removed nodes. If the metadata can't
 // be read, wasRemoved uses only the list in node.json; the read error halts this node anyway.
-func (n *Node) wasRemoved(id storage.NodeID) bool {
-	gone, err := n.fsm.Removed(id)
-	return err == nil && gone || slices.Contains(n.dir.Identity().Removed, id)
+func (v *localView) wasRemoved(id storage.NodeID) bool {
+	gone, err := v.fsm.Removed(id)
+	return err == nil && gone || slices.Contains(v.dir.Identity().Removed, id)
 }
 
-func (n *Node) isMember(id storage.NodeID) bool {
-	_, ok := n.fsm.Node(id)
+func (v *localView) isMember(id storage.NodeID) bool {
+	_, ok := v.fsm.Node(id)
 	return ok
 }
 
-func (n *Node) inConfiguration(id storage.NodeID) bool {
-	raft, ok := n.raft()
+func (v *localView) inConfiguration(id storage.NodeID) bool {
+	raft, ok := v.raft()
 	return ok && slices.ContainsFunc(raft.Servers(), func(s cluster.Server) bool { return s.ID == id })
 }
 

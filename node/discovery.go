@@ -229,7 +229,7 @@ func (n *Node) discoveryEvery() time.Duration {
 		return discoveryPending
 	}
 	for _, m := range n.fsm.Nodes() {
-		if !(placement{n}).Alive(m.ID) {
+		if !(placement{n.localView}).Alive(m.ID) {
 			return discoveryPending
 		}
 	}

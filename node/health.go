@@ -99,7 +99,7 @@ func (h *healthWatch) look(ctx context.Context) {
 	if raft, ok := n.raft(); ok && ctx.Err() == nil && raft.IsLeader() && h.skew.Load() != 0 {
 		// Only a leader whose clock agrees with the others may write times into log
 		// entries.
-		if err := n.handOver(ctx, raft); err != nil {
+		if err := handOver(ctx, raft); err != nil {
 			n.logger.Warn("leadership not handed over with a clock that is off", "err", err)
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
@@ -325,14 +325,14 @@ func (n *Node) down(statuses map[storage.NodeID]peer.Status) []health.DownMember
 
 // votersThatAnswer returns the number of voters, and how many of them answered the last health
 // check.
-func (n *Node) votersThatAnswer(statuses map[storage.NodeID]peer.Status) (voters, answering int) {
-	raft, ok := n.raft()
+func (v *localView) votersThatAnswer(statuses map[storage.NodeID]peer.Status) (voters, answering int) {
+	raft, ok := v.raft()
 	if !ok {
 		return 0, 0
 	}
 	all := raft.Voters()
-	for _, v := range all {
-		_, answered := statuses[v]
+	for _, id := range all {
+		_, answered := statuses[id]
 		answering += count(answered)
 	}
 	return len(all), answering

@@ -196,7 +196,7 @@ func (d *leaderDuties) ringMembers(book []meta.Node) []storage.RingNode {
 	draining, replaced := d.n.fsm.Draining(), d.n.fsm.Replaced()
 	nodes := make([]storage.RingNode, 0, len(book))
 	for _, m := range book {
-		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{d.n}).Alive(m.ID) {
+		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{d.n.localView}).Alive(m.ID) {
 			continue
 		}
 		if _, dead := replaced[m.ID]; dead {

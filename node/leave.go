@@ -113,8 +113,8 @@ func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) e
 }
 
 // voterTarget returns how many voters a cluster with this many members should have.
-func (n *Node) voterTarget(members int) int {
-	if t := n.fsm.Settings().VoterTarget; t != 0 {
+func (v *localView) voterTarget(members int) int {
+	if t := v.fsm.Settings().VoterTarget; t != 0 {
 		return min(t, members)
 	}
 	return layout.VoterTarget(members)
@@ -122,11 +122,11 @@ func (n *Node) voterTarget(members int) int {
 
 // leaves reports whether a member is about to be removed: it was asked to leave, or it is dead and being
 // replaced. Such a member is not promoted to voter and is assigned no data.
-func (n *Node) leaves(id storage.NodeID) bool {
-	if _, draining := n.fsm.Draining()[id]; draining {
+func (v *localView) leaves(id storage.NodeID) bool {
+	if _, draining := v.fsm.Draining()[id]; draining {
 		return true
 	}
-	_, replaced := n.fsm.Replaced()[id]
+	_, replaced := v.fsm.Replaced()[id]
 	return replaced
 }
 
@@ -165,7 +165,7 @@ func (d *leaderDuties) removeLeaving(ctx context.Context, raft *cluster.Raft) er
 				continue // no other node could lead; checked again when another one votes
 			}
 			d.logger.Info("leadership is handed over: this node leaves")
-			return d.n.handOver(ctx, raft)
+			return handOver(ctx, raft)
 		}
 		if err := d.n.removeNode(ctx, id); err != nil {
 			return err
@@ -267,16 +267,16 @@ func (n *Node) detectRemoval(ctx context.Context) {
 
 // knownMembers returns the other members, from both the replicated member list and Raft's configuration.
 // The member list alone is not enough: it may be empty on a node that was killed soon after joining.
-func (n *Node) knownMembers(raft *cluster.Raft) []storage.NodeID {
+func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
 	var ids []storage.NodeID
-	for _, m := range n.fsm.Nodes() {
+	for _, m := range v.fsm.Nodes() {
 		ids = append(ids, m.ID)
 	}
 	for _, sv := range raft.Servers() {
 		ids = append(ids, sv.ID)
 	}
 	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == n.self() })
+	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == v.self() })
 }
 
 // recordLeaving copies this node's draining flag from the metadata into n.leaving. The metadata

@@ -92,8 +92,8 @@ func (n *Node) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64,
 
 // everyMember returns the ids of all nodes in the replicated member list, sorted. It returns nil
 // while Raft's configuration has a server that is not in that list.
-func (n *Node) everyMember(raft *cluster.Raft) []storage.NodeID {
-	book := n.fsm.Nodes()
+func (v *localView) everyMember(raft *cluster.Raft) []storage.NodeID {
+	book := v.fsm.Nodes()
 	if !haveAll(book, raft.Servers()) {
 		return nil
 	}
@@ -143,8 +143,8 @@ func (n *Node) checkVersion(ctx context.Context, q peer.JoinRequest) error {
 
 // levelInBook returns the feature level to store in a member's replicated record. Normally that is `knows`, the highest
 // level that the member supports. It returns 0 while some member may run a version whose records lack this field.
-func (n *Node) levelInBook(knows meta.Level) meta.Level {
-	if n.fsm.Level() >= meta.LevelMembers {
+func (v *localView) levelInBook(knows meta.Level) meta.Level {
+	if v.fsm.Level() >= meta.LevelMembers {
 		return knows
 	}
 	return 0

@@ -46,15 +46,14 @@ import (
 
 // Node is one running member of a cluster.
 type Node struct {
-	cfg    Config
-	logger *slog.Logger
-	fs     vfs.FS
-	opened time.Time
+	*localView
+
+	cfg Config
+	fs  vfs.FS
 	// caughtUp is the last time at which this node was known to be up to date. It has applied every
 	// entry that was committed before then.
 	caughtUp atomic.Pointer[time.Time]
 
-	dir           *datadir.Dir
 	trust         *cluster.Trust
 	sealers       sync.Map // *secrets.Sealer by sealerName
 	identity      *cluster.Identity
@@ -74,7 +73,6 @@ type Node struct {
 	slow      disk.Slow
 	logWrites disk.Writes // to the Raft log
 	store     *blob.Store
-	fsm       *meta.FSM
 	owner     *replica.Owner
 	replicas  *replica.Replicator
 	// replicasNow holds the same pointer as the field `replicas`, for atomic access. Database
@@ -85,10 +83,7 @@ type Node struct {
 	server      *peer.Server
 	former      *cluster.Formation
 
-	raftLog      *cluster.Log                   // nil after openRaft has passed it to Raft
-	raftNow      atomic.Pointer[cluster.Raft]   // nil until it is open
-	gossipNow    atomic.Pointer[cluster.Gossip] // nil until the cluster's id is known
-	member       atomic.Bool                    // set once this node is a member
+	raftLog      *cluster.Log // nil after openRaft has passed it to Raft
 	clocks       clocks
 	secretProven atomic.Bool // set once this node has reached a leader since its start
 
@@ -139,7 +134,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, logger: cfg.Logger, fs: cfg.FS, opened: time.Now(), registry: prometheus.NewRegistry(), failed: make(chan error, failedMax)}
+	n := &Node{localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), failed: make(chan error, failedMax)}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	n.own = newOwnAddresses(ownOptions{
@@ -298,7 +293,7 @@ func (n *Node) openClient() {
 func (n *Node) openPeers() {
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
-		Owner: n.owner, Peers: n.peers, Placement: placement{n}, Logger: n.logger,
+		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
 		Catalogue: n.catalogue, RingChanges: moves{n}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.standings, CatchUp: n.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
@@ -465,14 +460,28 @@ func (n *Node) recovered(value any, stack []byte) {
 // caller closes the node and opens it again with the same configuration.
 func (n *Node) Failed() <-chan error { return n.failed }
 
-func (n *Node) raft() (*cluster.Raft, bool) {
-	r := n.raftNow.Load()
+// localView answers questions about the cluster from this node's own data: its data directory, its
+// metadata, Raft's configuration and gossip. It sends no requests, so its results may be outdated.
+// All parts of a node share one localView. [Open] fills it in as it opens each source.
+type localView struct {
+	logger *slog.Logger
+	opened time.Time // when the node started
+	dir    *datadir.Dir
+	fsm    *meta.FSM // nil until the databases are open
+
+	raftNow   atomic.Pointer[cluster.Raft]   // nil until it is open
+	gossipNow atomic.Pointer[cluster.Gossip] // nil until the cluster's id is known
+	member    atomic.Bool                    // set once this node is a member
+}
+
+func (v *localView) raft() (*cluster.Raft, bool) {
+	r := v.raftNow.Load()
 	return r, r != nil
 }
 
-func (n *Node) self() storage.NodeID { return n.dir.Identity().Node }
+func (v *localView) self() storage.NodeID { return v.dir.Identity().Node }
 
-func (n *Node) clusterID() string { return n.dir.Identity().Cluster }
+func (v *localView) clusterID() string { return v.dir.Identity().Cluster }
 
 // ID returns the node's id.
 func (n *Node) ID() storage.NodeID { return n.self() }
@@ -531,7 +540,7 @@ func (n *Node) close(ctx context.Context) error {
 	// wait for an election timeout.
 	raft, haveRaft := n.raft()
 	if haveRaft && ctx.Err() == nil && raft.IsLeader() {
-		if err := n.handOver(ctx, raft); err != nil {
+		if err := handOver(ctx, raft); err != nil {
 			n.logger.Warn("leadership not handed over", "err", err)
 		}
 	}
@@ -603,11 +612,11 @@ func (n *Node) HandOver(ctx context.Context) error {
 	if !ok || !raft.IsLeader() {
 		return nil
 	}
-	return n.handOver(ctx, raft)
+	return handOver(ctx, raft)
 }
 
 // handOver transfers leadership to one of the given voters, or to any if none is given.
-func (n *Node) handOver(ctx context.Context, raft *cluster.Raft, to ...storage.NodeID) error {
+func handOver(ctx context.Context, raft *cluster.Raft, to ...storage.NodeID) error {
 	if len(raft.Voters()) < 2 {
 		return nil
 	}
@@ -617,12 +626,12 @@ func (n *Node) handOver(ctx context.Context, raft *cluster.Raft, to ...storage.N
 }
 
 // placement lets the replicator look up the hash rings, and which members seem alive.
-type placement struct{ n *Node }
+type placement struct{ view *localView }
 
-func (p placement) Rings() (cur, next *storage.Ring) { return p.n.fsm.Ring() }
+func (p placement) Rings() (cur, next *storage.Ring) { return p.view.fsm.Ring() }
 
 func (p placement) Alive(id storage.NodeID) bool {
-	g := p.n.gossipNow.Load()
+	g := p.view.gossipNow.Load()
 	return g == nil || g.Alive(id)
 }
 
@@ -644,14 +653,14 @@ func (p placement) Order(ids []storage.NodeID) []storage.NodeID {
 }
 
 // otherMembers returns the other members, those that seem alive first.
-func (n *Node) otherMembers() []storage.NodeID {
+func (v *localView) otherMembers() []storage.NodeID {
 	var others []storage.NodeID
-	for _, m := range n.fsm.Nodes() {
-		if m.ID != n.self() {
+	for _, m := range v.fsm.Nodes() {
+		if m.ID != v.self() {
 			others = append(others, m.ID)
 		}
 	}
-	return placement{n}.Order(others)
+	return placement{v}.Order(others)
 }
 
 // holderState returns the part of this node's state that goes into a receipt, the confirmation

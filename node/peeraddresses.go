@@ -95,8 +95,8 @@ func (n *Node) addressesOf(id storage.NodeID) []string {
 }
 
 // gossiped returns the address that a node gossips, or "".
-func (n *Node) gossiped(id storage.NodeID) string {
-	g := n.gossipNow.Load()
+func (v *localView) gossiped(id storage.NodeID) string {
+	g := v.gossipNow.Load()
 	if g == nil {
 		return ""
 	}
@@ -154,7 +154,7 @@ func (n *Node) aliveMembers() []cluster.Candidate {
 }
 
 // keepHints saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
-// because after a restart Node.hasPeers treats every saved node as a member.
+// because after a restart localView.hasPeers treats every saved node as a member.
 func (n *Node) keepHints() error {
 	peers := n.hints.allSaved()
 	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return n.wasRemoved(id) })

@@ -159,15 +159,15 @@ func (n *Node) leaderless() bool {
 
 // logFails reports whether writes to this node's Raft log fail. The node then applies no
 // commands, even if others commit them.
-func (n *Node) logFails() bool {
-	raft, ok := n.raft()
+func (v *localView) logFails() bool {
+	raft, ok := v.raft()
 	return ok && raft.LogFails()
 }
 
 // readsWithoutLeader reports whether this node is the only voter and can't write its Raft log. Raft then
 // has no leader, but this node's own log is enough for linearizable reads.
-func (n *Node) readsWithoutLeader() bool {
-	raft, ok := n.raft()
+func (v *localView) readsWithoutLeader() bool {
+	raft, ok := v.raft()
 	return ok && raft.LogFails() && raft.IsSoleVoter()
 }
 
@@ -235,12 +235,12 @@ func (n *Node) behindFor() time.Duration {
 
 // awaitsVote reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
 // not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
-func (n *Node) awaitsVote(raft *cluster.Raft) bool {
-	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return n.leaves(s.ID) })
+func (v *localView) awaitsVote(raft *cluster.Raft) bool {
+	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return v.leaves(s.ID) })
 	voters, waits := 0, false
 	for _, s := range servers {
 		voters += count(s.Voter)
-		waits = waits || s.ID == n.self() && !s.Voter
+		waits = waits || s.ID == v.self() && !s.Voter
 	}
-	return waits && voters < n.voterTarget(len(servers))
+	return waits && voters < v.voterTarget(len(servers))
 }

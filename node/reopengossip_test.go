@@ -50,7 +50,7 @@ func TestGossipIsTriedAgain(t *testing.T) {
 	}
 	ip := "192.0.2.1" // nothing connects to it
 	network := &busyNetwork{}
-	n := &Node{cfg: Config{Network: network}, logger: logger, former: cluster.NewFormation(cluster.FormOptions{})}
+	n := &Node{cfg: Config{Network: network}, localView: &localView{logger: logger}, former: cluster.NewFormation(cluster.FormOptions{})}
 	n.listeners = httpserver.Listeners{HTTP: ln, RPC: ln, GossipBind: bound}
 	n.own = newOwnAddresses(ownOptions{
 		Host: "node.example", Lookup: func(context.Context, string) ([]string, error) { return []string{ip}, nil },

@@ -71,8 +71,8 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 
 // hasPeers reports whether this node's cluster has other members. It skips removed members, because
 // node.json still has their addresses at the first start after a cluster recovery.
-func (n *Node) hasPeers() bool {
-	id := n.dir.Identity()
+func (v *localView) hasPeers() bool {
+	id := v.dir.Identity()
 	for other := range id.Peers {
 		if other != id.Node && !slices.Contains(id.Removed, other) {
 			return id.Cluster != ""

@@ -33,7 +33,7 @@ func TestHasPeers(t *testing.T) {
 			if err := d.Update(func(id *datadir.Identity) { *id = tt.id }); err != nil {
 				t.Fatal(err)
 			}
-			if got := (&Node{dir: d}).hasPeers(); got != tt.want {
+			if got := (&localView{dir: d}).hasPeers(); got != tt.want {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 			if err := d.Close(); err != nil {

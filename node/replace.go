@@ -187,19 +187,19 @@ func (n *Node) recordOrder(q peer.JoinRequest) {
 
 // gossips reports whether the gossip protocol considers a member alive. A member is replaced only
 // if gossips is false and the member also does not answer requests.
-func (n *Node) gossips(id storage.NodeID) bool {
-	g := n.gossipNow.Load()
+func (v *localView) gossips(id storage.NodeID) bool {
+	g := v.gossipNow.Load()
 	return g != nil && g.Alive(id)
 }
 
 // leads reports whether this node is the leader, and in which term.
-func (n *Node) leads() (leads bool, term uint64) {
-	raft, ok := n.raft()
+func (v *localView) leads() (leads bool, term uint64) {
+	raft, ok := v.raft()
 	if !ok {
 		return false, 0
 	}
 	leader, term, led := raft.Leader()
-	if !led || leader != n.self() {
+	if !led || leader != v.self() {
 		return false, 0
 	}
 	return true, term

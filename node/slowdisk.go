@@ -66,7 +66,7 @@ func (h *healthWatch) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, sta
 	}
 	h.n.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
 	h.slowDisk.handedOver() // a failed attempt counts too: Raft accepts no entries during it
-	if err := h.n.handOver(ctx, raft, quick...); err != nil {
+	if err := handOver(ctx, raft, quick...); err != nil {
 		h.n.logger.Warn("leadership not handed over with a slow disk", "err", err)
 	}
 }
