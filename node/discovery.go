@@ -96,7 +96,7 @@ func (n *Node) learn(addr string, r cluster.HelloReply) {
 			d.original = addr
 			d.mu.Unlock()
 			if d.since.Load() != 0 {
-				n.fail("copied data directory", n.copied(addr))
+				n.faults.fail("copied data directory", n.copied(addr))
 			}
 		}
 		return

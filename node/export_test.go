@@ -114,7 +114,7 @@ func (n *Node) OpenGossip(ctx context.Context) error {
 }
 
 // End reports an error through [Node.Failed], as a fault does.
-func (n *Node) End(err error) { n.end(err) }
+func (n *Node) End(err error) { n.faults.end(err) }
 
 // CountedLong makes the node behave as if it had counted requests for an hour.
 func (n *Node) CountedLong() { n.service.Limits.SkipCounterDelay() }

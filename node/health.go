@@ -354,7 +354,7 @@ func (n *Node) compareStates(statuses map[storage.NodeID]peer.Status) {
 	}
 	switch {
 	case differ >= majority:
-		n.fail("its state is not the one that a majority has", &storage.Error{
+		n.faults.fail("its state is not the one that a majority has", &storage.Error{
 			Op: "node.compareStates", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
 			Text: "this node stops because its state is not the one that a majority has. Copy its data directory before you change it: " +
 				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",

@@ -38,7 +38,7 @@ func (n *Node) runAudits(ctx context.Context) {
 			return
 		case <-timer.C:
 			if _, err := n.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt && err != nil {
-				n.fail("audit of the metadata failed", err)
+				n.faults.fail("audit of the metadata failed", err)
 			} else if err != nil && ctx.Err() == nil {
 				n.logger.Warn("metadata not audited", "err", err)
 			}

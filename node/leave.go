@@ -294,7 +294,7 @@ func (n *Node) recordLeaving() {
 func (n *Node) endRemoved() {
 	if _, draining := n.fsm.Draining()[n.self()]; draining || n.leaving.Load() {
 		n.logger.Info("this node has left the cluster")
-		n.end(ErrLeft)
+		n.faults.end(ErrLeft)
 		return
 	}
 	if err := n.recordRemoval(true); err != nil {
@@ -303,7 +303,7 @@ func (n *Node) endRemoved() {
 	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
 		ErrRemoved, n.clusterID(), datadir.RejoinSteps(n.cfg.DataDir))
 	n.logger.Error("removed from the cluster", "err", err)
-	n.end(err)
+	n.faults.end(err)
 }
 
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
@@ -322,9 +322,9 @@ func (n *Node) recordRemoval(removed bool) error {
 }
 
 // end sends an error on [Node.Failed], unless an earlier one is still unread.
-func (n *Node) end(why error) {
+func (f *faults) end(why error) {
 	select {
-	case n.failed <- why:
+	case f.failed <- why:
 	default:
 	}
 }

@@ -109,7 +109,7 @@ func (n *Node) serveHTTP(h Handlers) {
 func (n *Node) runHTTP(ln net.Listener, serve func(net.Listener) error) {
 	n.wg.Go(func() {
 		if err := serve(ln); err != nil && !errors.Is(err, http.ErrServerClosed) && n.ctx.Err() == nil {
-			n.fail("HTTP can't go on", err)
+			n.faults.fail("HTTP can't go on", err)
 		}
 	})
 }

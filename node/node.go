@@ -97,6 +97,7 @@ type Node struct {
 	removed        bool          // this node was removed from the cluster; used only by memberDuties
 	leaving        atomic.Bool   // whether this node was draining when it was last listed as a member
 
+	faults         *faults
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
@@ -117,7 +118,6 @@ type Node struct {
 	wg           sync.WaitGroup
 	closeOnce    sync.Once
 	closeErr     error
-	failed       chan error // the first fault after which the node must stop
 }
 
 // failedMax is how many fatal faults are kept: the first is enough.
@@ -134,7 +134,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), failed: make(chan error, failedMax)}
+	n := &Node{localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger)}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	n.own = newOwnAddresses(ownOptions{
@@ -250,7 +250,7 @@ func (n *Node) openLog() error {
 	var err error
 	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, Logger: n.logger, CheckCommand: table.VerifyChecksum,
-		OnFatal: func(err error) { n.fail("raft log can't go on", err) }, OnWrite: n.logWrites.Add,
+		OnFatal: func(err error) { n.faults.fail("raft log can't go on", err) }, OnWrite: n.logWrites.Add,
 	})
 	if err != nil {
 		return err
@@ -263,7 +263,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	var err error
 	n.fsm, err = meta.Open(n.dir.Path(datadir.Meta), meta.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level,
-		OnHalt: func(err error) { n.fail("metadata can't go on", n.dir.ExplainDamage(err, n.hasPeers())) },
+		OnHalt: func(err error) { n.faults.fail("metadata can't go on", n.dir.ExplainDamage(err, n.hasPeers())) },
 		OnCommitted: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
 				r.OnCommit(cids)
@@ -338,7 +338,7 @@ func (n *Node) openService(places *counters.Countries) error {
 	n.server = peer.NewServer(backend{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.recovered})
 	n.wg.Go(func() {
 		if err := n.server.Serve(n.mux.Peer()); err != nil && n.ctx.Err() == nil {
-			n.fail("peer RPC can't go on", err)
+			n.faults.fail("peer RPC can't go on", err)
 		}
 	})
 	return nil
@@ -354,7 +354,7 @@ func (n *Node) openRaft() error {
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.endRemoved,
-		OnStuck:   func(err error) { n.fail("Raft is stuck", stuck(err)) },
+		OnStuck:   func(err error) { n.faults.fail("Raft is stuck", stuck(err)) },
 	})
 	if err != nil {
 		return err
@@ -387,7 +387,7 @@ func (n *Node) start() {
 			err = n.openGossip()
 		}
 		if err != nil {
-			n.fail("can't become a member", err)
+			n.faults.fail("can't become a member", err)
 			return
 		}
 		n.member.Store(true)
@@ -436,29 +436,39 @@ func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
+// faults keeps the first error after which a node must stop. Any part of the node may report one.
+type faults struct {
+	logger *slog.Logger
+	failed chan error
+}
+
+func newFaults(logger *slog.Logger) *faults {
+	return &faults{logger: logger, failed: make(chan error, failedMax)}
+}
+
 // fail records the first fault after which this node must stop. The caller of
 // [Open] receives it from [Node.Failed] and closes the node.
-func (n *Node) fail(what string, err error) {
-	n.logger.Error("node can't go on", "what", what, "err", err)
+func (f *faults) fail(what string, err error) {
+	f.logger.Error("node can't go on", "what", what, "err", err)
 	fault := storage.E("node: "+what, storage.KindInternal, err)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once
 	}
-	n.end(fault)
+	f.end(fault)
 }
 
 // recovered handles a panic that a server of this node has recovered. After a panic
 // inside a database the node must stop: the database's locks may never be released.
 func (n *Node) recovered(value any, stack []byte) {
 	if pebbledb.PanickedInDatabase(stack) && n.closing.Err() == nil {
-		n.fail("a database panicked", fmt.Errorf("%v", value))
+		n.faults.fail("a database panicked", fmt.Errorf("%v", value))
 	}
 }
 
 // Failed returns a channel that yields one error: the fault after which the node must stop
 // (invariant I16), an error that wraps [ErrRemoved], or [ErrLeft]. If the error wraps [ErrReopen], the
 // caller closes the node and opens it again with the same configuration.
-func (n *Node) Failed() <-chan error { return n.failed }
+func (n *Node) Failed() <-chan error { return n.faults.failed }
 
 // localView answers questions about the cluster from this node's own data: its data directory, its
 // metadata, Raft's configuration and gossip. It sends no requests, so its results may be outdated.
@@ -504,8 +514,8 @@ func (n *Node) WaitReady(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return storage.E("node.WaitReady", storage.KindUnavailable, ctx.Err())
-		case err := <-n.failed:
-			n.end(err) // [Node.Failed] still yields it, or a fault that came after it
+		case err := <-n.faults.failed:
+			n.faults.end(err) // [Node.Failed] still yields it, or a fault that came after it
 			return err
 		case <-time.After(propose.RetryPause):
 		}

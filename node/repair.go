@@ -64,8 +64,8 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 				r.OnCorrupt(cid)
 			}
 		},
-		OnFatal:   func(err error) { n.fail("blob store can't go on", err) },
-		OnDamaged: func() { n.fail("a database of blobs is damaged", ErrReopen) },
+		OnFatal:   func(err error) { n.faults.fail("blob store can't go on", err) },
+		OnDamaged: func() { n.faults.fail("a database of blobs is damaged", ErrReopen) },
 	})
 }
 

@@ -51,7 +51,7 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 	ends := !h.outvoted.IsZero() && began.Sub(h.outvoted) >= secretShown
 	h.mu.Unlock()
 	if ends {
-		n.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", strange))
+		n.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", strange))
 	}
 }
 
