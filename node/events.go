@@ -129,7 +129,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 
 // postAll posts events to a webhook one by one, and then removes the accepted ones from the webhook's queue.
 func (p *eventPoster) postAll(ctx context.Context, t meta.Webhook, waiting []meta.Event) error {
-	token, err := p.n.eventToken(t)
+	token, err := p.n.keys.eventToken(t)
 	if err != nil {
 		return err
 	}

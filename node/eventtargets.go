@@ -35,7 +35,7 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	}
 	set := meta.SetWebhook{Name: name, URL: to}
 	if token != "" {
-		sealer, err := s.n.sealer(cluster.SealWebhooks)
+		sealer, err := s.n.keys.sealer(cluster.SealWebhooks)
 		if err != nil {
 			return err
 		}
@@ -85,11 +85,11 @@ func (n *Node) pausedTargets() (names []string) {
 }
 
 // eventToken returns the token of a target, or "".
-func (n *Node) eventToken(t meta.Webhook) (string, error) {
+func (kr *keyring) eventToken(t meta.Webhook) (string, error) {
 	if len(t.Sealed) == 0 {
 		return "", nil
 	}
-	sealer, err := n.sealer(cluster.SealWebhooks)
+	sealer, err := kr.sealer(cluster.SealWebhooks)
 	if err != nil {
 		return "", err
 	}
@@ -98,8 +98,8 @@ func (n *Node) eventToken(t meta.Webhook) (string, error) {
 }
 
 // staleEventTokens finds the webhooks whose authorization tokens are encrypted with an old key.
-func (n *Node) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
-	all, err := n.fsm.Webhooks()
+func (kr *keyring) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
+	all, err := kr.fsm.Webhooks()
 	for _, t := range all {
 		if len(t.Sealed) == 0 {
 			continue

@@ -10,7 +10,7 @@ import (
 
 // FindUnreadable counts the stored secrets that the node can't decrypt.
 func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
-	return n.findUnreadable(ctx)
+	return n.keys.findUnreadable(ctx)
 }
 
 // WaitSealed returns once all secrets are sealed under the current key.
@@ -18,8 +18,8 @@ func (n *Node) WaitSealed(ctx context.Context) error {
 	for {
 		applied := n.fsm.AppliedIndex()
 		stale := 0
-		for _, of := range n.sealedKinds() {
-			sealer, err := n.sealer(of.kind)
+		for _, of := range n.keys.sealedKinds() {
+			sealer, err := n.keys.sealer(of.kind)
 			if err != nil {
 				return err
 			}
@@ -61,7 +61,7 @@ func EventToken(n *Node, target string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return n.eventToken(t)
+	return n.keys.eventToken(t)
 }
 
 // WaitRing returns once the current ring has the given number of nodes and no ring

@@ -35,8 +35,6 @@ type healthWatch struct {
 	shutdown atomic.Bool
 	skew     atomic.Int64 // milliseconds by which this node's clock is off; 0 while that is tolerable
 	noRoom   atomic.Bool  // whether the disk was too full at the last check
-	// unreadable reports the stored secrets that this node can't decrypt; nil: there are none.
-	unreadable atomic.Pointer[health.Reason]
 
 	mu       sync.Mutex                     // protects the fields below
 	margins  []health.Reason                // reasons that do not make the node unready, as of the last check
@@ -153,7 +151,7 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 	}
 	down := n.down(statuses)
 	reasons = append(reasons, h.otherSecretReasons(down)...)
-	if r := h.unreadable.Load(); r != nil {
+	if r := n.keys.unreadable.Load(); r != nil {
 		reasons = append(reasons, *r)
 	}
 	if len(down) > 0 {

@@ -176,7 +176,7 @@ func (n *Node) memberDuties(ctx context.Context) {
 	if !led {
 		return
 	}
-	n.keepSecretMarks()
+	n.keys.keepSecretMarks()
 	n.repeatOrder(ctx, leader, term)
 	n.settleName()
 	if m, ok := n.fsm.Node(n.self()); n.inConfiguration(n.self()) && (!ok || m != n.record()) {

@@ -55,7 +55,6 @@ type Node struct {
 	caughtUp atomic.Pointer[time.Time]
 
 	trust         *cluster.Trust
-	sealers       sync.Map // *secrets.Sealer by sealerName
 	identity      *cluster.Identity
 	listeners     httpserver.Listeners
 	own           *ownAddresses
@@ -83,9 +82,8 @@ type Node struct {
 	server      *peer.Server
 	former      *cluster.Formation
 
-	raftLog      *cluster.Log // nil after openRaft has passed it to Raft
-	clocks       clocks
-	secretProven atomic.Bool // set once this node has reached a leader since its start
+	raftLog *cluster.Log // nil after openRaft has passed it to Raft
+	clocks  clocks
 
 	proposer       *propose.Proposer
 	state          *state.State // gives the services access to the replicated metadata
@@ -98,6 +96,7 @@ type Node struct {
 	leaving        atomic.Bool   // whether this node was draining when it was last listed as a member
 
 	faults         *faults
+	keys           *keyring
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
@@ -315,6 +314,7 @@ func (n *Node) openPeers() {
 	n.state = state.New(state.Options{
 		Applied: n.fsm, Log: n.proposer, CatchUp: n.catchUp, Within: n.freshWithin, Leaderless: n.leaderless, Now: n.date, Running: n.running,
 	})
+	n.keys = newKeyring(n.localView, n.trust, n.state)
 	n.leaderDuties = newLeaderDuties(n, n.logger)
 	id := n.dir.Identity()
 	n.former = cluster.NewFormation(cluster.FormOptions{
@@ -404,8 +404,8 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
-		n.wg.Go(func() { n.runReseal(n.ctx, raft) })
-		n.wg.Go(func() { n.watchSealed(n.ctx) })
+		n.wg.Go(func() { n.keys.runReseal(n.ctx, raft) })
+		n.wg.Go(func() { n.keys.watchSealed(n.ctx) })
 		n.wg.Go(func() { n.runEvents(n.ctx, raft) })
 		n.wg.Go(func() { n.runAudits(n.ctx) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })

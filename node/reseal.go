@@ -24,13 +24,13 @@ const (
 
 // runReseal re-encrypts the secrets that are encrypted with old keys, whenever this node is the
 // leader. It returns when ctx ends.
-func (n *Node) runReseal(ctx context.Context, raft *cluster.Raft) {
+func (kr *keyring) runReseal(ctx context.Context, raft *cluster.Raft) {
 	periodic.Repeat(ctx, resealEvery, raft.Watch, func(ctx context.Context) {
 		if !raft.IsLeader() {
 			return
 		}
-		if err := n.reseal(ctx); err != nil && ctx.Err() == nil {
-			n.logger.Warn("can't encrypt stored secrets again", "err", err)
+		if err := kr.reseal(ctx); err != nil && ctx.Err() == nil {
+			kr.logger.Warn("can't encrypt stored secrets again", "err", err)
 		}
 	})
 }
@@ -43,19 +43,19 @@ type sealedKind struct {
 	old  func(*secrets.Sealer) (staleSecrets, error)
 }
 
-func (n *Node) sealedKinds() []sealedKind {
+func (kr *keyring) sealedKinds() []sealedKind {
 	return []sealedKind{
-		{"JSONBin access keys", cluster.SealAccessKeys, n.staleAccessKeys},
-		{"S3 keys", cluster.SealS3Keys, n.staleS3Keys},
-		{"burn-after-read pastes", cluster.SealNotes, n.staleNotes},
-		{"tokens of event targets", cluster.SealWebhooks, n.staleEventTokens},
+		{"JSONBin access keys", cluster.SealAccessKeys, kr.staleAccessKeys},
+		{"S3 keys", cluster.SealS3Keys, kr.staleS3Keys},
+		{"burn-after-read pastes", cluster.SealNotes, kr.staleNotes},
+		{"tokens of event targets", cluster.SealWebhooks, kr.staleEventTokens},
 	}
 }
 
 // reseal re-encrypts all secrets that are encrypted with an old key.
-func (n *Node) reseal(ctx context.Context) error {
-	for _, of := range n.sealedKinds() {
-		sealer, err := n.sealer(of.kind)
+func (kr *keyring) reseal(ctx context.Context) error {
+	for _, of := range kr.sealedKinds() {
+		sealer, err := kr.sealer(of.kind)
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (n *Node) reseal(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if err := n.resealStale(ctx, of.what, old); err != nil {
+			if err := kr.resealStale(ctx, of.what, old); err != nil {
 				return err
 			}
 			more = old.more
@@ -80,9 +80,9 @@ type staleSecrets struct {
 	unopened int            // secrets that no key of this node can decrypt
 }
 
-func (n *Node) resealStale(ctx context.Context, what string, old staleSecrets) error {
+func (kr *keyring) resealStale(ctx context.Context, what string, old staleSecrets) error {
 	for _, c := range old.again {
-		switch err := n.state.Run(ctx, c); {
+		switch err := kr.state.Run(ctx, c); {
 		case err == nil, storage.KindOf(err) == storage.KindNotFound, storage.KindOf(err) == storage.KindConflict:
 			// Neither error needs a retry. NotFound means that the record was deleted. Conflict means that
 			// it was rewritten, and so is already encrypted with the current key.
@@ -91,25 +91,25 @@ func (n *Node) resealStale(ctx context.Context, what string, old staleSecrets) e
 		}
 	}
 	if len(old.again) > 0 {
-		n.logger.Info("stored secrets encrypted again", "what", what, "count", len(old.again))
+		kr.logger.Info("stored secrets encrypted again", "what", what, "count", len(old.again))
 	}
 	return nil
 }
 
-func (n *Node) staleAccessKeys(sealer *secrets.Sealer) (staleSecrets, error) {
-	return n.staleKeys(sealer, accounts.APIJSONBin, func(k meta.Key, sealed []byte) meta.Command {
+func (kr *keyring) staleAccessKeys(sealer *secrets.Sealer) (staleSecrets, error) {
+	return kr.staleKeys(sealer, accounts.APIJSONBin, func(k meta.Key, sealed []byte) meta.Command {
 		return meta.UpdateAccessKey{Account: k.Account, ID: k.ID, Sealed: &sealed}
 	})
 }
 
-func (n *Node) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
-	return n.staleKeys(sealer, accounts.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
+func (kr *keyring) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
+	return kr.staleKeys(sealer, accounts.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
 }
 
 // staleKeys finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.
 // For each one it calls `again` to build the command that stores the re-encrypted secret.
-func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
-	err = n.state.Applied.ForEachSealedKey(func(k meta.Key) bool {
+func (kr *keyring) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
+	err = kr.state.Applied.ForEachSealedKey(func(k meta.Key) bool {
 		if k.API != api {
 			return true
 		}
@@ -129,8 +129,8 @@ func (n *Node) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.K
 var errEnough = errors.New("enough was gathered")
 
 // staleNotes finds the burn-after-read notes whose own key is encrypted with an old encryption key.
-func (n *Node) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err error) {
-	err = n.state.Applied.ForEachSealedNote(func(note meta.Note) error {
+func (kr *keyring) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err error) {
+	err = kr.state.Applied.ForEachSealedNote(func(note meta.Note) error {
 		key, current, err := notes.DecryptNoteKey(sealer, note)
 		switch {
 		case err != nil:

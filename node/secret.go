@@ -3,6 +3,8 @@ package node
 import (
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringbin/cluster"
@@ -35,7 +37,7 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 			strange = append(strange, addr)
 		}
 	}
-	wrong := !n.secretProven.Load() && hasWrongSecret(len(strange), answered, n.dir.Identity().SecretMarks, n.trust.Marks())
+	wrong := !n.keys.secretProven.Load() && hasWrongSecret(len(strange), answered, n.dir.Identity().SecretMarks, n.trust.Marks())
 	slices.Sort(strange)
 	h.mu.Lock()
 	if len(strange) > 0 && !slices.Equal(strange, h.strangers) {
@@ -73,7 +75,7 @@ func secretReplaced(proven, marks []string) bool {
 // and without a leader the node can't apply its log again.
 func (n *Node) unlistedMembers() []storage.NodeID {
 	raft, ok := n.raft()
-	if !ok || n.secretProven.Load() {
+	if !ok || n.keys.secretProven.Load() {
 		return nil
 	}
 	var ids []storage.NodeID
@@ -97,43 +99,61 @@ func (h *healthWatch) otherSecretReasons(down []health.DownMember) []health.Reas
 
 // keepSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
 // It is called once the node has reached a leader with these secrets.
-func (n *Node) keepSecretMarks() {
-	n.secretProven.Store(true)
-	marks := n.trust.Marks()
-	if slices.Equal(n.dir.Identity().SecretMarks, marks) {
+func (kr *keyring) keepSecretMarks() {
+	kr.secretProven.Store(true)
+	marks := kr.trust.Marks()
+	if slices.Equal(kr.dir.Identity().SecretMarks, marks) {
 		return
 	}
-	if secretReplaced(n.dir.Identity().SecretMarks, marks) {
-		n.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
+	if secretReplaced(kr.dir.Identity().SecretMarks, marks) {
+		kr.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
 			"do", "if this was not intended, restore the previous secret file and restart the node")
 	}
-	if err := n.dir.Update(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
-		n.logger.Error("marks of the cluster secret not written down", "err", err)
+	if err := kr.dir.Update(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
+		kr.logger.Error("marks of the cluster secret not written down", "err", err)
 	}
+}
+
+// keyring derives the keys that encrypt stored secrets from the cluster secret. It also re-encrypts
+// stored secrets after a rotation, and finds those that none of its keys decrypts.
+type keyring struct {
+	*localView
+
+	trust *cluster.Trust
+	state *state.State
+
+	sealers      sync.Map    // *secrets.Sealer by sealerName
+	secretProven atomic.Bool // set once this node has reached a leader since its start
+	// unreadable reports the stored secrets that this node can't decrypt; nil: there are none.
+	unreadable atomic.Pointer[health.Reason]
+}
+
+func newKeyring(view *localView, trust *cluster.Trust, st *state.State) *keyring {
+	return &keyring{localView: view, trust: trust, state: st}
 }
 
 // sealer returns the object that encrypts and decrypts one kind of stored secrets. Each of its keys
 // is derived from one of the node's cluster secrets and a cluster id. The keys for this cluster's
 // id come first, followed by those for the clusters that it was restored from.
-func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
+func (kr *keyring) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	const op = "node.sealer"
-	id := n.clusterID()
+	id := kr.clusterID()
 	if id == "" {
 		return nil, state.NoLeader(op, nil)
 	}
-	epoch, err := n.fsm.Epoch()
+	epoch, err := kr.fsm.Epoch()
 	if err != nil {
 		return nil, err
 	}
 	clusters := append([]string{id}, epoch.FormerClusters...)
 	name := sealerName{kind, strings.Join(clusters, " ")}
-	kept, _ := n.sealers.Load(name) // each S3 request needs a sealer, and deriving its keys is slow
+	kept, _ := kr.sealers.Load(name) // each S3 request needs a sealer, and deriving its keys is slow
 	if s, ok := kept.(*secrets.Sealer); ok {
 		return s, nil
 	}
 	var keys []cluster.SealKey
 	for _, id := range clusters {
-		of, err := n.trust.SealKeys(id, kind)
+		of, err := kr.trust.SealKeys(id, kind)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +163,7 @@ func (n *Node) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	n.sealers.Store(name, s)
+	kr.sealers.Store(name, s)
 	return s, nil
 }
 

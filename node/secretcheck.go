@@ -22,19 +22,19 @@ const (
 //
 // watchSealed returns when ctx ends or no such secret is left. New ones can't appear, because members
 // encrypt with the same cluster secret that this node must accept in their certificates.
-func (n *Node) watchSealed(ctx context.Context) {
+func (kr *keyring) watchSealed(ctx context.Context) {
 	for {
 		began, pause := time.Now(), sealedRetryEvery
-		reason, err := n.findUnreadable(ctx)
+		reason, err := kr.findUnreadable(ctx)
 		switch {
 		case err != nil:
-			n.logger.Debug("stored secrets not checked yet", "err", err)
+			kr.logger.Debug("stored secrets not checked yet", "err", err)
 		case reason.Count == 0:
-			n.health.unreadable.Store(nil)
+			kr.unreadable.Store(nil)
 			return
 		default:
-			if was := n.health.unreadable.Swap(&reason); was == nil {
-				n.logger.Error("the cluster secret does not decrypt stored secrets", "reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
+			if was := kr.unreadable.Swap(&reason); was == nil {
+				kr.logger.Error("the cluster secret does not decrypt stored secrets", "reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
 			}
 			pause = max(sealedRecheckEvery, sealedPauseFold*time.Since(began))
 		}
@@ -48,14 +48,14 @@ func (n *Node) watchSealed(ctx context.Context) {
 
 // findUnreadable counts the stored secrets that this node can't decrypt. It catches up first, because
 // outdated metadata may lack secrets, or have them under a key that a rotation has since replaced.
-func (n *Node) findUnreadable(ctx context.Context) (health.Reason, error) {
+func (kr *keyring) findUnreadable(ctx context.Context) (health.Reason, error) {
 	reason := health.Reason{Code: health.CodeUnreadable}
-	if err := n.catchUp(ctx); err != nil {
+	if err := kr.state.CatchUp(ctx); err != nil {
 		return reason, err
 	}
 	var kinds []string
-	for _, of := range n.sealedKinds() {
-		sealer, err := n.sealer(of.kind)
+	for _, of := range kr.sealedKinds() {
+		sealer, err := kr.sealer(of.kind)
 		if err != nil {
 			return reason, err
 		}

@@ -55,14 +55,14 @@ func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Servi
 	st := n.state
 	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counters.New(st, places, n.logger)}
 	s.Accounts = accounts.New(accounts.Options{
-		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.sealer, AdmitEmail: s.Limits.AdmitEmail,
+		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.ownURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock),
 	})
 	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.confirmAt, bodies)
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
-	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.sealer, n.trust)
+	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.sealer, n.trust)
 	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content)
 	s.Requests = requestlog.New(requestlog.Options{
@@ -70,7 +70,7 @@ func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Servi
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,
 		Log: apilog.Options{Logger: n.logger, OnDiskSlow: n.slow.Add},
 	})
-	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.reporterKey, S3Domain: n.cfg.S3Domain})
+	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterKey, S3Domain: n.cfg.S3Domain})
 	return s
 }
 
@@ -85,8 +85,8 @@ func (n *Node) ownURL() string {
 
 // reporterKey returns the key under which the addresses of people who report abuse
 // are hashed.
-func (n *Node) reporterKey() ([]byte, error) {
-	keys, err := n.trust.SealKeys(n.clusterID(), reporterAddresses)
+func (kr *keyring) reporterKey() ([]byte, error) {
+	keys, err := kr.trust.SealKeys(kr.clusterID(), reporterAddresses)
 	if err != nil {
 		return nil, err
 	}
