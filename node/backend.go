@@ -112,8 +112,8 @@ func (b backend) Hello(ctx context.Context, body []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	answer := b.n.former.Reply(q)
-	b.n.completeHello(ctx, q, &answer)
+	answer := b.n.addresses.former.Reply(q)
+	b.n.addresses.completeHello(ctx, q, &answer)
 	reply, err := cbor.Marshal(answer)
 	return reply, storage.Wrap(op, storage.KindInternal, err)
 }
@@ -138,7 +138,7 @@ func (b backend) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, 
 	if id, ok := peer.Caller(ctx); ok && id != q.ID && !n.isMember(id) {
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
-	n.hints.report(q.ID, q.RPC)
+	n.addresses.hints.report(q.ID, q.RPC)
 	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
 	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
 	select {

@@ -62,93 +62,93 @@ func (d *discovery) run() cluster.ProcessRun {
 }
 
 // hello asks which node answers at an address, and records that node's identity and cluster.
-func (n *Node) hello(ctx context.Context, addr string, q cluster.HelloRequest) (cluster.HelloReply, error) {
+func (ab *addressBook) hello(ctx context.Context, addr string, q cluster.HelloRequest) (cluster.HelloReply, error) {
 	const op = "node.hello"
 	var reply cluster.HelloReply
-	q.Run = n.discovery.run()
+	q.Run = ab.discovery.run()
 	body, err := cbor.Marshal(q)
 	if err != nil {
 		return reply, storage.E(op, storage.KindInternal, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberRPC)
 	defer cancel()
-	b, err := n.peers.HelloAddr(ctx, addr, body)
+	b, err := ab.peers.HelloAddr(ctx, addr, body)
 	if err != nil {
-		n.hints.unconfirm(addr)
+		ab.hints.unconfirm(addr)
 		return reply, err
 	}
 	if err := cbor.Unmarshal(b, &reply); err != nil {
 		return reply, storage.E(op, storage.KindInvalid, err)
 	}
-	n.learn(addr, reply)
+	ab.learn(addr, reply)
 	return reply, nil
 }
 
 // learn records which node answered at an address. If that is another process with this node's id, and
 // it started before this one, learn stops this node.
-func (n *Node) learn(addr string, r cluster.HelloReply) {
-	d := n.discovery
-	if r.Self.ID == n.self() {
-		n.own.recordAnswer(addr, r.Run.Nonce == d.nonce)
+func (ab *addressBook) learn(addr string, r cluster.HelloReply) {
+	d := ab.discovery
+	if r.Self.ID == ab.self() {
+		ab.own.recordAnswer(addr, r.Run.Nonce == d.nonce)
 		d.forget(addr)
 		if r.Run.Nonce != d.nonce && d.run().StartedAfter(r.Run) {
 			d.mu.Lock()
 			d.original = addr
 			d.mu.Unlock()
 			if d.since.Load() != 0 {
-				n.faults.fail("copied data directory", n.copied(addr))
+				ab.faults.fail("copied data directory", ab.copied(addr))
 			}
 		}
 		return
 	}
-	n.own.recordAnswer(addr, false)
+	ab.own.recordAnswer(addr, false)
 	if r.Run.Nonce != 0 && r.Run.Since == 0 {
 		return // the other process may run on a copied data directory, and be about to stop
 	}
-	n.hints.confirm(r.Self.ID, addr)
-	if n.own.inJoin(addr) {
+	ab.hints.confirm(r.Self.ID, addr)
+	if ab.own.inJoin(addr) {
 		d.recordCluster(addr, r.ClusterID)
 	}
-	if r.ClusterID == "" || r.ClusterID != n.clusterID() {
+	if r.ClusterID == "" || r.ClusterID != ab.clusterID() {
 		return
 	}
 	for _, m := range r.Alive {
-		if m.ID == n.self() {
+		if m.ID == ab.self() {
 			d.addDuplicate(m.RPC)
 		} else {
-			n.hints.report(m.ID, m.RPC)
+			ab.hints.report(m.ID, m.RPC)
 		}
 	}
 }
 
 // completeHello finishes the reply to a node that has introduced itself. It adds the identity of this
 // process and the members that seem alive. It also records the sender's address.
-func (n *Node) completeHello(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
-	reply.Run = n.discovery.run()
-	reply.Alive = n.aliveMembers()
-	n.recordCallerLocal(ctx)
+func (ab *addressBook) completeHello(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
+	reply.Run = ab.discovery.run()
+	reply.Alive = ab.aliveMembers()
+	ab.recordCallerLocal(ctx)
 	id, ok := peer.Caller(ctx)
 	switch {
 	case !ok || id != q.From.ID:
-	case id == n.self() && q.Run.Nonce != n.discovery.nonce:
-		n.discovery.addDuplicate(q.From.RPC)
-	case id != n.self() && q.Run.Since != 0:
-		n.hints.report(id, q.From.RPC)
+	case id == ab.self() && q.Run.Nonce != ab.discovery.nonce:
+		ab.discovery.addDuplicate(q.From.RPC)
+	case id != ab.self() && q.Run.Since != 0:
+		ab.hints.report(id, q.From.RPC)
 	}
 }
 
 // askAddresses sends a HelloRequest to all addresses at the same time. It opens new
 // connections, since a name may lead to another host than before.
-func (n *Node) askAddresses(ctx context.Context, addrs []string) {
+func (ab *addressBook) askAddresses(ctx context.Context, addrs []string) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryWithin)
 	defer cancel()
-	n.peers.CloseIdleByAddr()
-	q := cluster.HelloRequest{From: cluster.Candidate{ID: n.self(), RPC: n.advertised().RPC}}
+	ab.peers.CloseIdleByAddr()
+	q := cluster.HelloRequest{From: cluster.Candidate{ID: ab.self(), RPC: ab.advertised().RPC}}
 	var wg sync.WaitGroup
 	for _, addr := range addrs[:min(len(addrs), discoveryAddrsMax)] {
 		wg.Go(func() {
-			if _, err := n.hello(ctx, addr, q); err != nil {
-				n.logger.Debug("no answer to hello", "address", addr, "err", err)
+			if _, err := ab.hello(ctx, addr, q); err != nil {
+				ab.logger.Debug("no answer to hello", "address", addr, "err", err)
 			}
 		})
 	}
@@ -156,80 +156,80 @@ func (n *Node) askAddresses(ctx context.Context, addrs []string) {
 }
 
 // askDuplicates probes the addresses at which another process is suspected of using this node's id.
-func (n *Node) askDuplicates(ctx context.Context) {
-	if addrs := n.discovery.takeDuplicates(); len(addrs) > 0 {
-		n.askAddresses(ctx, addrs)
+func (ab *addressBook) askDuplicates(ctx context.Context) {
+	if addrs := ab.discovery.takeDuplicates(); len(addrs) > 0 {
+		ab.askAddresses(ctx, addrs)
 	}
 }
 
 // lookAround probes the --join addresses and this node's own address from its last run. If another
 // process runs on a copy of this node's data directory, it is likely to answer at that last address.
-func (n *Node) lookAround(ctx context.Context) {
-	addrs := n.own.joinAddresses(ctx, discoveryAddrsMax)
+func (ab *addressBook) lookAround(ctx context.Context) {
+	addrs := ab.own.joinAddresses(ctx, discoveryAddrsMax)
 	addrs = addrs[:min(len(addrs), discoveryAddrsMax-1)]
-	if last := n.dir.Identity().Peers[n.self()]; last != "" && !slices.Contains(addrs, last) {
+	if last := ab.dir.Identity().Peers[ab.self()]; last != "" && !slices.Contains(addrs, last) {
 		addrs = append(addrs, last)
 	}
-	n.askAddresses(ctx, addrs)
-	n.askDuplicates(ctx)
+	ab.askAddresses(ctx, addrs)
+	ab.askDuplicates(ctx)
 }
 
 // takePart records that this process takes part in consensus from now on. It returns an error if
-// [Node.lookAround] found an earlier process with the same node id, because that id would then vote twice.
-func (n *Node) takePart(ctx context.Context) error {
-	d := n.discovery
+// [addressBook.lookAround] found an earlier process with the same node id, because that id would then vote twice.
+func (ab *addressBook) takePart(ctx context.Context) error {
+	d := ab.discovery
 	d.mu.Lock()
 	original := d.original
 	d.mu.Unlock()
 	if original != "" {
-		return n.copied(original)
+		return ab.copied(original)
 	}
 	d.since.Store(time.Now().UnixMilli())
-	n.followAddress(ctx)
-	n.checkJoinLine(ctx)
+	ab.followAddress(ctx)
+	ab.checkJoinLine(ctx)
 	return nil
 }
 
-func (n *Node) copied(original string) error {
+func (ab *addressBook) copied(original string) error {
 	return &storage.Error{
 		Op: "node.takePart", Kind: storage.KindConflict, Code: "data_dir_copied",
 		Text: fmt.Sprintf("data directory %s is a copy: node %s runs already, at %s. Leave that one as it is; to make a new node of the copy, "+
-			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", n.cfg.DataDir, n.self(), original, n.cfg.DataDir),
+			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.self(), original, ab.cfg.DataDir),
 	}
 }
 
 // runDiscovery periodically checks which nodes answer at the --join addresses, while this node is a member.
-func (n *Node) runDiscovery(ctx context.Context) {
+func (ab *addressBook) runDiscovery(ctx context.Context) {
 	var last time.Time
 	periodic.Repeat(ctx, discoveryTick, nil, func(ctx context.Context) {
-		if time.Since(last) < n.discoveryEvery() {
+		if time.Since(last) < ab.discoveryEvery() {
 			return
 		}
-		addrs := n.own.joinAddresses(ctx, discoveryAddrsMax)
-		n.discovery.keep(n.own.inJoin)
-		n.askAddresses(ctx, addrs)
-		n.askDuplicates(ctx)
-		n.checkJoinLine(ctx)
-		n.followAddress(ctx)
+		addrs := ab.own.joinAddresses(ctx, discoveryAddrsMax)
+		ab.discovery.keep(ab.own.inJoin)
+		ab.askAddresses(ctx, addrs)
+		ab.askDuplicates(ctx)
+		ab.checkJoinLine(ctx)
+		ab.followAddress(ctx)
 		last = time.Now()
 	})
 }
 
 // discoveryEvery returns the pause before the --join addresses are asked again.
-func (n *Node) discoveryEvery() time.Duration {
-	raft, _ := n.raft()
-	if _, _, led := raft.Leader(); !led || n.discovery.hasDuplicates() {
+func (ab *addressBook) discoveryEvery() time.Duration {
+	raft, _ := ab.raft()
+	if _, _, led := raft.Leader(); !led || ab.discovery.hasDuplicates() {
 		return discoveryTick
 	}
 	var accepted string
-	if line := n.dir.Identity().Join; line != nil {
+	if line := ab.dir.Identity().Join; line != nil {
 		accepted = *line
 	}
-	if _, wrong := n.wrongCluster(); wrong || n.joinLine() != accepted || n.own.joinUnanswered() {
+	if _, wrong := ab.wrongCluster(); wrong || ab.joinLine() != accepted || ab.own.joinUnanswered() {
 		return discoveryPending
 	}
-	for _, m := range n.fsm.Nodes() {
-		if !(placement{n.localView}).Alive(m.ID) {
+	for _, m := range ab.fsm.Nodes() {
+		if !(placement{ab.localView}).Alive(m.ID) {
 			return discoveryPending
 		}
 	}
@@ -237,8 +237,8 @@ func (n *Node) discoveryEvery() time.Duration {
 }
 
 // joinLine returns the --join addresses as one string, sorted and without duplicates, for comparisons.
-func (n *Node) joinLine() string {
-	addrs := slices.Clone(n.cfg.Join)
+func (ab *addressBook) joinLine() string {
+	addrs := slices.Clone(ab.cfg.Join)
 	slices.Sort(addrs)
 	return strings.Join(slices.Compact(addrs), ",")
 }
@@ -253,22 +253,22 @@ func (n *Node) joinLine() string {
 // To distinguish these cases, node.json stores the last accepted list, and only a changed list can make
 // the node unready. A list is accepted when the node becomes a member with it, or finds a member of its
 // own cluster through it. Older versions stored no list, so the first one after an upgrade is accepted.
-func (n *Node) checkJoinLine(ctx context.Context) {
-	id, line := n.dir.Identity(), n.joinLine()
+func (ab *addressBook) checkJoinLine(ctx context.Context) {
+	id, line := ab.dir.Identity(), ab.joinLine()
 	if id.Cluster == "" {
 		return
 	}
-	same, foreign := n.discovery.clustersInJoin(n.clusterID())
+	same, foreign := ab.discovery.clustersInJoin(ab.clusterID())
 	accept := id.Join == nil || same
 	wrong := !accept && *id.Join != line && len(foreign) > 0
 	switch {
 	case accept && (id.Join == nil || *id.Join != line || id.WrongJoin != ""):
-		n.saveJoinLine(func(r *datadir.Identity) { r.Join, r.WrongJoin = &line, "" })
+		ab.saveJoinLine(func(r *datadir.Identity) { r.Join, r.WrongJoin = &line, "" })
 	case wrong && id.WrongJoin != line:
-		n.saveJoinLine(func(r *datadir.Identity) { r.WrongJoin = line })
+		ab.saveJoinLine(func(r *datadir.Identity) { r.WrongJoin = line })
 	}
-	d := n.discovery
-	reason, unready := n.wrongCluster()
+	d := ab.discovery
+	reason, unready := ab.wrongCluster()
 	d.mu.Lock()
 	quiet := reason.Code == "" || time.Since(d.joinLogged) < joinLogEvery
 	if !quiet {
@@ -280,28 +280,28 @@ func (n *Node) checkJoinLine(ctx context.Context) {
 		if unready {
 			level = slog.LevelError
 		}
-		n.logger.Log(ctx, level, "--join names another cluster", "reason", reason.Text, "cluster", id.Cluster, "ready", !unready, "do", health.AdviceFor(reason.Code).Do)
+		ab.logger.Log(ctx, level, "--join names another cluster", "reason", reason.Text, "cluster", id.Cluster, "ready", !unready, "do", health.AdviceFor(reason.Code).Do)
 	}
 }
 
-func (n *Node) saveJoinLine(change func(*datadir.Identity)) {
-	if err := n.dir.Update(change); err != nil {
-		n.logger.Error("--join not written down", "err", err)
+func (ab *addressBook) saveJoinLine(change func(*datadir.Identity)) {
+	if err := ab.dir.Update(change); err != nil {
+		ab.logger.Error("--join not written down", "err", err)
 	}
 }
 
 // wrongCluster returns a health problem if --join addresses belong to another cluster. It also reports
 // whether the problem makes this node unready. For an address that has stopped answering, the last
 // answer counts.
-func (n *Node) wrongCluster() (reason health.Reason, unready bool) {
-	id, line := n.dir.Identity(), n.joinLine()
+func (ab *addressBook) wrongCluster() (reason health.Reason, unready bool) {
+	id, line := ab.dir.Identity(), ab.joinLine()
 	if id.Cluster == "" || id.Join == nil || line == "" {
 		return health.Reason{}, false
 	}
-	same, foreign := n.discovery.clustersInJoin(n.clusterID())
+	same, foreign := ab.discovery.clustersInJoin(ab.clusterID())
 	// The node is unready if its --join list has changed and leads, or last led, only to other clusters. The old result
 	// stops counting once a node without a cluster answers, because that node was probably wiped to join this cluster.
-	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !n.discovery.hasBlank())
+	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !ab.discovery.hasBlank())
 	switch {
 	case unready && len(foreign) == 0:
 		return health.Reason{Code: health.CodeWrongCluster, Count: 1, Text: "the addresses in --join belonged to another cluster when they last answered"}, true

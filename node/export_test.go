@@ -110,7 +110,7 @@ func (n *Node) OpenGossip(ctx context.Context) error {
 	if n.listeners.Gossip, _, err = n.cfg.Network.ListenGossip(ctx, n.listeners.GossipBind); err != nil {
 		return err
 	}
-	return n.openGossip() // gossip outlives this call
+	return n.addresses.openGossip(n.ctx)
 }
 
 // End reports an error through [Node.Failed], as a fault does.

@@ -141,7 +141,7 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: count})
 		}
 	}
-	if r, unready := n.wrongCluster(); r.Code != "" && !unready {
+	if r, unready := n.addresses.wrongCluster(); r.Code != "" && !unready {
 		reasons = append(reasons, r)
 	}
 	add(health.CodeLogFull, int64(count(n.logFails())), "this node's disk has no room for Raft log entries: all writes through it fail, including deletes")
@@ -409,7 +409,7 @@ func (n *Node) unready() []health.Reason {
 		add(true, health.CodeNotMember, text)
 		return reasons
 	}
-	if r, wrong := n.wrongCluster(); wrong {
+	if r, wrong := n.addresses.wrongCluster(); wrong {
 		reasons = append(reasons, r)
 	}
 	cur, _ := n.fsm.Ring()

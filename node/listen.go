@@ -28,8 +28,10 @@ func (n *Node) listen(ctx context.Context) error {
 	if err := n.listeners.Open(ctx, n.cfg.Network, at); err != nil {
 		return err
 	}
-	advertised := n.advertise(ctx)
-	n.advertisedNow.Store(&advertised)
+	n.addresses = newAddressBook(ctx, addressBookOptions{
+		localView: n.localView, cfg: n.cfg, trust: n.trust, identity: n.identity, listeners: &n.listeners, faults: n.faults,
+	})
+	n.peers = n.addresses.peers
 	n.setName(n.wantedName())
 	return nil
 }
@@ -43,18 +45,18 @@ func (n *Node) Addresses() Addresses { return n.listeners.Addresses() }
 
 // dialTLS opens a peer RPC connection. The peer's certificate must name the node `id`. If `id` is
 // "", the certificate of any member is accepted.
-func (n *Node) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
-	raw, err := n.cfg.Network.DialContext(ctx, "tcp", addr)
+func (ab *addressBook) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
+	raw, err := ab.cfg.Network.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	conn, err := n.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
+	conn, err := ab.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
 	if err != nil {
 		return nil, fmt.Errorf("tls with %s: %w", addr, err)
 	}
-	n.own.recordLocal(conn.LocalAddr())
+	ab.own.recordLocal(conn.LocalAddr())
 	return conn, nil
 }
 
@@ -123,23 +125,23 @@ func shutdownHTTP(ctx context.Context, s *drain.Server) error {
 	return s.Shutdown(ctx)
 }
 
-// openGossip starts gossip with the currently advertised addresses. If the node is closing, it
-// stops gossip again, since Node.close may already be past the step that stops gossip.
-func (n *Node) openGossip() error {
-	at := n.advertised()
+// openGossip starts gossip with the currently advertised addresses. If ctx, the node's lifetime, has
+// ended, it stops gossip again, since Node.close may already be past the step that stops gossip.
+func (ab *addressBook) openGossip(ctx context.Context) error {
+	at := ab.advertised()
 	g, err := cluster.OpenGossip(cluster.GossipOptions{
-		ID: n.self(), Incarnation: n.dir.Identity().Incarnation, ClusterID: n.clusterID(), Trust: n.trust,
-		BindAddr: n.listeners.GossipBind, Advertise: withHost(at.Gossip, at.GossipIP), Known: n.gossipPeers, Lookup: n.lookupHost,
-		Transport: n.listeners.Gossip, Hosts: n.identity.Hosts(),
-		Meta:   cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: n.cfg.Version},
-		Logger: n.logger,
+		ID: ab.self(), Incarnation: ab.dir.Identity().Incarnation, ClusterID: ab.clusterID(), Trust: ab.trust,
+		BindAddr: ab.listeners.GossipBind, Advertise: withHost(at.Gossip, at.GossipIP), Known: ab.gossipPeers, Lookup: ab.lookupHost,
+		Transport: ab.listeners.Gossip, Hosts: ab.identity.Hosts(),
+		Meta:   cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: ab.cfg.Version},
+		Logger: ab.logger,
 	})
 	if err != nil {
 		return err
 	}
-	n.listeners.GossipHandedOver = true
-	n.gossipNow.Store(g)
-	if n.ctx.Err() != nil {
+	ab.listeners.GossipHandedOver = true
+	ab.gossipNow.Store(g)
+	if ctx.Err() != nil {
 		return g.Close()
 	}
 	return nil
@@ -147,14 +149,14 @@ func (n *Node) openGossip() error {
 
 // reopenGossip restarts gossip with new addresses, since a running memberlist can't
 // change its addresses. Only the goroutine of runDiscovery calls it.
-func (n *Node) reopenGossip(ctx context.Context) error {
-	if err := n.gossipNow.Load().Close(); err != nil {
+func (ab *addressBook) reopenGossip(ctx context.Context) error {
+	if err := ab.gossipNow.Load().Close(); err != nil {
 		return err
 	}
-	transport, _, err := n.cfg.Network.ListenGossip(ctx, n.listeners.GossipBind)
+	transport, _, err := ab.cfg.Network.ListenGossip(ctx, ab.listeners.GossipBind)
 	if err != nil {
 		return err
 	}
-	n.listeners.Gossip, n.listeners.GossipHandedOver = transport, false
-	return n.openGossip() // gossip outlives this call
+	ab.listeners.Gossip, ab.listeners.GossipHandedOver = transport, false
+	return ab.openGossip(ctx)
 }

@@ -35,7 +35,7 @@ func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
 	if joining && len(n.cfg.Join) == 0 {
 		return storage.Invalid("node.becomeMember", "", "join", "this node was joining a cluster: the addresses are needed once more")
 	}
-	res, err := n.former.Run(ctx)
+	res, err := n.addresses.former.Run(ctx)
 	if err != nil {
 		return err
 	}
@@ -51,9 +51,9 @@ func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
 	ids := make([]storage.NodeID, 0, len(res.Bootstrap))
 	for _, c := range res.Bootstrap {
 		ids = append(ids, c.ID)
-		n.hints.save(c.ID, c.RPC)
+		n.addresses.hints.save(c.ID, c.RPC)
 	}
-	if err := n.keepHints(); err != nil {
+	if err := n.addresses.keepHints(); err != nil {
 		return err
 	}
 	// Ignore KindConflict: it means that another founding node has already requested this node's vote or
@@ -78,21 +78,21 @@ func (n *Node) completeMembership() error {
 }
 
 func (n *Node) setCluster(id string) error {
-	n.former.SetMember(id)
-	line := n.joinLine() // the accepted --join line: see checkJoinLine
+	n.addresses.former.SetMember(id)
+	line := n.addresses.joinLine() // the accepted --join line: see checkJoinLine
 	return n.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
 // promise writes to disk the set of founding nodes with which this node agrees to form a cluster.
 // Other nodes may rely on that agreement only after the write has finished.
-func (n *Node) promise(ids []storage.NodeID) error {
-	return n.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
+func (ab *addressBook) promise(ids []storage.NodeID) error {
+	return ab.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
 }
 
 func (n *Node) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.Watch()
 	defer stop()
-	for ; ; m.Via = n.discovery.next(m) { // the node at the first address may be gone by now
+	for ; ; m.Via = n.addresses.discovery.next(m) { // the node at the first address may be gone by now
 		if raft.HasState() && n.inConfiguration(n.self()) {
 			return n.setCluster(m.ClusterID)
 		}
@@ -120,14 +120,14 @@ func (n *Node) askToJoin(ctx context.Context, via string) error {
 	}
 	n.takeName(reply)
 	for _, a := range reply.Nodes {
-		n.hints.save(a.ID, a.RPC)
+		n.addresses.hints.save(a.ID, a.RPC)
 	}
-	return n.keepHints()
+	return n.addresses.keepHints()
 }
 
 // record returns this node's entry for the cluster's replicated list of members.
 func (n *Node) record() meta.Node {
-	at := n.advertised()
+	at := n.addresses.advertised()
 	return meta.Node{
 		ID: n.self(), Name: n.nodeName(), Incarnation: n.dir.Identity().Incarnation,
 		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
@@ -184,7 +184,7 @@ func (n *Node) memberDuties(ctx context.Context) {
 			n.logger.Debug("own record not written yet", "err", err)
 		}
 	}
-	if err := n.keepHints(); err != nil {
+	if err := n.addresses.keepHints(); err != nil {
 		n.logger.Error("addresses not written down", "err", err)
 	}
 }

@@ -28,7 +28,7 @@ func (n *Node) wantedName() string {
 	if n.cfg.Name != "" {
 		return n.cfg.Name
 	}
-	return defaultName(n.advertised().RPC)
+	return defaultName(n.addresses.advertised().RPC)
 }
 
 func (n *Node) nodeName() string {

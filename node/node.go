@@ -54,18 +54,14 @@ type Node struct {
 	// entry that was committed before then.
 	caughtUp atomic.Pointer[time.Time]
 
-	trust         *cluster.Trust
-	identity      *cluster.Identity
-	listeners     httpserver.Listeners
-	own           *ownAddresses
-	advertisedNow atomic.Pointer[advertisedAddresses]
-	hints         *addressHints
-	discovery     *discovery
-	name          atomic.Pointer[string] // see wantedName
-	joinLock      chan struct{}          // held on the leader while a node joins, or while the cluster's feature level is raised
-	joinProblem   atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
-	namesake      bool                   // another member has the name in Config.Name; used only by memberDuties
-	orderTerm     uint64                 // last Raft term in which Config.Replace was sent; used only by memberDuties
+	trust       *cluster.Trust
+	identity    *cluster.Identity
+	listeners   httpserver.Listeners
+	name        atomic.Pointer[string] // see wantedName
+	joinLock    chan struct{}          // held on the leader while a node joins, or while the cluster's feature level is raised
+	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
+	namesake    bool                   // another member has the name in Config.Name; used only by memberDuties
+	orderTerm   uint64                 // last Raft term in which Config.Replace was sent; used only by memberDuties
 
 	ballast   *disk.Ballast
 	diskFS    vfs.FS // like fs, but takes space from the ballast when the volume is full
@@ -80,7 +76,6 @@ type Node struct {
 	peers       *peer.Client
 	mux         *cluster.Mux
 	server      *peer.Server
-	former      *cluster.Formation
 
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
 	clocks  clocks
@@ -97,6 +92,7 @@ type Node struct {
 
 	faults         *faults
 	keys           *keyring
+	addresses      *addressBook
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
@@ -136,10 +132,6 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n := &Node{localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger)}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
-	n.own = newOwnAddresses(ownOptions{
-		Join: cfg.Join, Host: cfg.AdvertiseHost, Lookup: n.lookupMember, Last: func() string { return n.dir.Identity().Peers[n.self()] },
-	})
-	n.hints, n.discovery = newAddressHints(), newDiscovery()
 	n.joinLock = make(chan struct{}, 1)
 	n.followerReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.askReadIndex)
 	n.leaderReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.confirmReadIndex)
@@ -176,7 +168,6 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.listen(ctx); err != nil {
 		return err
 	}
-	n.openClient()
 	// Probe the other nodes concurrently with opening the databases. Either step can take up to a second: the
 	// probe if nodes are down, and the opening if this node has much data.
 	looking, cancel := context.WithCancel(ctx)
@@ -184,7 +175,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	looked := make(chan struct{})
 	n.wg.Go(func() {
 		defer close(looked)
-		n.lookAround(looking)
+		n.addresses.lookAround(looking)
 	})
 	if err := n.openDisks(); err != nil { // a store outlives the call that opens it
 		return err
@@ -194,7 +185,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		return err
 	}
 	<-looked
-	if err := n.takePart(ctx); err != nil {
+	if err := n.addresses.takePart(ctx); err != nil {
 		return err
 	}
 	if err := n.openRaft(); err != nil {
@@ -280,15 +271,6 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	return nil
 }
 
-// openClient creates the RPC client, and loads the peers' addresses that the previous run saved.
-func (n *Node) openClient() {
-	n.peers = peer.NewClient(peer.ClientOptions{Dial: n.dialPeer, DialAddr: n.dialAddr, Logger: n.logger})
-	for id, addr := range n.dir.Identity().Peers {
-		n.hints.save(id, addr)
-		n.identity.Hosts().Add(addr)
-	}
-}
-
 func (n *Node) openPeers() {
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
@@ -316,11 +298,6 @@ func (n *Node) openPeers() {
 	})
 	n.keys = newKeyring(n.localView, n.trust, n.state)
 	n.leaderDuties = newLeaderDuties(n, n.logger)
-	id := n.dir.Identity()
-	n.former = cluster.NewFormation(cluster.FormOptions{
-		Self: cluster.Candidate{ID: n.self(), RPC: n.advertised().RPC}, Expect: n.cfg.BootstrapExpect, Join: n.cfg.Join,
-		Hello: n.hello, Promised: id.Promise, Promise: n.promise, ClusterID: id.Cluster, Logger: n.logger, Every: formEvery,
-	})
 }
 
 // openService creates the Service that the HTTP APIs call, and then starts serving RPCs from other nodes.
@@ -350,7 +327,7 @@ func (n *Node) openRaft() error {
 	n.raftLog = nil
 	raft, err := cluster.OpenRaft(cluster.Options{
 		ID: n.self(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
-		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.resolve, OnDial: n.hints.dialed,
+		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.dialed,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.endRemoved,
@@ -384,7 +361,7 @@ func (n *Node) start() {
 			return
 		}
 		if err == nil {
-			err = n.openGossip()
+			err = n.addresses.openGossip(n.ctx)
 		}
 		if err != nil {
 			n.faults.fail("can't become a member", err)
@@ -398,7 +375,7 @@ func (n *Node) start() {
 		})
 		n.wg.Go(func() { n.detour.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.runMember(n.ctx) })
-		n.wg.Go(func() { n.runDiscovery(n.ctx) })
+		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
 		n.wg.Go(func() { n.runCollect(n.ctx) })
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })

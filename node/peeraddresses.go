@@ -8,55 +8,102 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
+	"ringbin/node/httpserver"
 	"ringbin/storage"
 )
 
+// addressBookOptions are the dependencies of an addressBook.
+type addressBookOptions struct {
+	*localView
+
+	cfg       Config
+	trust     *cluster.Trust
+	identity  *cluster.Identity
+	listeners *httpserver.Listeners // already open
+	faults    *faults
+}
+
+// addressBook knows at which addresses this node and its peers are reached, and connects to the peers.
+// It learns addresses by probing the --join entries, from gossip and from the replicated member list.
+type addressBook struct {
+	addressBookOptions
+
+	peers         *peer.Client       // dials the addresses that resolve returns
+	former        *cluster.Formation // finds the founders of a new cluster, or a cluster to join
+	own           *ownAddresses
+	advertisedNow atomic.Pointer[advertisedAddresses]
+	hints         *addressHints
+	discovery     *discovery
+}
+
+// newAddressBook determines this node's addresses, and loads the peers' addresses that the previous run
+// saved. It does not read the metadata, which may still be closed.
+func newAddressBook(ctx context.Context, o addressBookOptions) *addressBook {
+	ab := &addressBook{addressBookOptions: o, hints: newAddressHints(), discovery: newDiscovery()}
+	ab.own = newOwnAddresses(ownOptions{
+		Join: o.cfg.Join, Host: o.cfg.AdvertiseHost, Lookup: ab.lookupMember, Last: func() string { return o.dir.Identity().Peers[o.self()] },
+	})
+	ab.advertisedNow.Store(new(ab.advertise(ctx)))
+	ab.peers = peer.NewClient(peer.ClientOptions{Dial: ab.dialPeer, DialAddr: ab.dialAddr, Logger: o.logger})
+	saved := o.dir.Identity()
+	for id, addr := range saved.Peers {
+		ab.hints.save(id, addr)
+		o.identity.Hosts().Add(addr)
+	}
+	ab.former = cluster.NewFormation(cluster.FormOptions{
+		Self: cluster.Candidate{ID: o.self(), RPC: ab.advertised().RPC}, Expect: o.cfg.BootstrapExpect, Join: o.cfg.Join,
+		Hello: ab.hello, Promised: saved.Promise, Promise: ab.promise, ClusterID: saved.Cluster, Logger: o.logger, Every: formEvery,
+	})
+	return ab
+}
+
 // advertised returns the addresses that others dial now.
-func (n *Node) advertised() advertisedAddresses {
-	if a := n.advertisedNow.Load(); a != nil {
+func (ab *addressBook) advertised() advertisedAddresses {
+	if a := ab.advertisedNow.Load(); a != nil {
 		return *a
 	}
 	return advertisedAddresses{}
 }
 
 // advertise determines the addresses that others dial, from what is known now.
-func (n *Node) advertise(ctx context.Context) advertisedAddresses {
-	return n.own.advertise(ctx, n.listeners.Addresses())
+func (ab *addressBook) advertise(ctx context.Context) advertisedAddresses {
+	return ab.own.advertise(ctx, ab.listeners.Addresses())
 }
 
 // followAddress updates the advertised addresses when they have changed. This
 // happens when the machine has a new address, or when a --join entry was found to
 // lead to this node.
-func (n *Node) followAddress(ctx context.Context) {
-	was, is := n.advertised(), n.advertise(ctx)
+func (ab *addressBook) followAddress(ctx context.Context) {
+	was, is := ab.advertised(), ab.advertise(ctx)
 	if was == is || ctx.Err() != nil {
 		return
 	}
-	n.advertisedNow.Store(&is)
-	n.former.SetAddress(is.RPC)
-	n.logger.Info("other nodes reach this one at", "rpc", is.RPC, "gossip", is.Gossip, "was", was.RPC)
-	if n.gossipNow.Load() == nil {
+	ab.advertisedNow.Store(&is)
+	ab.former.SetAddress(is.RPC)
+	ab.logger.Info("other nodes reach this one at", "rpc", is.RPC, "gossip", is.Gossip, "was", was.RPC)
+	if ab.gossipNow.Load() == nil {
 		return
 	}
-	if err := n.reopenGossip(ctx); err != nil {
+	if err := ab.reopenGossip(ctx); err != nil {
 		was.GossipIP = "" // never equal to the result of advertise, so the next call tries again
-		n.advertisedNow.Store(&was)
-		n.logger.Error("gossip can't go on at the new address yet", "err", err)
+		ab.advertisedNow.Store(&was)
+		ab.logger.Error("gossip can't go on at the new address yet", "err", err)
 	}
 }
 
 // lookupHost resolves a name and does not cache the result. It asks Config.Network if
 // that can resolve names, and else the operating system.
-func (n *Node) lookupHost(ctx context.Context, host string) ([]string, error) {
+func (ab *addressBook) lookupHost(ctx context.Context, host string) ([]string, error) {
 	if net.ParseIP(host) != nil {
 		return []string{host}, nil
 	}
-	if r, ok := n.cfg.Network.(interface {
+	if r, ok := ab.cfg.Network.(interface {
 		LookupHost(ctx context.Context, host string) ([]string, error)
 	}); ok {
 		return r.LookupHost(ctx, host)
@@ -66,17 +113,17 @@ func (n *Node) lookupHost(ctx context.Context, host string) ([]string, error) {
 
 // lookupMember resolves a member's host name. It adds the results to the known IP addresses of members,
 // whose incoming connections get priority.
-func (n *Node) lookupMember(ctx context.Context, host string) ([]string, error) {
-	ips, err := n.lookupHost(ctx, host)
-	n.identity.Hosts().Add(ips...)
+func (ab *addressBook) lookupMember(ctx context.Context, host string) ([]string, error) {
+	ips, err := ab.lookupHost(ctx, host)
+	ab.identity.Hosts().Add(ips...)
 	return ips, err
 }
 
 // recordCallerLocal records the local IP address at which the calling peer has reached this machine.
-func (n *Node) recordCallerLocal(ctx context.Context) {
+func (ab *addressBook) recordCallerLocal(ctx context.Context) {
 	end, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
-	if id, known := peer.Caller(ctx); ok && known && id != n.self() {
-		n.own.recordLocal(end)
+	if id, known := peer.Caller(ctx); ok && known && id != ab.self() {
+		ab.own.recordLocal(end)
 	}
 }
 
@@ -84,14 +131,14 @@ func (n *Node) recordCallerLocal(ctx context.Context) {
 // which the node has answered, the gossiped address, one that other nodes sent, the replicated
 // address book, and the one saved by the last run. The address book ranks low because it may be
 // outdated: a node that moved can't update it before it reaches another node.
-func (n *Node) resolve(id storage.NodeID) (string, bool) {
-	return n.hints.best(id, n.addressesOf(id))
+func (ab *addressBook) resolve(id storage.NodeID) (string, bool) {
+	return ab.hints.best(id, ab.addressesOf(id))
 }
 
-func (n *Node) addressesOf(id storage.NodeID) []string {
-	confirmed, reported, saved := n.hints.of(id)
-	m, _ := n.fsm.Node(id)
-	return []string{confirmed, n.gossiped(id), reported, m.RPC, saved}
+func (ab *addressBook) addressesOf(id storage.NodeID) []string {
+	confirmed, reported, saved := ab.hints.of(id)
+	m, _ := ab.fsm.Node(id)
+	return []string{confirmed, ab.gossiped(id), reported, m.RPC, saved}
 }
 
 // gossiped returns the address that a node gossips, or "".
@@ -106,32 +153,32 @@ func (v *localView) gossiped(id storage.NodeID) string {
 
 // dialPeer opens a peer RPC connection to a node. The other side's certificate must
 // contain the node's id.
-func (n *Node) dialPeer(ctx context.Context, id storage.NodeID) (net.Conn, error) {
-	addr, ok := n.resolve(id)
+func (ab *addressBook) dialPeer(ctx context.Context, id storage.NodeID) (net.Conn, error) {
+	addr, ok := ab.resolve(id)
 	if !ok {
 		return nil, fmt.Errorf("no address for node %s", id)
 	}
-	conn, err := n.dialTLS(ctx, addr, id)
-	n.hints.dialed(id, addr, err)
+	conn, err := ab.dialTLS(ctx, addr, id)
+	ab.hints.dialed(id, addr, err)
 	return conn, err
 }
 
 // dialAddr opens a peer RPC connection to an address. It accepts the certificate of any member.
-func (n *Node) dialAddr(ctx context.Context, addr string) (net.Conn, error) {
-	return n.dialTLS(ctx, addr, "")
+func (ab *addressBook) dialAddr(ctx context.Context, addr string) (net.Conn, error) {
+	return ab.dialTLS(ctx, addr, "")
 }
 
 // gossipPeers returns the other members with their gossip addresses. If a member has answered at a
 // different host than its replicated record names, the result uses the host that answered.
-func (n *Node) gossipPeers() []cluster.GossipPeer {
-	book := n.fsm.Nodes()
+func (ab *addressBook) gossipPeers() []cluster.GossipPeer {
+	book := ab.fsm.Nodes()
 	peers := make([]cluster.GossipPeer, 0, len(book))
 	for _, m := range book {
-		if m.ID == n.self() || m.Gossip == "" {
+		if m.ID == ab.self() || m.Gossip == "" {
 			continue
 		}
 		addr := m.Gossip
-		if confirmed, _, _ := n.hints.of(m.ID); confirmed != "" && hostOf(confirmed) != hostOf(m.RPC) {
+		if confirmed, _, _ := ab.hints.of(m.ID); confirmed != "" && hostOf(confirmed) != hostOf(m.RPC) {
 			addr = withHost(m.Gossip, hostOf(confirmed))
 		}
 		peers = append(peers, cluster.GossipPeer{ID: m.ID, Addr: addr})
@@ -142,11 +189,11 @@ func (n *Node) gossipPeers() []cluster.GossipPeer {
 // aliveMembers returns the other members for which this node has learned an address since it
 // started, each with the address that this node would dial. It does not use the addresses in the
 // replicated member list, which may be outdated.
-func (n *Node) aliveMembers() []cluster.Candidate {
+func (ab *addressBook) aliveMembers() []cluster.Candidate {
 	var alive []cluster.Candidate
-	for _, id := range n.otherMembers() {
-		confirmed, reported, _ := n.hints.of(id)
-		if addr, ok := n.hints.best(id, []string{confirmed, n.gossiped(id), reported}); ok {
+	for _, id := range ab.otherMembers() {
+		confirmed, reported, _ := ab.hints.of(id)
+		if addr, ok := ab.hints.best(id, []string{confirmed, ab.gossiped(id), reported}); ok {
 			alive = append(alive, cluster.Candidate{ID: id, RPC: addr})
 		}
 	}
@@ -155,16 +202,16 @@ func (n *Node) aliveMembers() []cluster.Candidate {
 
 // keepHints saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
 // because after a restart localView.hasPeers treats every saved node as a member.
-func (n *Node) keepHints() error {
-	peers := n.hints.allSaved()
-	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return n.wasRemoved(id) })
-	for _, m := range n.fsm.Nodes() {
+func (ab *addressBook) keepHints() error {
+	peers := ab.hints.allSaved()
+	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return ab.wasRemoved(id) })
+	for _, m := range ab.fsm.Nodes() {
 		peers[m.ID] = m.RPC
 	}
-	if maps.Equal(peers, n.dir.Identity().Peers) {
+	if maps.Equal(peers, ab.dir.Identity().Peers) {
 		return nil
 	}
-	return n.dir.Update(func(r *datadir.Identity) { r.Peers = peers })
+	return ab.dir.Update(func(r *datadir.Identity) { r.Peers = peers })
 }
 
 // nodesMax is the maximum number of nodes, and of failed addresses, that addressHints stores.

@@ -50,17 +50,18 @@ func TestGossipIsTriedAgain(t *testing.T) {
 	}
 	ip := "192.0.2.1" // nothing connects to it
 	network := &busyNetwork{}
-	n := &Node{cfg: Config{Network: network}, localView: &localView{logger: logger}, former: cluster.NewFormation(cluster.FormOptions{})}
-	n.listeners = httpserver.Listeners{HTTP: ln, RPC: ln, GossipBind: bound}
-	n.own = newOwnAddresses(ownOptions{
+	ab := &addressBook{former: cluster.NewFormation(cluster.FormOptions{})}
+	ab.localView, ab.cfg = &localView{logger: logger}, Config{Network: network}
+	ab.listeners = &httpserver.Listeners{HTTP: ln, RPC: ln, GossipBind: bound}
+	ab.own = newOwnAddresses(ownOptions{
 		Host: "node.example", Lookup: func(context.Context, string) ([]string, error) { return []string{ip}, nil },
 	})
-	n.gossipNow.Store(gossip)
-	at := n.advertise(t.Context())
-	n.advertisedNow.Store(&at)
+	ab.gossipNow.Store(gossip)
+	at := ab.advertise(t.Context())
+	ab.advertisedNow.Store(&at)
 	for i, next := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.1"} {
 		ip = next
-		n.followAddress(t.Context())
+		ab.followAddress(t.Context())
 		if network.tries != i {
 			t.Errorf("at %s the port was opened %d times, want %d", ip, network.tries, i)
 		}

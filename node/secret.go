@@ -33,7 +33,7 @@ func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, ans
 	var strange []string
 	for _, id := range members {
 		if h.unreachable.HadOtherSecret(id) {
-			addr, _ := n.resolve(id)
+			addr, _ := n.addresses.resolve(id)
 			strange = append(strange, addr)
 		}
 	}
@@ -91,7 +91,7 @@ func (n *Node) unlistedMembers() []storage.NodeID {
 func (h *healthWatch) otherSecretReasons(down []health.DownMember) []health.Reason {
 	down = slices.Clone(down)
 	for _, id := range h.n.unlistedMembers() {
-		addr, _ := h.n.resolve(id)
+		addr, _ := h.n.addresses.resolve(id)
 		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: h.unreachable.HadOtherSecret(id)})
 	}
 	return health.OtherSecretReasons(down)

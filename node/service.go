@@ -56,7 +56,7 @@ func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Servi
 	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counters.New(st, places, n.logger)}
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
-		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.ownURL()), Logger: n.logger,
+		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock),
 	})
 	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.confirmAt, bodies)
@@ -76,11 +76,11 @@ func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Servi
 
 // ownURL returns the URL of this node's public port. Verification links for new API keys start with it if
 // no base URL is configured. They do not use the request's Host header, because a client can forge it.
-func (n *Node) ownURL() string {
-	if n.cfg.TLSCert != "" {
-		return "https://" + n.advertised().HTTP
+func (ab *addressBook) ownURL() string {
+	if ab.cfg.TLSCert != "" {
+		return "https://" + ab.advertised().HTTP
 	}
-	return "http://" + n.advertised().HTTP
+	return "http://" + ab.advertised().HTTP
 }
 
 // reporterKey returns the key under which the addresses of people who report abuse
