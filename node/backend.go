@@ -74,7 +74,7 @@ func (b backend) Propose(ctx context.Context, p peer.ProposalBatch) (peer.Propos
 	if err := b.n.knownPeer(ctx); err != nil {
 		return peer.ProposalReply{}, err
 	}
-	if leader, term, ok := b.n.detour.forwardTo(ctx, p.Forward); ok {
+	if leader, term, ok := b.n.relay.forwardTo(ctx, p.Forward); ok {
 		p.Forward, p.Term = false, term
 		return b.n.peers.Propose(ctx, leader, p)
 	}
@@ -84,7 +84,7 @@ func (b backend) Propose(ctx context.Context, p peer.ProposalBatch) (peer.Propos
 
 func (b backend) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {
 	raft, ok := b.n.raft()
-	if leader, term, ok := b.n.detour.forwardTo(ctx, q.Forward); ok {
+	if leader, term, ok := b.n.relay.forwardTo(ctx, q.Forward); ok {
 		return b.n.peers.ReadIndex(ctx, leader, peer.ReadIndexRequest{Term: term})
 	}
 	if !ok || !raft.IsLeader() {

@@ -93,12 +93,12 @@ type Node struct {
 	faults         *faults
 	keys           *keyring
 	addresses      *addressBook
+	relay          *relay
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
 	backups        scheduledBackups
 	follower       follower
-	detour         detour
 	certs          *httpserver.Certificate          // nil without TLS on the public port
 	backupRead     atomic.Int64                     // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
@@ -135,7 +135,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n.joinLock = make(chan struct{}, 1)
 	n.followerReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.askReadIndex)
 	n.leaderReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.confirmReadIndex)
-	n.follower.n, n.detour.n = n, n
+	n.follower.n = n
 	n.backups.n, n.backups.BackupSchedule = n, cfg.Backup
 	if err := n.open(ctx, handlers); err != nil {
 		err = datadir.ExplainAccess(cfg.DataDir, err)
@@ -272,6 +272,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 }
 
 func (n *Node) openPeers() {
+	n.relay = newRelay(n.localView, n.peers, n.cfg.RaftMultiplier)
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
@@ -281,13 +282,13 @@ func (n *Node) openPeers() {
 	})
 	n.replicasNow.Store(n.replicas)
 	n.proposer = propose.New(propose.Options{
-		Self: n.self(), FSM: n.fsm, Running: n.running, Stamp: n.stamp, CutOff: n.detour.isCutOff, LogFails: n.logFails, Behind: n.behind, Logger: n.logger,
+		Self: n.self(), FSM: n.fsm, Running: n.running, Stamp: n.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails, Behind: n.behind, Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
 			r, ok := n.raft()
 			return r, ok
 		},
 		Send: func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error) {
-			return toLeader(ctx, &n.detour, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
+			return toLeader(ctx, n.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
 				p.Forward = forward
 				return n.peers.Propose(ctx, to, p)
 			})
@@ -373,7 +374,7 @@ func (n *Node) start() {
 		n.wg.Go(func() {
 			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.look(ctx, raft) })
 		})
-		n.wg.Go(func() { n.detour.watch(n.ctx, raft) })
+		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.runMember(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })

@@ -38,7 +38,7 @@ func (n *Node) catchUp(ctx context.Context) error {
 			n.caughtUp.Store(&asked)
 			return nil
 		}
-		if n.detour.isCutOff() {
+		if n.relay.isCutOff() {
 			return state.NoLeader(op, propose.ErrCutOff)
 		}
 		select {
@@ -78,7 +78,7 @@ func (n *Node) askReadIndex(ctx context.Context) (uint64, error) {
 	case leader == n.self():
 		return n.leaderReads.Get(ctx)
 	}
-	r, err := toLeader(ctx, &n.detour, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
+	r, err := toLeader(ctx, n.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
 		return n.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
 	})
 	return r.Index, err
@@ -154,7 +154,7 @@ func (n *Node) leaderless() bool {
 		return false
 	}
 	_, _, led := raft.Leader()
-	return n.detour.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(n.opened) > propose.Timeout
+	return n.relay.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(n.opened) > propose.Timeout
 }
 
 // logFails reports whether writes to this node's Raft log fail. The node then applies no
