@@ -91,7 +91,7 @@ func (b backend) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.R
 		return peer.ReadIndexReply{}, state.NoLeader("node.ReadIndex", nil)
 	}
 	asker, _ := peer.Caller(ctx)
-	index, err := b.n.readIndexFor(ctx, raft, asker, q.Term)
+	index, err := b.n.reads.readIndexFor(ctx, raft, asker, q.Term)
 	if err == nil {
 		raft.Hurry(asker, index)
 	}

@@ -43,7 +43,7 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err := accounts.RequireBackup("node.Snapshot", c); err != nil {
 		return nil, err
 	}
-	if err := s.n.catchUp(ctx); err != nil {
+	if err := s.n.reads.catchUp(ctx); err != nil {
 		return nil, err
 	}
 	stream, err := s.n.fsm.Stream()
@@ -68,7 +68,7 @@ func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage
 	if unreadable == nil {
 		return stored, nil
 	}
-	if s.n.catchUp(ctx) != nil {
+	if s.n.reads.catchUp(ctx) != nil {
 		return nil, unreadable
 	}
 	// Backups select their blobs by the settled date, too.

@@ -56,7 +56,7 @@ func (n *Node) times() clock.Times {
 func (n *Node) date() int64 {
 	date, own := n.times().Date, n.clock()
 	agrees := (time.Duration(own-date) * time.Millisecond).Abs() <= clock.SkewMax
-	if agrees || own > date && n.caughtUp.Load() == nil {
+	if agrees || own > date && !n.reads.hasCaughtUp() {
 		return own
 	}
 	return date
@@ -96,7 +96,7 @@ func (n *Node) readDate(ctx context.Context, now clock.Times) int64 {
 		n.clocks.disagreed.Store(new(time.Now()))
 		n.logger.Error("this node's clock is off the cluster's date, and a majority of the voters does not confirm it",
 			"ahead", time.Duration(r.now-now.Clocks)*time.Millisecond)
-	case asked && date > now.Clocks && n.caughtUp.Load() == nil: // the first entry after a start of all nodes
+	case asked && date > now.Clocks && !n.reads.hasCaughtUp(): // the first entry after a start of all nodes
 		n.logger.Info("the cluster's date catches up with the time in which it was off", "by", time.Duration(date-now.Clocks)*time.Millisecond)
 	case asked:
 		n.logger.Warn("the clocks of a majority of the voters have moved, and the cluster's date follows them", "by", time.Duration(date-now.Clocks)*time.Millisecond)

@@ -29,7 +29,7 @@ func (d *leaderDuties) advanceTime(ctx context.Context) error {
 // all committed log entries. After a crash, the local metadata may be older than it was when the node last
 // confirmed storing a blob, and must not be used to erase that blob.
 func (n *Node) runCollect(ctx context.Context) {
-	for n.catchUp(ctx) != nil {
+	for n.reads.catchUp(ctx) != nil {
 		select {
 		case <-ctx.Done():
 			return

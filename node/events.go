@@ -60,7 +60,7 @@ func (p *eventPoster) look(ctx context.Context) {
 	// list events that an earlier leader has delivered.
 	ticking, cancel := context.WithTimeout(ctx, eventsEvery)
 	defer cancel()
-	if p.n.leaderDuties.waitTick(ticking, p.raft.Term()) != nil {
+	if p.n.reads.waitTick(ticking, p.raft.Term()) != nil {
 		return
 	}
 	all, err := p.n.fsm.Webhooks()

@@ -415,7 +415,7 @@ func (n *Node) unready() []health.Reason {
 	cur, _ := n.fsm.Ring()
 	leaderless := cur == nil || time.Since(raft.LastContact()) > n.cfg.MaxStale && !n.readsWithoutLeader()
 	add(leaderless, health.CodeNoLeader, "no leader, or no majority that this node can reach")
-	behind := !n.follower.proven.Load() || n.behindFor() > behindMax
+	behind := !n.follower.proven.Load() || n.reads.behindFor() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
 	if skew := n.health.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock is off from the others'", Count: skew})

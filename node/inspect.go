@@ -54,7 +54,7 @@ func (n *Node) StateHash() (index uint64, hash [32]byte, err error) {
 
 // CatchUp returns once this node has applied everything that was committed when CatchUp
 // was called. Without a leader it returns KindUnavailable.
-func (n *Node) CatchUp(ctx context.Context) error { return n.catchUp(ctx) }
+func (n *Node) CatchUp(ctx context.Context) error { return n.reads.catchUp(ctx) }
 
 // IsLeader reports whether this node is the leader.
 func (n *Node) IsLeader() bool {
@@ -126,7 +126,7 @@ func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {
 
 // Collect checks all copies on this node once, and erases those that may be erased.
 func (n *Node) Collect(ctx context.Context) error {
-	if err := n.catchUp(ctx); err != nil {
+	if err := n.reads.catchUp(ctx); err != nil {
 		return err
 	}
 	return n.replicas.Collect(ctx)

@@ -28,9 +28,7 @@ type leaderDuties struct {
 	n      *Node
 	logger *slog.Logger
 
-	mu       sync.Mutex // protects the fields below
-	tickTerm uint64     // the term whose Tick this node's FSM has applied
-	ticked   chan struct{}
+	mu sync.Mutex // protects the fields below
 
 	levels   time.Time // when the members were last asked which feature level they support; used only by run
 	founding time.Time // when this leader first wanted to store a new cluster's settings; used only by run
@@ -43,16 +41,16 @@ type leaderDuties struct {
 }
 
 func newLeaderDuties(n *Node, logger *slog.Logger) *leaderDuties {
-	return &leaderDuties{n: n, logger: logger, ticked: make(chan struct{}), orders: map[storage.NodeID]storage.NodeID{}}
+	return &leaderDuties{n: n, logger: logger, orders: map[storage.NodeID]storage.NodeID{}}
 }
 
 // waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
 // given term. From then on this node's FSM has everything that earlier leaders committed.
-func (d *leaderDuties) waitTick(ctx context.Context, term uint64) error {
+func (b *readBarrier) waitTick(ctx context.Context, term uint64) error {
 	for {
-		d.mu.Lock()
-		now, changed := d.tickTerm, d.ticked
-		d.mu.Unlock()
+		b.mu.Lock()
+		now, changed := b.tickTerm, b.ticked
+		b.mu.Unlock()
 		if now == term {
 			return nil
 		}
@@ -64,12 +62,19 @@ func (d *leaderDuties) waitTick(ctx context.Context, term uint64) error {
 	}
 }
 
-func (d *leaderDuties) setTicked(term uint64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.tickTerm = term
-	close(d.ticked)
-	d.ticked = make(chan struct{})
+func (b *readBarrier) setTicked(term uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.tickTerm = term
+	close(b.ticked)
+	b.ticked = make(chan struct{})
+}
+
+// hasTicked reports whether this node has applied the Tick with which it began the given term as the leader.
+func (b *readBarrier) hasTicked(term uint64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.tickTerm == term
 }
 
 // run does the duties until ctx ends, whenever this node is the leader.
@@ -122,10 +127,7 @@ func (d *leaderDuties) warn(msg string, err error) {
 // It reports whether the command is committed.
 func (d *leaderDuties) tick(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
-	d.mu.Lock()
-	done := d.tickTerm == term
-	d.mu.Unlock()
-	if done {
+	if d.n.reads.hasTicked(term) {
 		return true
 	}
 	if err := d.n.state.Run(ctx, meta.Tick{}); err != nil {
@@ -135,7 +137,7 @@ func (d *leaderDuties) tick(ctx context.Context, raft *cluster.Raft) bool {
 	if raft.Term() != term || !raft.IsLeader() {
 		return false
 	}
-	d.setTicked(term)
+	d.n.reads.setTicked(term)
 	return true
 }
 

@@ -127,7 +127,7 @@ func (n *Node) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Lev
 // checkVersion returns an error for a node whose version does not support the cluster's
 // feature level.
 func (n *Node) checkVersion(ctx context.Context, q peer.JoinRequest) error {
-	if err := n.catchUp(ctx); err != nil { // an earlier leader may have raised the level
+	if err := n.reads.catchUp(ctx); err != nil { // an earlier leader may have raised the level
 		return err
 	}
 	level := n.fsm.Level()

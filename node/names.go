@@ -81,7 +81,7 @@ func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return "", err
 	}
-	if err := s.n.catchUp(ctx); err != nil {
+	if err := s.n.reads.catchUp(ctx); err != nil {
 		return "", err
 	}
 	m, err := findMember(op, s.n.fsm.Nodes(), ref)

@@ -50,9 +50,6 @@ type Node struct {
 
 	cfg Config
 	fs  vfs.FS
-	// caughtUp is the last time at which this node was known to be up to date. It has applied every
-	// entry that was committed before then.
-	caughtUp atomic.Pointer[time.Time]
 
 	trust       *cluster.Trust
 	identity    *cluster.Identity
@@ -83,8 +80,6 @@ type Node struct {
 	proposer       *propose.Proposer
 	state          *state.State // gives the services access to the replicated metadata
 	leaderDuties   *leaderDuties
-	followerReads  *cluster.SharedRound[uint64]
-	leaderReads    *cluster.SharedRound[uint64]
 	reconciledRing atomic.Uint64 // version of the newest ring for which a check of this node's copies was scheduled
 	movedRing      atomic.Uint64 // version of the newest next ring that replication was notified of
 	removed        bool          // this node was removed from the cluster; used only by memberDuties
@@ -94,11 +89,12 @@ type Node struct {
 	keys           *keyring
 	addresses      *addressBook
 	relay          *relay
+	reads          *readBarrier
+	follower       *follower
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
 	backups        scheduledBackups
-	follower       follower
 	certs          *httpserver.Certificate          // nil without TLS on the public port
 	backupRead     atomic.Int64                     // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
@@ -133,9 +129,6 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	n.joinLock = make(chan struct{}, 1)
-	n.followerReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.askReadIndex)
-	n.leaderReads = cluster.NewSharedRound(&n.wg, readIndexTimeout, n.confirmReadIndex)
-	n.follower.n = n
 	n.backups.n, n.backups.BackupSchedule = n, cfg.Backup
 	if err := n.open(ctx, handlers); err != nil {
 		err = datadir.ExplainAccess(cfg.DataDir, err)
@@ -273,11 +266,12 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 
 func (n *Node) openPeers() {
 	n.relay = newRelay(n.localView, n.peers, n.cfg.RaftMultiplier)
+	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
 		Catalogue: n.catalogue, RingChanges: moves{n}, BytesPerSecond: n.cfg.RebalanceRate,
-		Standings: n.standings, CatchUp: n.catchUp, CollectEvery: n.cfg.CollectEvery,
+		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
 	})
 	n.replicasNow.Store(n.replicas)
@@ -295,8 +289,9 @@ func (n *Node) openPeers() {
 		},
 	})
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.proposer, CatchUp: n.catchUp, Within: n.freshWithin, Leaderless: n.leaderless, Now: n.date, Running: n.running,
+		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.freshWithin, Leaderless: n.reads.leaderless, Now: n.date, Running: n.running,
 	})
+	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)
 	n.leaderDuties = newLeaderDuties(n, n.logger)
 }
@@ -404,8 +399,7 @@ func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
 			return
 		case <-changes:
 			n.proposer.OnLeaderChange()
-			n.followerReads.Abandon()
-			n.leaderReads.Abandon()
+			n.reads.abandonRounds()
 			if id, term, ok := raft.Leader(); ok && term != logged {
 				logged = term
 				n.logger.Info("leader", "node", string(id), "term", term)
@@ -485,7 +479,7 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 // fault when the node must stop, and KindUnavailable when ctx ends first.
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
-		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.catchUp(ctx) == nil {
+		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.reads.catchUp(ctx) == nil {
 			n.health.look(ctx)
 			return nil
 		}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,26 +20,65 @@ import (
 // read.
 const readIndexTimeout = 2 * time.Second
 
+// readBarrier makes reads linearizable: it delays a read until this node has applied every entry that
+// was committed before the read began. Concurrent reads share one request to the leader.
+type readBarrier struct {
+	*localView
+
+	peers *peer.Client
+	relay *relay
+
+	followerReads *cluster.SharedRound[uint64]
+	leaderReads   *cluster.SharedRound[uint64]
+	// caughtUp is the last time at which this node was known to be up to date. It has applied every
+	// entry that was committed before then.
+	caughtUp atomic.Pointer[time.Time]
+
+	mu       sync.Mutex    // protects the fields below
+	tickTerm uint64        // the term whose Tick this node has applied as the leader
+	ticked   chan struct{} // closed when tickTerm changes
+}
+
+// newReadBarrier returns a readBarrier whose requests run in goroutines of wg.
+func newReadBarrier(view *localView, peers *peer.Client, relay *relay, wg *sync.WaitGroup) *readBarrier {
+	b := &readBarrier{localView: view, peers: peers, relay: relay, ticked: make(chan struct{})}
+	b.followerReads = cluster.NewSharedRound(wg, readIndexTimeout, b.askReadIndex)
+	b.leaderReads = cluster.NewSharedRound(wg, readIndexTimeout, b.confirmReadIndex)
+	return b
+}
+
+// abandonRounds cancels the requests for the read index that are in progress, after a change of leader.
+func (b *readBarrier) abandonRounds() {
+	b.followerReads.Abandon()
+	b.leaderReads.Abandon()
+}
+
+// hasCaughtUp reports whether this node has been up to date at least once since its start.
+func (b *readBarrier) hasCaughtUp() bool { return b.caughtUp.Load() != nil }
+
+// recordCaughtUp records that this node has applied every entry that was committed before the given time.
+func (b *readBarrier) recordCaughtUp(at time.Time) { b.caughtUp.Store(&at) }
+
 // catchUp returns once this node's FSM has applied everything that was committed when catchUp was
 // called (invariant I4). Without a leader it returns KindUnavailable, no_leader.
-func (n *Node) catchUp(ctx context.Context) error {
+func (b *readBarrier) catchUp(ctx context.Context) error {
 	const op = "node.catchUp"
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	for {
 		asked := time.Now()
-		index, err := n.followerReads.Get(ctx)
+		index, err := b.followerReads.Get(ctx)
 		if err == nil {
-			if n.fsm.AppliedIndex() < index && n.logFails() {
+			if b.fsm.AppliedIndex() < index && b.logFails() {
 				return state.NoLeader(op, propose.ErrLogFails)
 			}
-			if err := n.fsm.Wait(ctx, index); err != nil {
+			if err := b.fsm.Wait(ctx, index); err != nil {
 				return state.NoLeader(op, err)
 			}
-			n.caughtUp.Store(&asked)
+			b.recordCaughtUp(asked)
 			return nil
 		}
-		if n.relay.isCutOff() {
+		if b.relay.isCutOff() {
 			return state.NoLeader(op, propose.ErrCutOff)
 		}
 		select {
@@ -54,32 +94,32 @@ func (n *Node) catchUp(ctx context.Context) error {
 const catchUpTimeout = 5 * time.Second
 
 // freshWithin returns once this node's metadata is out of date by at most the duration `age`.
-func (n *Node) freshWithin(ctx context.Context, age time.Duration) error {
-	if at := n.caughtUp.Load(); at != nil && time.Since(*at) <= age {
+func (b *readBarrier) freshWithin(ctx context.Context, age time.Duration) error {
+	if at := b.caughtUp.Load(); at != nil && time.Since(*at) <= age {
 		return nil
 	}
-	return n.catchUp(ctx)
+	return b.catchUp(ctx)
 }
 
 // askReadIndex asks the leader for the read index, the index of the newest committed
 // command.
-func (n *Node) askReadIndex(ctx context.Context) (uint64, error) {
-	raft, ok := n.raft()
+func (b *readBarrier) askReadIndex(ctx context.Context) (uint64, error) {
+	raft, ok := b.raft()
 	if !ok {
 		return 0, state.NoLeader("node.askReadIndex", nil)
 	}
-	if n.readsWithoutLeader() {
+	if b.readsWithoutLeader() {
 		return raft.SoleVoterReadIndex()
 	}
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
 		return 0, state.NoLeader("node.askReadIndex", nil)
-	case leader == n.self():
-		return n.leaderReads.Get(ctx)
+	case leader == b.self():
+		return b.leaderReads.Get(ctx)
 	}
-	r, err := toLeader(ctx, n.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
-		return n.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
+	r, err := toLeader(ctx, b.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
+		return b.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
 	})
 	return r.Index, err
 }
@@ -87,13 +127,13 @@ func (n *Node) askReadIndex(ctx context.Context) (uint64, error) {
 // readIndexFor answers another node's request for the read index, the index of the newest committed
 // command. The leader must first have a majority confirm that it still leads. A request with the leader's own
 // term counts as the sender's confirmation. If these two nodes are a majority of the voters, no others are asked.
-func (n *Node) readIndexFor(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
+func (b *readBarrier) readIndexFor(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
 	voters := raft.Voters()
-	two := slices.Contains(voters, asker) && slices.Contains(voters, n.self()) && len(voters) <= 3
+	two := slices.Contains(voters, asker) && slices.Contains(voters, b.self()) && len(voters) <= 3
 	if !two || term != raft.Term() {
-		return n.leaderReads.Get(ctx)
+		return b.leaderReads.Get(ctx)
 	}
-	return n.readIndex(ctx, func(_ context.Context, now uint64) error {
+	return b.readIndex(ctx, func(_ context.Context, now uint64) error {
 		if now != term {
 			return state.NoLeader("node.readIndexFor", nil)
 		}
@@ -104,29 +144,29 @@ func (n *Node) readIndexFor(ctx context.Context, raft *cluster.Raft, asker stora
 // confirmReadIndex returns the index of the newest committed command, after a majority of the voters has
 // confirmed that this node still leads. It serves the leader's own reads. It also serves another node's
 // request if that node and the leader are not a majority by themselves.
-func (n *Node) confirmReadIndex(ctx context.Context) (uint64, error) {
-	raft, ok := n.raft()
+func (b *readBarrier) confirmReadIndex(ctx context.Context) (uint64, error) {
+	raft, ok := b.raft()
 	if !ok {
 		return 0, state.NoLeader("node.confirmReadIndex", nil)
 	}
-	return n.readIndex(ctx, raft.ConfirmTerm)
+	return b.readIndex(ctx, raft.ConfirmTerm)
 }
 
 // readIndex returns the index of the newest committed command. It must run on the leader, and first waits
 // until the leader has applied the first command of its term (a meta.Tick). The callback `confirm` must
 // check that no other leader had been elected when the request arrived.
-func (n *Node) readIndex(ctx context.Context, confirm func(ctx context.Context, term uint64) error) (uint64, error) {
+func (b *readBarrier) readIndex(ctx context.Context, confirm func(ctx context.Context, term uint64) error) (uint64, error) {
 	const op = "node.readIndex"
-	raft, ok := n.raft()
+	raft, ok := b.raft()
 	if !ok || !raft.IsLeader() {
 		return 0, state.NoLeader(op, nil)
 	}
 	if storage.BugEnabled(storage.BugStaleLeaderRead) {
-		return n.fsm.AppliedIndex(), nil
+		return b.fsm.AppliedIndex(), nil
 	}
 	term := raft.Term()
 	if !storage.BugEnabled(storage.BugNoBarrier) {
-		if err := n.leaderDuties.waitTick(ctx, term); err != nil {
+		if err := b.waitTick(ctx, term); err != nil {
 			return 0, state.NoLeader(op, err)
 		}
 	}
@@ -145,16 +185,16 @@ func (n *Node) readIndex(ctx context.Context, confirm func(ctx context.Context, 
 
 // leaderless reports whether there has been no leader for so long that requests
 // should fail at once. Requests still wait during an election or a start.
-func (n *Node) leaderless() bool {
-	raft, ok := n.raft()
+func (b *readBarrier) leaderless() bool {
+	raft, ok := b.raft()
 	if !ok {
 		return true
 	}
-	if n.readsWithoutLeader() {
+	if b.readsWithoutLeader() {
 		return false
 	}
 	_, _, led := raft.Leader()
-	return n.relay.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(n.opened) > propose.Timeout
+	return b.relay.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(b.opened) > propose.Timeout
 }
 
 // logFails reports whether writes to this node's Raft log fail. The node then applies no
@@ -184,51 +224,58 @@ const (
 // ones. Contact with a leader is no proof: heartbeats reach a node long before entries
 // do.
 type follower struct {
-	n *Node
+	*localView
+
+	reads *readBarrier
+	state *state.State
+
 	// proven is set once a log entry that this node proposed has been committed and applied here.
 	// It is reset when the node lacks committed entries for longer than behindMax.
 	proven atomic.Bool
 }
 
+func newFollower(view *localView, reads *readBarrier, st *state.State) *follower {
+	return &follower{localView: view, reads: reads, state: st}
+}
+
 // look checks whether this node keeps up with the Raft log, and updates f.proven.
 func (f *follower) look(ctx context.Context, raft *cluster.Raft) {
-	n := f.n
 	if f.proven.Load() {
-		if n.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
+		if f.reads.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, followWithin)
-			_ = n.catchUp(ctx) // behindFor below gives the result
+			_ = f.reads.catchUp(ctx) // behindFor below gives the result
 			cancel()
 		}
-		if n.behindFor() <= behindMax {
+		if f.reads.behindFor() <= behindMax {
 			return
 		}
 		f.proven.Store(false)
-		n.logger.Warn("not ready: this node does not keep up with the log", "applied", n.fsm.AppliedIndex())
+		f.logger.Warn("not ready: this node does not keep up with the log", "applied", f.fsm.AppliedIndex())
 	}
-	if n.readsWithoutLeader() {
-		f.proven.Store(n.catchUp(ctx) == nil)
+	if f.readsWithoutLeader() {
+		f.proven.Store(f.reads.catchUp(ctx) == nil)
 		return
 	}
 	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
 	// it, and this node receives it with all entries before it.
 	asked := time.Now()
-	if err := n.state.Run(ctx, meta.Tick{}); err != nil {
-		n.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
+	if err := f.state.Run(ctx, meta.Tick{}); err != nil {
+		f.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
 		return
 	}
-	n.caughtUp.Store(&asked)
-	if n.awaitsVote(raft) {
+	f.reads.recordCaughtUp(asked)
+	if f.awaitsVote(raft) {
 		return
 	}
 	f.proven.Store(true)
-	n.logger.Info("this node follows the log", "applied", n.fsm.AppliedIndex())
+	f.logger.Info("this node follows the log", "applied", f.fsm.AppliedIndex())
 }
 
 // behindFor returns the time since this node last had all committed entries.
-func (n *Node) behindFor() time.Duration {
-	at := n.caughtUp.Load()
+func (b *readBarrier) behindFor() time.Duration {
+	at := b.caughtUp.Load()
 	if at == nil {
-		return time.Since(n.opened)
+		return time.Since(b.opened)
 	}
 	return time.Since(*at)
 }

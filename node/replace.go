@@ -40,7 +40,7 @@ func (n *Node) admit(ctx context.Context, q peer.JoinRequest) (string, error) {
 	if !leads {
 		return "", state.NoLeader(op, nil)
 	}
-	if err := n.leaderDuties.waitTick(ctx, term); err != nil { // until then the address book may be outdated
+	if err := n.reads.waitTick(ctx, term); err != nil { // until then the address book may be outdated
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}
 	if gone, err := n.fsm.Removed(q.ID); err != nil || gone {

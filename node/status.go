@@ -170,7 +170,7 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	if err := s.n.removeNode(ctx, id); err != nil {
 		return err
 	}
-	if err := s.n.catchUp(ctx); err != nil { // so that this node's next status is right
+	if err := s.n.reads.catchUp(ctx); err != nil { // so that this node's next status is right
 		s.logger.Debug("a member is removed, and this node does not know it yet", "node", string(id), "err", err)
 	}
 	return nil
@@ -182,7 +182,7 @@ func (s *Service) operatorAtMember(ctx context.Context, op string, c accounts.Ca
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
-	if err := s.n.catchUp(ctx); err != nil {
+	if err := s.n.reads.catchUp(ctx); err != nil {
 		return err
 	}
 	if !s.n.isMember(id) {
