@@ -254,7 +254,7 @@ func (v *localView) inConfiguration(id storage.NodeID) bool {
 func (n *Node) status() peer.Status {
 	st := peer.Status{
 		ID: n.self(), Name: n.nodeName(), Version: n.cfg.Version, Incarnation: n.dir.Identity().Incarnation,
-		Applied: n.fsm.AppliedIndex(), Clock: n.clock(), Level: uint64(n.fsm.KnownLevel()),
+		Applied: n.fsm.AppliedIndex(), Clock: n.clock.wall(), Level: uint64(n.fsm.KnownLevel()),
 	}
 	if raft, ok := n.raft(); ok {
 		st.Term, st.Commit = raft.Term(), raft.CommitIndex()

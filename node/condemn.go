@@ -16,10 +16,10 @@ const idleTick = time.Minute
 // advanceTime updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
 func (d *leaderDuties) advanceTime(ctx context.Context) error {
-	s, now := d.n.fsm.Settings(), d.n.times()
+	s, now := d.n.fsm.Settings(), d.n.clock.times()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
 	idle := now.Running-d.n.fsm.Times().Running >= pause
-	if !idle && !d.n.clocksMoved(ctx, now) {
+	if !idle && !d.n.clock.clocksMoved(ctx, now) {
 		return nil
 	}
 	return d.n.state.Run(ctx, meta.Tick{})

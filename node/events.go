@@ -102,7 +102,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 		}
 		d.url = t.URL
 		old := 0
-		for old < len(waiting) && waiting[old].Running <= p.n.running()-eventsKept.Milliseconds() {
+		for old < len(waiting) && waiting[old].Running <= p.n.clock.running()-eventsKept.Milliseconds() {
 			old++
 		}
 		if old > 0 {

@@ -59,7 +59,7 @@ func (h *healthWatch) look(ctx context.Context) {
 	unlisted := n.unlistedMembers()
 	ids := append(n.otherMembers(), unlisted...)
 	asking, cancel := context.WithTimeout(ctx, lookTimeout)
-	answers := n.askStatus(asking, ids, n.readClock())
+	answers := n.clock.askStatus(asking, ids, n.clock.readClock())
 	cancel()
 	own := n.status()
 	own.Clock = 0
@@ -159,13 +159,13 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 	}
 	add(health.CodeNoTolerance, h.noTolerance(statuses), "one more voter lost and nothing can be written")
 	reasons = append(reasons, h.reportedReasons(statuses, size)...)
-	reasons = append(reasons, health.JumpReasons(n.times(), time.Duration(n.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
-	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(n.date()))...)
+	reasons = append(reasons, health.JumpReasons(n.clock.times(), time.Duration(n.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
+	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(n.clock.date()))...)
 	reasons = append(append(reasons, health.SecretReasons(n.openSecrets())...), health.ProxyReasons(n.untrustedProxy.Load(), n.cfg.TrustedProxies, time.Now())...)
 	reasons = append(reasons, health.LinkReasons(n.wrongLinks.Load(), time.Now())...)
 	reasons = append(reasons, health.ReportReasons(n.fsm.Counts().Reports)...)
 	if seen, last, err := n.fsm.Observed(); err == nil { // after an error the node halts
-		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, n.date())...)
+		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, n.clock.date())...)
 	}
 	reasons = append(reasons, n.backups.reasons(time.Now())...)
 	paused := n.pausedTargets()

@@ -65,7 +65,7 @@ func (j *janitor) giveTurns(ctx context.Context) (more bool) {
 
 // sweep removes expired records from the metadata.
 func (j *janitor) sweep(ctx context.Context) (more bool, err error) {
-	if !j.n.fsm.SweepDue(j.n.times().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
+	if !j.n.fsm.SweepDue(j.n.clock.times().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, nil
 	}
 	r, err := state.Submit[meta.SweepResult](ctx, j.n.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
@@ -75,7 +75,7 @@ func (j *janitor) sweep(ctx context.Context) (more bool, err error) {
 // expireObjects searches one page of a bucket, and deletes what its lifecycle rules have expired.
 func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	began := time.Now()
-	c, due, err := j.n.fsm.ExpiredObjects(&j.expiry, j.n.times().Settled)
+	c, due, err := j.n.fsm.ExpiredObjects(&j.expiry, j.n.clock.times().Settled)
 	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, err
 	}
@@ -97,7 +97,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 // whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks each
 // CID again against the timestamp of the log entry, and may find that none is due yet.
 func (j *janitor) condemn(ctx context.Context) (more bool, err error) {
-	cids, err := j.n.fsm.CondemnDue(j.n.running(), condemnBatch)
+	cids, err := j.n.fsm.CondemnDue(j.n.clock.running(), condemnBatch)
 	if err != nil || len(cids) == 0 {
 		return false, err
 	}
@@ -107,7 +107,7 @@ func (j *janitor) condemn(ctx context.Context) (more bool, err error) {
 
 // dropCondemned deletes the records of content that was marked for erasure long ago.
 func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
-	due, err := j.n.fsm.DropDue(j.n.running())
+	due, err := j.n.fsm.DropDue(j.n.clock.running())
 	if err != nil || !due {
 		return false, err
 	}
@@ -122,7 +122,7 @@ func (j *janitor) dropReports(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	j.reports = time.Now()
-	gone, err := j.n.fsm.GoneReports(j.n.times().Settled)
+	gone, err := j.n.fsm.GoneReports(j.n.clock.times().Settled)
 	if err != nil || len(gone) == 0 {
 		return false, err
 	}

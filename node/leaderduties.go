@@ -89,7 +89,7 @@ func (d *leaderDuties) run(ctx context.Context, raft *cluster.Raft) {
 	defer cleaning.Wait()
 	cleaning.Go(func() { (&janitor{n: d.n, raft: raft}).run(ctx) })
 	for {
-		d.n.times() // called for its side effect: the first call after a log entry starts counting the running time
+		d.n.clock.times() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
 			d.runOnce(ctx, raft)
 		}

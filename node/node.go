@@ -75,7 +75,6 @@ type Node struct {
 	server      *peer.Server
 
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
-	clocks  clocks
 
 	proposer       *propose.Proposer
 	state          *state.State // gives the services access to the replicated metadata
@@ -91,6 +90,7 @@ type Node struct {
 	relay          *relay
 	reads          *readBarrier
 	follower       *follower
+	clock          *clusterClock
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
@@ -267,6 +267,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 func (n *Node) openPeers() {
 	n.relay = newRelay(n.localView, n.peers, n.cfg.RaftMultiplier)
 	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
+	n.clock = newClusterClock(n.localView, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
@@ -276,7 +277,7 @@ func (n *Node) openPeers() {
 	})
 	n.replicasNow.Store(n.replicas)
 	n.proposer = propose.New(propose.Options{
-		Self: n.self(), FSM: n.fsm, Running: n.running, Stamp: n.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails, Behind: n.behind, Logger: n.logger,
+		Self: n.self(), FSM: n.fsm, Running: n.clock.running, Stamp: n.clock.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails, Behind: n.behind, Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
 			r, ok := n.raft()
 			return r, ok
@@ -289,7 +290,7 @@ func (n *Node) openPeers() {
 		},
 	})
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.freshWithin, Leaderless: n.reads.leaderless, Now: n.date, Running: n.running,
+		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.freshWithin, Leaderless: n.reads.leaderless, Now: n.clock.date, Running: n.clock.running,
 	})
 	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)
