@@ -253,7 +253,7 @@ func (v *localView) inConfiguration(id storage.NodeID) bool {
 // status returns what this node reports to its peers.
 func (n *Node) status() peer.Status {
 	st := peer.Status{
-		ID: n.self(), Name: n.nodeName(), Version: n.cfg.Version, Incarnation: n.dir.Identity().Incarnation,
+		ID: n.self(), Name: n.membership.nodeName(), Version: n.cfg.Version, Incarnation: n.dir.Identity().Incarnation,
 		Applied: n.fsm.AppliedIndex(), Clock: n.clock.wall(), Level: uint64(n.fsm.KnownLevel()),
 	}
 	if raft, ok := n.raft(); ok {

@@ -72,7 +72,7 @@ func (h *healthWatch) look(ctx context.Context) {
 			if a.Value.Removed {
 				// This node was removed from the cluster while it was down. One member's report is enough to stop
 				// it, because node ids are not reused and a removal is never undone (invariant I15).
-				n.endRemoved()
+				n.membership.endRemoved()
 			}
 		}
 	}
@@ -403,7 +403,7 @@ func (n *Node) unready() []health.Reason {
 	raft, ok := n.raft()
 	if !ok || !n.member.Load() {
 		text := "this node is not a member of a cluster yet"
-		if why := n.joinProblem.Load(); why != nil {
+		if why := n.membership.joinProblem.Load(); why != nil {
 			text += ": " + *why
 		}
 		add(true, health.CodeNotMember, text)

@@ -248,18 +248,18 @@ func (n *Node) quorumWithout(ctx context.Context, voters []storage.NodeID, id st
 
 // detectRemoval checks whether this node was removed from the cluster. A removed
 // node gets no more log entries, so it has to ask the others.
-func (n *Node) detectRemoval(ctx context.Context) {
-	raft, ok := n.raft()
-	if !ok || n.removed || n.inConfiguration(n.self()) && time.Since(raft.LastContact()) < outsideAfter {
+func (ms *membership) detectRemoval(ctx context.Context) {
+	raft, ok := ms.raft()
+	if !ok || ms.removed || ms.inConfiguration(ms.self()) && time.Since(raft.LastContact()) < outsideAfter {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	others := n.knownMembers(raft)
-	for _, a := range peer.FanOut(ctx, others, len(others), n.peers.WasRemoved) {
+	others := ms.knownMembers(raft)
+	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.WasRemoved) {
 		if a.Err == nil && a.Value { // one answer is enough: a removal is committed and final
-			n.removed = true
-			n.endRemoved()
+			ms.removed = true
+			ms.endRemoved()
 			return
 		}
 	}
@@ -279,41 +279,41 @@ func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
 	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == v.self() })
 }
 
-// recordLeaving copies this node's draining flag from the metadata into n.leaving. The metadata
+// recordLeaving copies this node's draining flag from the metadata into n.membership.leaving. The metadata
 // deletes that flag together with the node's record, possibly before the node learns of its
 // removal. The copy lets the node still distinguish a requested leave from a forced removal.
-func (n *Node) recordLeaving() {
-	if _, member := n.fsm.Node(n.self()); member {
-		_, draining := n.fsm.Draining()[n.self()]
-		n.leaving.Store(draining)
+func (ms *membership) recordLeaving() {
+	if _, member := ms.fsm.Node(ms.self()); member {
+		_, draining := ms.fsm.Draining()[ms.self()]
+		ms.leaving.Store(draining)
 	}
 }
 
 // endRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
 // if the node was asked to leave, and wraps [ErrRemoved] otherwise.
-func (n *Node) endRemoved() {
-	if _, draining := n.fsm.Draining()[n.self()]; draining || n.leaving.Load() {
-		n.logger.Info("this node has left the cluster")
-		n.faults.end(ErrLeft)
+func (ms *membership) endRemoved() {
+	if _, draining := ms.fsm.Draining()[ms.self()]; draining || ms.leaving.Load() {
+		ms.logger.Info("this node has left the cluster")
+		ms.faults.end(ErrLeft)
 		return
 	}
-	if err := n.recordRemoval(true); err != nil {
-		n.logger.Warn("removal not written down", "err", err)
+	if err := recordRemoval(ms.dir, true); err != nil {
+		ms.logger.Warn("removal not written down", "err", err)
 	}
 	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
-		ErrRemoved, n.clusterID(), datadir.RejoinSteps(n.cfg.DataDir))
-	n.logger.Error("removed from the cluster", "err", err)
-	n.faults.end(err)
+		ErrRemoved, ms.clusterID(), datadir.RejoinSteps(ms.cfg.DataDir))
+	ms.logger.Error("removed from the cluster", "err", err)
+	ms.faults.end(err)
 }
 
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
 // the mark while no node runs. A starting node clears it, because only the other members know for certain.
-func (n *Node) recordRemoval(removed bool) error {
-	id := n.dir.Identity()
+func recordRemoval(dir *datadir.Dir, removed bool) error {
+	id := dir.Identity()
 	if slices.Contains(id.Removed, id.Node) == removed {
 		return nil
 	}
-	return n.dir.Update(func(r *datadir.Identity) {
+	return dir.Update(func(r *datadir.Identity) {
 		others := slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
 		if r.Removed = others; removed {
 			r.Removed = append(others, r.Node)

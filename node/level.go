@@ -178,13 +178,13 @@ func (h *healthWatch) upgradeLate() bool {
 
 // keepFormat raises the data directory's format number in node.json to match the cluster's feature level.
 // This makes ringbin's first release refuse to open the directory, whose data it could not understand.
-func (n *Node) keepFormat() {
-	format := datadir.FormatOf(n.fsm.Level())
-	if n.dir.Identity().Format >= format {
+func (ms *membership) keepFormat() {
+	format := datadir.FormatOf(ms.fsm.Level())
+	if ms.dir.Identity().Format >= format {
 		return
 	}
-	if err := n.dir.Update(func(id *datadir.Identity) { id.Format = format }); err != nil {
-		n.logger.Error("format of the data directory not written down", "err", err)
+	if err := ms.dir.Update(func(id *datadir.Identity) { id.Format = format }); err != nil {
+		ms.logger.Error("format of the data directory not written down", "err", err)
 	}
 }
 

@@ -32,7 +32,6 @@ func (n *Node) listen(ctx context.Context) error {
 		localView: n.localView, cfg: n.cfg, trust: n.trust, identity: n.identity, listeners: &n.listeners, faults: n.faults,
 	})
 	n.peers = n.addresses.peers
-	n.setName(n.wantedName())
 	return nil
 }
 

@@ -6,12 +6,16 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/storage/replica"
 )
 
 // Intervals and timeouts for joining a cluster, and for a member's periodic tasks.
@@ -22,20 +26,56 @@ const (
 	memberRPC     = 5 * time.Second        // timeout of a request to a possible member; joining may take twice as long
 )
 
+// membershipOptions are the dependencies of a membership.
+type membershipOptions struct {
+	*localView
+
+	cfg       Config
+	addresses *addressBook
+	peers     *peer.Client
+	state     *state.State
+	replicas  *replica.Replicator
+	keys      *keyring
+	faults    *faults
+}
+
+// membership manages this node's own membership. It founds or joins a cluster, keeps the node's name and
+// its entry in the member list current, and stops the node once it has been removed.
+type membership struct {
+	membershipOptions
+
+	name        atomic.Pointer[string] // see wantedName
+	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
+	leaving     atomic.Bool            // whether this node was draining when it was last listed as a member
+
+	// Only the goroutine of runMember uses the fields below.
+	namesake       bool          // another member has the name in Config.Name
+	orderTerm      uint64        // last Raft term in which Config.Replace was sent
+	removed        bool          // this node was removed from the cluster
+	reconciledRing atomic.Uint64 // version of the newest ring for which a check of this node's copies was scheduled
+	movedRing      atomic.Uint64 // version of the newest next ring that replication was notified of
+}
+
+func newMembership(o membershipOptions) *membership {
+	ms := &membership{membershipOptions: o}
+	ms.setName(ms.wantedName())
+	return ms
+}
+
 // becomeMember makes this node a member, of a new cluster or of the one that it finds.
 // It returns once this node's Raft log contains the membership.
-func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
+func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) error {
 	// A node that stopped halfway through joining has Raft state, but no cluster id yet. Such a node
 	// resumes the join.
-	id := n.dir.Identity()
+	id := ms.dir.Identity()
 	joining := raft.HasState() && id.Cluster == "" && len(id.Promise) == 0
 	if raft.HasState() && !joining {
-		return n.completeMembership()
+		return ms.completeMembership()
 	}
-	if joining && len(n.cfg.Join) == 0 {
+	if joining && len(ms.cfg.Join) == 0 {
 		return storage.Invalid("node.becomeMember", "", "join", "this node was joining a cluster: the addresses are needed once more")
 	}
-	res, err := n.addresses.former.Run(ctx)
+	res, err := ms.addresses.former.Run(ctx)
 	if err != nil {
 		return err
 	}
@@ -46,14 +86,14 @@ func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
 		}
 	}
 	if res.Member != nil {
-		return n.join(ctx, raft, *res.Member)
+		return ms.join(ctx, raft, *res.Member)
 	}
 	ids := make([]storage.NodeID, 0, len(res.Bootstrap))
 	for _, c := range res.Bootstrap {
 		ids = append(ids, c.ID)
-		n.addresses.hints.save(c.ID, c.RPC)
+		ms.addresses.hints.save(c.ID, c.RPC)
 	}
-	if err := n.addresses.keepHints(); err != nil {
+	if err := ms.addresses.keepHints(); err != nil {
 		return err
 	}
 	// Ignore KindConflict: it means that another founding node has already requested this node's vote or
@@ -61,26 +101,26 @@ func (n *Node) becomeMember(ctx context.Context, raft *cluster.Raft) error {
 	if err := raft.Bootstrap(ids); err != nil && storage.KindOf(err) != storage.KindConflict {
 		return err
 	}
-	return n.setCluster(cluster.IDOf(ids))
+	return ms.setCluster(cluster.IDOf(ids))
 }
 
 // completeMembership writes the cluster's id to node.json if the node crashed after
 // Raft's log was bootstrapped and before the id was written.
-func (n *Node) completeMembership() error {
-	id := n.dir.Identity()
+func (ms *membership) completeMembership() error {
+	id := ms.dir.Identity()
 	if id.Cluster != "" {
 		return nil
 	}
 	if len(id.Promise) == 0 {
 		return storage.E("node.completeMembership", storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
 	}
-	return n.setCluster(cluster.IDOf(id.Promise))
+	return ms.setCluster(cluster.IDOf(id.Promise))
 }
 
-func (n *Node) setCluster(id string) error {
-	n.addresses.former.SetMember(id)
-	line := n.addresses.joinLine() // the accepted --join line: see checkJoinLine
-	return n.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
+func (ms *membership) setCluster(id string) error {
+	ms.addresses.former.SetMember(id)
+	line := ms.addresses.joinLine() // the accepted --join line: see checkJoinLine
+	return ms.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
 // promise writes to disk the set of founding nodes with which this node agrees to form a cluster.
@@ -89,18 +129,18 @@ func (ab *addressBook) promise(ids []storage.NodeID) error {
 	return ab.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
 }
 
-func (n *Node) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
+func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.Watch()
 	defer stop()
-	for ; ; m.Via = n.addresses.discovery.next(m) { // the node at the first address may be gone by now
-		if raft.HasState() && n.inConfiguration(n.self()) {
-			return n.setCluster(m.ClusterID)
+	for ; ; m.Via = ms.addresses.discovery.next(m) { // the node at the first address may be gone by now
+		if raft.HasState() && ms.inConfiguration(ms.self()) {
+			return ms.setCluster(m.ClusterID)
 		}
-		if err := n.askToJoin(ctx, m.Via); err != nil {
+		if err := ms.askToJoin(ctx, m.Via); err != nil {
 			if refused := refusal(err); refused != nil {
 				return refused
 			}
-			n.reportWaiting(m.Via, err)
+			ms.reportWaiting(m.Via, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -111,81 +151,81 @@ func (n *Node) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableC
 	}
 }
 
-func (n *Node) askToJoin(ctx context.Context, via string) error {
+func (ms *membership) askToJoin(ctx context.Context, via string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*memberRPC)
 	defer cancel()
-	reply, err := n.peers.JoinAddr(ctx, via, n.joinRequest())
+	reply, err := ms.peers.JoinAddr(ctx, via, ms.joinRequest())
 	if err != nil {
 		return err
 	}
-	n.takeName(reply)
+	ms.takeName(reply)
 	for _, a := range reply.Nodes {
-		n.addresses.hints.save(a.ID, a.RPC)
+		ms.addresses.hints.save(a.ID, a.RPC)
 	}
-	return n.addresses.keepHints()
+	return ms.addresses.keepHints()
 }
 
 // record returns this node's entry for the cluster's replicated list of members.
-func (n *Node) record() meta.Node {
-	at := n.addresses.advertised()
+func (ms *membership) record() meta.Node {
+	at := ms.addresses.advertised()
 	return meta.Node{
-		ID: n.self(), Name: n.nodeName(), Incarnation: n.dir.Identity().Incarnation,
+		ID: ms.self(), Name: ms.nodeName(), Incarnation: ms.dir.Identity().Incarnation,
 		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
-		Zone: n.cfg.Zone, Capacity: n.cfg.Capacity, Version: n.cfg.Version, Level: n.levelInBook(n.fsm.KnownLevel()),
+		Zone: ms.cfg.Zone, Capacity: ms.cfg.Capacity, Version: ms.cfg.Version, Level: ms.levelInBook(ms.fsm.KnownLevel()),
 	}
 }
 
 // runMember runs the background tasks of a member until ctx ends. It keeps this node's entry in the replicated
 // member list current, and saves the peers' addresses for the next start. It also notifies the replicator when
 // the hash ring changes, and detects whether this node was removed.
-func (n *Node) runMember(ctx context.Context) {
-	changes, stop := n.fsm.Watch()
+func (ms *membership) runMember(ctx context.Context) {
+	changes, stop := ms.fsm.Watch()
 	defer stop()
 	timer := time.NewTicker(announceEvery)
 	defer timer.Stop()
 	for {
 		var peersChanged <-chan struct{}
-		if g := n.gossipNow.Load(); g != nil { // reopenGossip replaces it
+		if g := ms.gossipNow.Load(); g != nil { // reopenGossip replaces it
 			peersChanged = g.Events()
 		}
-		n.memberDuties(ctx)
+		ms.memberDuties(ctx)
 		select {
 		case <-ctx.Done():
 			return
 		case <-changes:
 		case <-peersChanged:
 			// A member that came back may have copies that this node could not fetch before.
-			if st := n.replicas.Status(); st.Missing > 0 || st.Corrupt > 0 || st.Lost > 0 {
-				n.replicas.ScheduleReconcile()
+			if st := ms.replicas.Status(); st.Missing > 0 || st.Corrupt > 0 || st.Lost > 0 {
+				ms.replicas.ScheduleReconcile()
 			}
 		case <-timer.C:
 		}
 	}
 }
 
-func (n *Node) memberDuties(ctx context.Context) {
-	raft, ok := n.raft()
+func (ms *membership) memberDuties(ctx context.Context) {
+	raft, ok := ms.raft()
 	if !ok {
 		return
 	}
-	n.keepFormat()
-	n.recordLeaving()
-	n.detectRemoval(ctx)
-	n.ringDuties()
+	ms.keepFormat()
+	ms.recordLeaving()
+	ms.detectRemoval(ctx)
+	ms.ringDuties()
 	leader, term, led := raft.Leader()
 	if !led {
 		return
 	}
-	n.keys.keepSecretMarks()
-	n.repeatOrder(ctx, leader, term)
-	n.settleName()
-	if m, ok := n.fsm.Node(n.self()); n.inConfiguration(n.self()) && (!ok || m != n.record()) {
-		if err := n.state.Run(ctx, meta.PutNode{Node: n.record()}); err != nil {
-			n.logger.Debug("own record not written yet", "err", err)
+	ms.keys.keepSecretMarks()
+	ms.repeatOrder(ctx, leader, term)
+	ms.settleName()
+	if m, ok := ms.fsm.Node(ms.self()); ms.inConfiguration(ms.self()) && (!ok || m != ms.record()) {
+		if err := ms.state.Run(ctx, meta.PutNode{Node: ms.record()}); err != nil {
+			ms.logger.Debug("own record not written yet", "err", err)
 		}
 	}
-	if err := n.addresses.keepHints(); err != nil {
-		n.logger.Error("addresses not written down", "err", err)
+	if err := ms.addresses.keepHints(); err != nil {
+		ms.logger.Error("addresses not written down", "err", err)
 	}
 }
 
@@ -193,7 +233,7 @@ func (n *Node) memberDuties(ctx context.Context) {
 // that a node makes on behalf of a user must not go to these hosts.
 func (s *Service) ClusterHosts() []string {
 	known := s.n.fsm.Nodes()
-	known = append(known, s.n.record())
+	known = append(known, s.n.membership.record())
 	seen := map[string]bool{}
 	for _, m := range known {
 		for _, addr := range []string{m.RPC, m.Gossip, m.HTTP} {

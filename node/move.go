@@ -4,16 +4,21 @@ import (
 	"context"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
 // moves gives the replicator what it needs for rebalancing after the hash ring has changed. It lists the partitions
 // that this node must fetch, and records in the Raft log which of them this node has fetched completely.
-type moves struct{ n *Node }
+type moves struct {
+	*localView
+
+	state *state.State
+}
 
 func (m moves) PartitionsToFetch() (version uint64, partitions []int, err error) {
-	return m.n.fsm.PartitionsToReport(m.n.self(), m.n.dir.Identity().Incarnation)
+	return m.fsm.PartitionsToReport(m.self(), m.dir.Identity().Incarnation)
 }
 
 func (m moves) ReportComplete(ctx context.Context, version uint64, partitions []int) error {
@@ -21,20 +26,20 @@ func (m moves) ReportComplete(ctx context.Context, version uint64, partitions []
 	for _, p := range partitions {
 		set.Add(p)
 	}
-	return m.n.state.Run(ctx, meta.PartitionsSynced{
-		Node: m.n.self(), Incarnation: m.n.dir.Identity().Incarnation, Version: version, Partitions: set,
+	return m.state.Run(ctx, meta.PartitionsSynced{
+		Node: m.self(), Incarnation: m.dir.Identity().Incarnation, Version: version, Partitions: set,
 	})
 }
 
 // ringDuties notifies the replicator when the current or the next hash ring has a new version. It ignores the
 // progress of single partitions during rebalancing, so that the replicator does not rescan all blobs each time.
-func (n *Node) ringDuties() {
-	cur, next := n.fsm.Ring()
-	if cur != nil && n.reconciledRing.Swap(cur.Version) != cur.Version {
-		n.replicas.ScheduleReconcile()
+func (ms *membership) ringDuties() {
+	cur, next := ms.fsm.Ring()
+	if cur != nil && ms.reconciledRing.Swap(cur.Version) != cur.Version {
+		ms.replicas.ScheduleReconcile()
 	}
-	if next != nil && n.movedRing.Swap(next.Version) != next.Version {
-		n.replicas.OnRingChange()
+	if next != nil && ms.movedRing.Swap(next.Version) != next.Version {
+		ms.replicas.OnRingChange()
 	}
 }
 

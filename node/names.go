@@ -24,53 +24,53 @@ import (
 
 // wantedName returns the node name that the operator configured, or else the default name
 // without the numeric suffix that makes it unique.
-func (n *Node) wantedName() string {
-	if n.cfg.Name != "" {
-		return n.cfg.Name
+func (ms *membership) wantedName() string {
+	if ms.cfg.Name != "" {
+		return ms.cfg.Name
 	}
-	return defaultName(n.addresses.advertised().RPC)
+	return defaultName(ms.addresses.advertised().RPC)
 }
 
-func (n *Node) nodeName() string {
-	if name := n.name.Load(); name != nil {
+func (ms *membership) nodeName() string {
+	if name := ms.name.Load(); name != nil {
 		return *name
 	}
 	return ""
 }
 
-func (n *Node) setName(name string) { n.name.Store(&name) }
+func (ms *membership) setName(name string) { ms.name.Store(&name) }
 
 // settleName renames this node if its generated name collides with another member's. If both members
 // are already registered under that name, the one with the smaller id keeps it.
-func (n *Node) settleName() {
-	replaced := n.fsm.Replaced()
-	others := slices.DeleteFunc(without(n.fsm.Nodes(), n.self()), func(m meta.Node) bool {
-		return replaced[m.ID] == n.self() // this node replaces it, so its name is free soon
+func (ms *membership) settleName() {
+	replaced := ms.fsm.Replaced()
+	others := slices.DeleteFunc(without(ms.fsm.Nodes(), ms.self()), func(m meta.Node) bool {
+		return replaced[m.ID] == ms.self() // this node replaces it, so its name is free soon
 	})
-	if n.cfg.Name != "" {
-		if _, listed := n.fsm.Node(n.self()); !listed {
+	if ms.cfg.Name != "" {
+		if _, listed := ms.fsm.Node(ms.self()); !listed {
 			return // this node is catching up, and may not have applied yet whom it replaces
 		}
-		same := membersNamed(others, n.cfg.Name)
-		if len(same) > 0 && !n.namesake {
-			n.logger.Warn("another member has this node's name: commands need their ids, and nobody takes their places by name", "name", n.cfg.Name, "other", string(same[0].ID))
+		same := membersNamed(others, ms.cfg.Name)
+		if len(same) > 0 && !ms.namesake {
+			ms.logger.Warn("another member has this node's name: commands need their ids, and nobody takes their places by name", "name", ms.cfg.Name, "other", string(same[0].ID))
 		}
-		n.namesake = len(same) > 0
+		ms.namesake = len(same) > 0
 		return
 	}
-	base, name := n.wantedName(), n.nodeName()
-	self, listed := n.fsm.Node(n.self())
+	base, name := ms.wantedName(), ms.nodeName()
+	self, listed := ms.fsm.Node(ms.self())
 	if listed && isNumbered(self.Name, base) {
 		name = self.Name
 	}
 	if slices.ContainsFunc(others, func(m meta.Node) bool {
-		return m.Name == name && (!listed || self.Name != name || m.ID < n.self())
+		return m.Name == name && (!listed || self.Name != name || m.ID < ms.self())
 	}) {
 		name = freeName(base, others)
 	}
-	if name != n.nodeName() {
-		n.logger.Info("node has a name of its own now", "name", name, "default", base)
-		n.setName(name)
+	if name != ms.nodeName() {
+		ms.logger.Info("node has a name of its own now", "name", name, "default", base)
+		ms.setName(name)
 	}
 }
 

@@ -51,14 +51,10 @@ type Node struct {
 	cfg Config
 	fs  vfs.FS
 
-	trust       *cluster.Trust
-	identity    *cluster.Identity
-	listeners   httpserver.Listeners
-	name        atomic.Pointer[string] // see wantedName
-	joinLock    chan struct{}          // held on the leader while a node joins, or while the cluster's feature level is raised
-	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
-	namesake    bool                   // another member has the name in Config.Name; used only by memberDuties
-	orderTerm   uint64                 // last Raft term in which Config.Replace was sent; used only by memberDuties
+	trust     *cluster.Trust
+	identity  *cluster.Identity
+	listeners httpserver.Listeners
+	joinLock  chan struct{} // held on the leader while a node joins, or while the cluster's feature level is raised
 
 	ballast   *disk.Ballast
 	diskFS    vfs.FS // like fs, but takes space from the ballast when the volume is full
@@ -76,13 +72,9 @@ type Node struct {
 
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
 
-	proposer       *propose.Proposer
-	state          *state.State // gives the services access to the replicated metadata
-	leaderDuties   *leaderDuties
-	reconciledRing atomic.Uint64 // version of the newest ring for which a check of this node's copies was scheduled
-	movedRing      atomic.Uint64 // version of the newest next ring that replication was notified of
-	removed        bool          // this node was removed from the cluster; used only by memberDuties
-	leaving        atomic.Bool   // whether this node was draining when it was last listed as a member
+	proposer     *propose.Proposer
+	state        *state.State // gives the services access to the replicated metadata
+	leaderDuties *leaderDuties
 
 	faults         *faults
 	keys           *keyring
@@ -91,6 +83,7 @@ type Node struct {
 	reads          *readBarrier
 	follower       *follower
 	clock          *clusterClock
+	membership     *membership
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
@@ -145,7 +138,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if n.dir, err = datadir.Open(n.fs, n.cfg.DataDir); err != nil {
 		return err
 	}
-	if err := n.recordRemoval(false); err != nil {
+	if err := recordRemoval(n.dir, false); err != nil {
 		return err
 	}
 	if err := n.openTrust(); err != nil {
@@ -173,10 +166,13 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openDisks(); err != nil { // a store outlives the call that opens it
 		return err
 	}
-	n.openPeers()
+	n.buildConsensus()
+	n.buildReplication()
 	if err := n.openService(places); err != nil {
 		return err
 	}
+	n.buildLoops()
+	n.serveRPC()
 	<-looked
 	if err := n.addresses.takePart(ctx); err != nil {
 		return err
@@ -264,18 +260,11 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	return nil
 }
 
-func (n *Node) openPeers() {
+// buildConsensus creates the parts through which this node reads and changes the replicated metadata.
+func (n *Node) buildConsensus() {
 	n.relay = newRelay(n.localView, n.peers, n.cfg.RaftMultiplier)
 	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
 	n.clock = newClusterClock(n.localView, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
-	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
-	n.replicas = replica.New(replica.Options{
-		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
-		Catalogue: n.catalogue, RingChanges: moves{n}, BytesPerSecond: n.cfg.RebalanceRate,
-		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
-		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
-	})
-	n.replicasNow.Store(n.replicas)
 	n.proposer = propose.New(propose.Options{
 		Self: n.self(), FSM: n.fsm, Running: n.clock.running, Stamp: n.clock.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails, Behind: n.behind, Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
@@ -294,10 +283,21 @@ func (n *Node) openPeers() {
 	})
 	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)
-	n.leaderDuties = newLeaderDuties(n, n.logger)
 }
 
-// openService creates the Service that the HTTP APIs call, and then starts serving RPCs from other nodes.
+// buildReplication creates the parts that copy content between nodes.
+func (n *Node) buildReplication() {
+	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
+	n.replicas = replica.New(replica.Options{
+		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
+		Catalogue: n.catalogue, RingChanges: moves{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
+		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
+		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
+	})
+	n.replicasNow.Store(n.replicas)
+}
+
+// openService creates the Service that the HTTP APIs call.
 func (n *Node) openService(places *counters.Countries) error {
 	var bodies *spool.Spool
 	err := n.ballast.Retry(func() (err error) { // Open creates a directory
@@ -308,6 +308,19 @@ func (n *Node) openService(places *counters.Countries) error {
 		return err
 	}
 	n.service = newService(n, places, bodies)
+	return nil
+}
+
+// buildLoops creates the parts that manage and watch the cluster in the background. [Node.start] runs them.
+func (n *Node) buildLoops() {
+	n.membership = newMembership(membershipOptions{
+		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, replicas: n.replicas, keys: n.keys, faults: n.faults,
+	})
+	n.leaderDuties = newLeaderDuties(n, n.logger)
+}
+
+// serveRPC starts serving the requests of other nodes. Every part that they call must exist.
+func (n *Node) serveRPC() {
 	n.mux = cluster.NewMux(n.listeners.RPC, n.identity, n.logger)
 	n.server = peer.NewServer(backend{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.recovered})
 	n.wg.Go(func() {
@@ -315,7 +328,6 @@ func (n *Node) openService(places *counters.Countries) error {
 			n.faults.fail("peer RPC can't go on", err)
 		}
 	})
-	return nil
 }
 
 // openRaft starts Raft, which gets the log that openDisks opened.
@@ -327,7 +339,7 @@ func (n *Node) openRaft() error {
 		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.dialed,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
-		OnRemoved: n.endRemoved,
+		OnRemoved: n.membership.endRemoved,
 		OnStuck:   func(err error) { n.faults.fail("Raft is stuck", stuck(err)) },
 	})
 	if err != nil {
@@ -353,7 +365,7 @@ func (n *Node) start() {
 	n.wg.Go(func() { n.proposer.Run(n.ctx) })
 	n.wg.Go(func() { n.watchLeader(n.ctx, raft) })
 	n.wg.Go(func() {
-		err := n.becomeMember(n.ctx, raft)
+		err := n.membership.becomeMember(n.ctx, raft)
 		if n.ctx.Err() != nil {
 			return
 		}
@@ -371,7 +383,7 @@ func (n *Node) start() {
 			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.look(ctx, raft) })
 		})
 		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
-		n.wg.Go(func() { n.runMember(n.ctx) })
+		n.wg.Go(func() { n.membership.runMember(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
 		n.wg.Go(func() { n.runCollect(n.ctx) })

@@ -262,12 +262,12 @@ func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
 }
 
 // joinRequest returns the request with which this node joins a cluster.
-func (n *Node) joinRequest() peer.JoinRequest {
-	self := n.record()
+func (ms *membership) joinRequest() peer.JoinRequest {
+	self := ms.record()
 	return peer.JoinRequest{
 		ID: self.ID, Name: string(self.ID), Incarnation: self.Incarnation, RPC: self.RPC, Gossip: self.Gossip,
 		HTTP: self.HTTP, Zone: self.Zone, Capacity: self.Capacity, Version: self.Version,
-		Level: uint64(n.fsm.KnownLevel()), WantedName: self.Name, NameGiven: n.cfg.Name != "", Replace: n.cfg.Replace,
+		Level: uint64(ms.fsm.KnownLevel()), WantedName: self.Name, NameGiven: ms.cfg.Name != "", Replace: ms.cfg.Replace,
 	}
 }
 
@@ -281,40 +281,40 @@ func refusal(err error) error {
 }
 
 // reportWaiting stores why this node has not joined yet, for the health report. It logs the reason when it has changed.
-func (n *Node) reportWaiting(via string, err error) {
+func (ms *membership) reportWaiting(via string, err error) {
 	text := err.Error()
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		text = e.Text
 	}
-	if was := n.joinProblem.Swap(&text); was == nil || *was != text {
-		n.logger.Warn("joining is not done yet", "via", via, "why", text, "err", err)
+	if was := ms.joinProblem.Swap(&text); was == nil || *was != text {
+		ms.logger.Warn("joining is not done yet", "via", via, "why", text, "err", err)
 	}
 }
 
 // takeName adopts the name that the leader chose for this node.
-func (n *Node) takeName(reply peer.JoinReply) {
+func (ms *membership) takeName(reply peer.JoinReply) {
 	switch {
-	case reply.Name != "" && n.cfg.Name == "":
-		n.setName(reply.Name)
-	case reply.Name == "" && n.cfg.Replace != "":
-		n.logger.Warn("the cluster has nodes of an older version, which do not know --replace: take the dead member out with \"ringbin cluster remove\"", "replace", n.cfg.Replace)
+	case reply.Name != "" && ms.cfg.Name == "":
+		ms.setName(reply.Name)
+	case reply.Name == "" && ms.cfg.Replace != "":
+		ms.logger.Warn("the cluster has nodes of an older version, which do not know --replace: take the dead member out with \"ringbin cluster remove\"", "replace", ms.cfg.Replace)
 	}
 }
 
 // repeatOrder resends the operator's --replace request to each new leader, because leaders keep it only in
 // memory. It does nothing once this node has replaced the dead member.
-func (n *Node) repeatOrder(ctx context.Context, leader storage.NodeID, term uint64) {
-	if n.cfg.Replace == "" || n.orderTerm == term || leader == n.self() {
+func (ms *membership) repeatOrder(ctx context.Context, leader storage.NodeID, term uint64) {
+	if ms.cfg.Replace == "" || ms.orderTerm == term || leader == ms.self() {
 		return
 	}
-	for old, successor := range n.fsm.Replaced() {
-		if m, _ := n.fsm.Node(old); successor != n.self() || !isNamed(n.cfg.Replace, m) {
+	for old, successor := range ms.fsm.Replaced() {
+		if m, _ := ms.fsm.Node(old); successor != ms.self() || !isNamed(ms.cfg.Replace, m) {
 			continue
 		}
-		if _, err := n.peers.Join(ctx, leader, n.joinRequest()); err != nil {
-			n.logger.Debug("the leader does not know yet whom this node replaces", "err", err)
+		if _, err := ms.peers.Join(ctx, leader, ms.joinRequest()); err != nil {
+			ms.logger.Debug("the leader does not know yet whom this node replaces", "err", err)
 			return
 		}
-		n.orderTerm = term
+		ms.orderTerm = term
 	}
 }
