@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"ringbin/node/health"
+	"ringbin/node/internal/webhook"
 	"ringbin/storage/meta"
 )
 
@@ -52,7 +53,7 @@ func (n *Node) NoteRecord(hash string) (meta.Note, bool, error) { return n.fsm.N
 
 // WaitingEvents returns a target with its oldest events.
 func WaitingEvents(n *Node, target string) (meta.Webhook, []meta.Event, error) {
-	return n.fsm.Webhook(target, eventsBatch)
+	return n.fsm.Webhook(target, webhook.BatchMax)
 }
 
 // EventToken returns the token of a target.

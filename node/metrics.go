@@ -216,3 +216,19 @@ func (n *Node) repairMetrics(gauge gaugeFunc) {
 		return 0
 	})
 }
+
+// eventMetrics registers metrics of the events of all targets.
+func (n *Node) eventMetrics(gauge gaugeFunc) {
+	sum := func(of func(meta.Webhook) int64) func() float64 {
+		return func() float64 {
+			var total int64
+			all, _ := n.fsm.Webhooks() // after an error the node halts
+			for _, t := range all {
+				total += of(t)
+			}
+			return float64(total)
+		}
+	}
+	gauge("events_waiting", "Events of buckets that their targets have not accepted yet.", sum(func(t meta.Webhook) int64 { return t.Waiting }))
+	gauge("events_lost", "Events of buckets that were dropped, because too many waited for their target or for too long. Removed targets do not count.", sum(func(t meta.Webhook) int64 { return t.Lost }))
+}

@@ -33,6 +33,7 @@ import (
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/internal/propose"
+	"ringbin/node/internal/webhook"
 	"ringbin/node/service/counters"
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
@@ -392,7 +393,11 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
 		n.wg.Go(func() { n.keys.runReseal(n.ctx, raft) })
 		n.wg.Go(func() { n.keys.watchSealed(n.ctx) })
-		n.wg.Go(func() { n.runEvents(n.ctx, raft) })
+		n.wg.Go(func() {
+			webhook.Run(n.ctx, webhook.Options{
+				State: n.state, Raft: raft, WaitTick: n.reads.waitTick, Token: n.keys.eventToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
+			})
+		})
 		n.wg.Go(func() { n.runAudits(n.ctx) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})

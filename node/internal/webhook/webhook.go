@@ -1,8 +1,11 @@
-package node
+// Package webhook posts the events of S3 buckets to the operator's webhooks.
+package webhook
 
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -10,23 +13,38 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/internal/periodic"
+	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
+
+// BatchMax is how many events are posted before they are removed. A new leader may post this many again.
+const BatchMax = 100
 
 // Intervals and limits for posting S3 bucket events to webhooks (targets).
 const (
 	eventsEvery     = time.Second        // polling interval for events while the metadata does not change
-	eventsBatch     = 100                // events posted before they are removed; a new leader may post this many again
 	eventsKept      = 7 * 24 * time.Hour // how long an event is kept while its target is down
 	eventPauseFirst = time.Second        // after the first failure; each further one doubles the pause
 	eventPauseMax   = 5 * time.Minute
 )
 
+// Options are the dependencies of [Run].
+type Options struct {
+	State *state.State
+	Raft  *cluster.Raft
+	// WaitTick returns once this node has applied the first command of its term as the leader.
+	WaitTick func(ctx context.Context, term uint64) error
+	// Token returns the decrypted authorization token of a webhook, or "" if it has none.
+	Token  func(meta.EventTarget) (string, error)
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	Logger *slog.Logger
+}
+
 // eventPoster runs on the leader and posts S3 bucket events to webhooks (targets). Each target with pending
 // events has its own goroutine, so that a slow target does not delay the others.
 type eventPoster struct {
-	n      *Node
-	raft   *cluster.Raft
+	Options
+
 	client *http.Client
 	wg     sync.WaitGroup // the goroutines
 
@@ -43,27 +61,27 @@ type targetDeliveries struct {
 	lost  int64         // number of dropped events that was last logged, see [meta.Webhook]
 }
 
-// runEvents posts events while this node is the leader. It returns when ctx ends.
-func (n *Node) runEvents(ctx context.Context, raft *cluster.Raft) {
-	p := &eventPoster{n: n, raft: raft, client: eventClient(n.cfg.Network.DialContext), targets: map[int64]*targetDeliveries{}}
-	periodic.Repeat(ctx, eventsEvery, n.fsm.Watch, p.look)
+// Run posts events while this node is the leader. It returns when ctx ends.
+func Run(ctx context.Context, o Options) {
+	p := &eventPoster{Options: o, client: eventClient(o.Dial), targets: map[int64]*targetDeliveries{}}
+	periodic.Repeat(ctx, eventsEvery, o.State.Applied.Watch, p.look)
 	p.wg.Wait()
 	p.client.CloseIdleConnections()
 }
 
 // look starts a delivery goroutine for each target that has pending events and is not paused.
 func (p *eventPoster) look(ctx context.Context) {
-	if !p.raft.IsLeader() {
+	if !p.Raft.IsLeader() {
 		return
 	}
 	// Wait until the first command of this Raft term is applied. Until then, the metadata may still
 	// list events that an earlier leader has delivered.
 	ticking, cancel := context.WithTimeout(ctx, eventsEvery)
 	defer cancel()
-	if p.n.reads.waitTick(ticking, p.raft.Term()) != nil {
+	if p.WaitTick(ticking, p.Raft.Term()) != nil {
 		return
 	}
-	all, err := p.n.fsm.Webhooks()
+	all, err := p.State.Applied.Webhooks()
 	if err != nil {
 		return // the node halts
 	}
@@ -95,21 +113,21 @@ func (p *eventPoster) look(ctx context.Context) {
 
 // deliver posts events to a target until none is left or a delivery fails.
 func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliveries) {
-	for ctx.Err() == nil && p.raft.IsLeader() {
-		t, waiting, err := p.n.fsm.Webhook(name, eventsBatch)
+	for ctx.Err() == nil && p.Raft.IsLeader() {
+		t, waiting, err := p.State.Applied.Webhook(name, BatchMax)
 		if err != nil || len(waiting) == 0 {
 			return
 		}
 		d.url = t.URL
 		old := 0
-		for old < len(waiting) && waiting[old].Running <= p.n.clock.running()-eventsKept.Milliseconds() {
+		for old < len(waiting) && waiting[old].Running <= p.State.Running()-eventsKept.Milliseconds() {
 			old++
 		}
 		if old > 0 {
-			err = p.n.state.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[old-1].Position, Lost: true})
+			err = p.State.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[old-1].Position, Lost: true})
 		} else {
 			if t.Lost > max(t.Told, d.lost) {
-				p.n.logger.Warn("events were dropped, because too many waited for their target or for too long", "target", t.Name, "events", t.Lost-max(t.Told, d.lost))
+				p.Logger.Warn("events were dropped, because too many waited for their target or for too long", "target", t.Name, "events", t.Lost-max(t.Told, d.lost))
 				d.lost = t.Lost
 			}
 			err = p.postAll(ctx, t, waiting)
@@ -121,7 +139,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 		if ctx.Err() == nil {
 			d.pause = min(max(2*d.pause, eventPauseFirst), eventPauseMax)
 			d.next = time.Now().Add(d.pause)
-			p.n.logger.Warn("an event was not delivered", "target", t.Name, "waiting", t.Waiting, "again_in", d.pause, "err", err)
+			p.Logger.Warn("an event was not delivered", "target", t.Name, "waiting", t.Waiting, "again_in", d.pause, "err", err)
 		}
 		return
 	}
@@ -129,12 +147,12 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 
 // postAll posts events to a webhook one by one, and then removes the accepted ones from the webhook's queue.
 func (p *eventPoster) postAll(ctx context.Context, t meta.Webhook, waiting []meta.Event) error {
-	token, err := p.n.keys.eventToken(t)
+	token, err := p.Token(t)
 	if err != nil {
 		return err
 	}
 	accepted, told := 0, t.Told
-	for accepted < len(waiting) && p.raft.IsLeader() {
+	for accepted < len(waiting) && p.Raft.IsLeader() {
 		if err = postEvent(ctx, p.client, t.URL, token, waiting[accepted], t.Lost-told); err != nil {
 			break
 		}
@@ -144,25 +162,9 @@ func (p *eventPoster) postAll(ctx context.Context, t meta.Webhook, waiting []met
 	if accepted == 0 {
 		return err
 	}
-	passed := p.n.state.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[accepted-1].Position, Told: told})
+	passed := p.State.Run(ctx, meta.PassEvents{Target: t.Name, Number: t.Number, Through: waiting[accepted-1].Position, Told: told})
 	if err == nil && passed != nil {
 		err = fmt.Errorf("delivered, but not removed: %w", passed)
 	}
 	return err
-}
-
-// eventMetrics registers metrics of the events of all targets.
-func (n *Node) eventMetrics(gauge gaugeFunc) {
-	sum := func(of func(meta.Webhook) int64) func() float64 {
-		return func() float64 {
-			var total int64
-			all, _ := n.fsm.Webhooks() // after an error the node halts
-			for _, t := range all {
-				total += of(t)
-			}
-			return float64(total)
-		}
-	}
-	gauge("events_waiting", "Events of buckets that their targets have not accepted yet.", sum(func(t meta.Webhook) int64 { return t.Waiting }))
-	gauge("events_lost", "Events of buckets that were dropped, because too many waited for their target or for too long. Removed targets do not count.", sum(func(t meta.Webhook) int64 { return t.Lost }))
 }
