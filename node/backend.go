@@ -4,14 +4,19 @@ import (
 	"context"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/disk"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
+	"ringbin/storage/replica"
 )
 
 // backend handles the RPCs that this node receives from other nodes.
@@ -183,7 +188,7 @@ func (b backend) Remove(ctx context.Context, id storage.NodeID) error {
 // Status returns the state of this node, and whether the calling peer was removed. A
 // peer that was down when it was removed learns about the removal from this reply.
 func (b backend) Status(ctx context.Context) (peer.Status, error) {
-	st := b.n.status()
+	st := b.n.reporter.status()
 	if id, ok := peer.Caller(ctx); ok {
 		gone, err := b.n.fsm.Removed(id)
 		if err != nil {
@@ -250,40 +255,59 @@ func (v *localView) inConfiguration(id storage.NodeID) bool {
 	return ok && slices.ContainsFunc(raft.Servers(), func(s cluster.Server) bool { return s.ID == id })
 }
 
+// statusReporter collects the status that this node reports to its peers. Its fields, except
+// backupRead, are the sources of that status.
+type statusReporter struct {
+	*localView
+
+	version         string
+	membership      *membership
+	clock           *clusterClock
+	store           *blob.Store
+	replicas        *replica.Replicator
+	ballast         *disk.Ballast
+	slow            *disk.Slow
+	logWrites       *disk.Writes
+	certs           *httpserver.Certificate // nil without TLS on the public port
+	requestLogFails func() bool
+
+	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
+}
+
 // status returns what this node reports to its peers.
-func (n *Node) status() peer.Status {
+func (sr *statusReporter) status() peer.Status {
 	st := peer.Status{
-		ID: n.self(), Name: n.membership.nodeName(), Version: n.cfg.Version, Incarnation: n.dir.Identity().Incarnation,
-		Applied: n.fsm.AppliedIndex(), Clock: n.clock.wall(), Level: uint64(n.fsm.KnownLevel()),
+		ID: sr.self(), Name: sr.membership.nodeName(), Version: sr.version, Incarnation: sr.dir.Identity().Incarnation,
+		Applied: sr.fsm.AppliedIndex(), Clock: sr.clock.wall(), Level: uint64(sr.fsm.KnownLevel()),
 	}
-	if raft, ok := n.raft(); ok {
+	if raft, ok := sr.raft(); ok {
 		st.Term, st.Commit = raft.Term(), raft.CommitIndex()
 		st.Leader, _, _ = raft.Leader()
 	}
-	stats := n.store.Stats()
+	stats := sr.store.Stats()
 	st.Blobs, st.BlobBytes = stats.Blobs, stats.Bytes
-	if free, total, err := n.store.FreeBytes(); err == nil {
+	if free, total, err := sr.store.FreeBytes(); err == nil {
 		st.FreeBytes, st.TotalBytes = free, total
 	}
-	if index, hash, err := n.fsm.StateHash(); err == nil {
+	if index, hash, err := sr.fsm.StateHash(); err == nil {
 		st.StateIndex, st.StateHash = index, hash
 	}
-	st.BackupRead = n.backupRead.Load()
-	if n.certs != nil {
-		st.CertificateEnds, st.CertificateFile, st.CertificateFault = n.certs.Expires(), n.certs.File(), n.certs.Fault()
+	st.BackupRead = sr.backupRead.Load()
+	if sr.certs != nil {
+		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.Fault()
 	}
-	st.BallastOut, st.DiskSlow = n.ballast.IsOut(), n.slow.Recent()+n.logWrites.Slow()
-	st.LogWrite = n.logWrites.Usual().Microseconds()
-	if raft, ok := n.raft(); ok {
+	st.BallastOut, st.DiskSlow = sr.ballast.IsOut(), sr.slow.Recent()+sr.logWrites.Slow()
+	st.LogWrite = sr.logWrites.Usual().Microseconds()
+	if raft, ok := sr.raft(); ok {
 		st.LogEntries = raft.LogEntries()
 	}
-	st.LogFailing = n.service.Requests.Failing()
-	check := n.fsm.Checkpoint()
+	st.LogFailing = sr.requestLogFails()
+	check := sr.fsm.Checkpoint()
 	st.CheckIndex, st.CheckHash = check.Index, check.Hash
-	left, pulled := n.replicas.RebalanceLeft(), n.replicas.Pulled()
+	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.Pulled()
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
-	rs := n.replicas.Status()
-	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, n.replicas.SyncedFor()
-	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, n.replicas.Rebuilding(), n.scrubLate()
+	rs := sr.replicas.Status()
+	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedFor()
+	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.scrubLate()
 	return st
 }

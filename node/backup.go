@@ -50,7 +50,7 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, sent: func() { s.n.backupRead.Store(s.n.clock.wall()) }}, nil
+	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, sent: func() { s.n.reporter.backupRead.Store(s.n.clock.wall()) }}, nil
 }
 
 // StoredBlob returns stored content for a backup, including content that was taken

@@ -64,8 +64,11 @@ func (b BackupSchedule) fault(dataDir string) (field, want string) {
 // credentials for the destination.
 type scheduledBackups struct {
 	BackupSchedule
+	*localView
 
-	n      *Node
+	service *Service
+	full    func() string // see Node.Full
+
 	retry  time.Time // the leader makes no attempt before it; used only by run
 	locked bool      // an attempt may have left a lock at the destination; used only by run
 
@@ -74,6 +77,10 @@ type scheduledBackups struct {
 	failures int        // in a row
 	cause    string     // of the last failure
 	unpruned string     // why pruning failed after this node's last backup; "": it did not, or a later backup is known
+}
+
+func newScheduledBackups(view *localView, schedule BackupSchedule, service *Service, full func() string) *scheduledBackups {
+	return &scheduledBackups{BackupSchedule: schedule, localView: view, service: service, full: full}
 }
 
 // run checks periodically whether a backup is due, and makes it if this node leads. It returns when ctx ends.
@@ -91,8 +98,8 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 func (s *scheduledBackups) awaitRing(ctx context.Context) {
 	ctx, founded := context.WithCancel(ctx)
 	defer founded()
-	periodic.Repeat(ctx, s.pause(), s.n.fsm.Watch, func(context.Context) {
-		if ring, _ := s.n.fsm.Ring(); ring != nil {
+	periodic.Repeat(ctx, s.pause(), s.fsm.Watch, func(context.Context) {
+		if ring, _ := s.fsm.Ring(); ring != nil {
 			founded()
 		}
 	})
@@ -134,7 +141,7 @@ func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
 	}
 	if cause := backup.Cause(err); leads || cause != s.cause {
 		s.cause = cause
-		s.n.logger.Warn("backup failed", "to", s.To, "err", cause)
+		s.logger.Warn("backup failed", "to", s.To, "err", cause)
 	}
 	if s.failures++; leads {
 		const doublingsMax = 10
@@ -150,8 +157,8 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 		return nil
 	case err != nil:
 		return err
-	case m.Cluster != s.n.clusterID():
-		return backup.OtherCluster(m.Cluster, s.n.clusterID())
+	case m.Cluster != s.clusterID():
+		return backup.OtherCluster(m.Cluster, s.clusterID())
 	}
 	return s.note(m)
 }
@@ -187,15 +194,14 @@ func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Con
 }
 
 func (s *scheduledBackups) create(ctx context.Context) error {
-	n := s.n
-	if full := n.Full(); full != "" {
+	if full := s.full(); full != "" {
 		return errors.New("the leader has no room for a copy of the metadata: " + full)
 	}
-	n.logger.Info("backup begins", "to", s.To)
+	s.logger.Info("backup begins", "to", s.To)
 	s.locked = true
 	r, err := backup.Create(ctx, backup.CreateOptions{
-		Dir: s.To, Access: s.Access, Source: ownSource{n.service}, Prune: s.Keep > 0, Keep: s.Keep, Logger: n.logger,
-		WorkDir: n.dir.Path(datadir.Spool), // each start empties it
+		Dir: s.To, Access: s.Access, Source: ownSource{s.service}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger,
+		WorkDir: s.dir.Path(datadir.Spool), // each start empties it
 	})
 	if err == nil {
 		err = s.note(r.Manifest)
@@ -203,19 +209,19 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.logger.Info("backup finished", "to", s.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
+	s.logger.Info("backup finished", "to", s.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
 		"kept_blobs", r.Kept, "damaged_blobs", r.Damaged, "verified_blobs", r.Verified, "pruned_files", r.Pruned)
 	if r.NotPruned != "" {
-		n.logger.Warn("older backups not removed", "err", r.NotPruned)
+		s.logger.Warn("older backups not removed", "err", r.NotPruned)
 	}
 	if r.VersionsKept != "" {
-		n.logger.Warn("pruning frees no space", "err", r.VersionsKept)
+		s.logger.Warn("pruning frees no space", "err", r.VersionsKept)
 	}
 	s.mu.Lock()
 	s.unpruned = r.NotPruned
 	s.mu.Unlock()
 	if err := s.record(ctx); err != nil {
-		n.logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
+		s.logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
 	}
 	return nil
 }
@@ -224,7 +230,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 // upgrade can finish before the leader has raised the cluster level.
 func (s *scheduledBackups) record(ctx context.Context) error {
 	for try := 1; ; try++ {
-		err := s.n.service.FinishBackup(ctx, backupCaller)
+		err := s.service.FinishBackup(ctx, backupCaller)
 		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
 			return err
 		}
@@ -246,7 +252,7 @@ func (s *scheduledBackups) reasons(now time.Time) (reasons []health.Reason) {
 	if s.unpruned != "" {
 		reasons = append(reasons, health.Reason{Code: health.CodeNotPruned, Count: 1, Text: "expired backups were not removed: " + s.unpruned})
 	}
-	due, last := s.n.opened, "none is known"
+	due, last := s.opened, "none is known"
 	if !s.last.IsZero() {
 		due, last = s.last.Truncate(s.Every).Add(s.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
 	}

@@ -61,7 +61,7 @@ func (h *healthWatch) look(ctx context.Context) {
 	asking, cancel := context.WithTimeout(ctx, lookTimeout)
 	answers := n.clock.askStatus(asking, ids, n.clock.readClock())
 	cancel()
-	own := n.status()
+	own := n.reporter.status()
 	own.Clock = 0
 	statuses := map[storage.NodeID]peer.Status{n.self(): own}
 	strange := map[storage.NodeID]bool{} // with another cluster secret

@@ -139,7 +139,7 @@ func (n *Node) answers(ctx context.Context, id storage.NodeID) bool {
 // statusOf returns the status of a member, which may be this node, within a second.
 func (n *Node) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, error) {
 	if id == n.self() {
-		return n.status(), nil
+		return n.reporter.status(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()

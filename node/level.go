@@ -220,7 +220,7 @@ func (d *leaderDuties) firstSettings(ctx context.Context, raft *cluster.Raft) (s
 	if d.founding.IsZero() {
 		d.founding = time.Now()
 	}
-	own := n.status()
+	own := n.reporter.status()
 	volume, level, answered := own.TotalBytes, n.fsm.KnownLevel(), true
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()

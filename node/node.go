@@ -85,12 +85,12 @@ type Node struct {
 	follower       *follower
 	clock          *clusterClock
 	membership     *membership
+	backups        *scheduledBackups
+	reporter       *statusReporter
 	registry       *prometheus.Registry
 	service        *Service
 	health         *healthWatch
-	backups        scheduledBackups
 	certs          *httpserver.Certificate          // nil without TLS on the public port
-	backupRead     atomic.Int64                     // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
 	wrongLinks     atomic.Pointer[health.WrongLinks]
 	public         *drain.Server
@@ -123,7 +123,6 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	n.joinLock = make(chan struct{}, 1)
-	n.backups.n, n.backups.BackupSchedule = n, cfg.Backup
 	if err := n.open(ctx, handlers); err != nil {
 		err = datadir.ExplainAccess(cfg.DataDir, err)
 		closing, cancel := context.WithCancel(context.Background())
@@ -317,6 +316,11 @@ func (n *Node) buildLoops() {
 	n.membership = newMembership(membershipOptions{
 		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, replicas: n.replicas, keys: n.keys, faults: n.faults,
 	})
+	n.backups = newScheduledBackups(n.localView, n.cfg.Backup, n.service, n.Full)
+	n.reporter = &statusReporter{
+		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
+		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing,
+	}
 	n.leaderDuties = newLeaderDuties(n, n.logger)
 }
 

@@ -83,9 +83,9 @@ func (v *localView) hasPeers() bool {
 
 // scrubLate reports whether the scrub, which reads and checks all copies, takes more
 // than scrubLatePercent longer than configured.
-func (n *Node) scrubLate() bool {
-	every := n.replicas.ScrubEvery()
-	return every > 0 && n.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
+func (sr *statusReporter) scrubLate() bool {
+	every := sr.replicas.ScrubEvery()
+	return every > 0 && sr.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
 }
 
 // lost returns the CIDs of blobs for which this node's last repair pass found no good copy on any node.
