@@ -93,7 +93,7 @@ func (d *leaderDuties) observe(ctx context.Context) error {
 	if n.fsm.Level() < meta.Level3 || time.Since(d.observed) < observeEvery {
 		return nil
 	}
-	statuses, reasons := n.health.last()
+	statuses, reasons := n.monitor.last()
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
@@ -110,7 +110,7 @@ func (d *leaderDuties) observe(ctx context.Context) error {
 		_, answers := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if n.health.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
+		if n.monitor.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}
 	}

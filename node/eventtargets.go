@@ -74,8 +74,8 @@ func (s *Service) ResumeEvents(ctx context.Context, c accounts.Caller) ([]string
 }
 
 // pausedTargets returns the names of the targets that a restore has paused.
-func (n *Node) pausedTargets() (names []string) {
-	all, _ := n.fsm.Webhooks() // after an error the node halts
+func (v *localView) pausedTargets() (names []string) {
+	all, _ := v.fsm.Webhooks() // after an error the node halts
 	for _, t := range all {
 		if t.Paused {
 			names = append(names, t.Name)

@@ -16,8 +16,10 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
+	"ringbin/node/internal/disk"
 	"ringbin/node/internal/propose"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
 )
@@ -28,9 +30,31 @@ const (
 	lookTimeout = 2 * time.Second
 )
 
-// healthWatch checks the node and its peers every few seconds.
-type healthWatch struct {
-	n *Node
+// monitorOptions are the dependencies of a monitor.
+type monitorOptions struct {
+	*localView
+
+	cfg        Config
+	reporter   *statusReporter
+	addresses  *addressBook
+	membership *membership
+	keys       *keyring
+	clock      *clusterClock
+	reads      *readBarrier
+	follower   *follower
+	proposer   *propose.Proposer
+	backups    *scheduledBackups
+	store      *blob.Store
+	logWrites  *disk.Writes
+	faults     *faults
+}
+
+// monitor checks the node and its peers every few seconds, and derives the node's health and readiness.
+type monitor struct {
+	monitorOptions
+
+	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
+	wrongLinks     atomic.Pointer[health.WrongLinks]
 
 	shutdown atomic.Bool
 	skew     atomic.Int64 // milliseconds by which this node's clock is off; 0 while that is tolerable
@@ -49,21 +73,21 @@ type healthWatch struct {
 	strangers   []string  // addresses of the members that had another cluster secret at the last check
 }
 
-func newHealthWatch(n *Node) *healthWatch {
-	return &healthWatch{n: n, since: map[string]time.Time{}}
+func newMonitor(o monitorOptions) *monitor {
+	return &monitor{monitorOptions: o, since: map[string]time.Time{}}
 }
 
 // look asks every member for its status and updates this node's health.
-func (h *healthWatch) look(ctx context.Context) {
-	n, began := h.n, time.Now()
-	unlisted := n.unlistedMembers()
-	ids := append(n.otherMembers(), unlisted...)
+func (mon *monitor) look(ctx context.Context) {
+	began := time.Now()
+	unlisted := mon.unlistedMembers()
+	ids := append(mon.otherMembers(), unlisted...)
 	asking, cancel := context.WithTimeout(ctx, lookTimeout)
-	answers := n.clock.askStatus(asking, ids, n.clock.readClock())
+	answers := mon.clock.askStatus(asking, ids, mon.clock.readClock())
 	cancel()
-	own := n.reporter.status()
+	own := mon.reporter.status()
 	own.Clock = 0
-	statuses := map[storage.NodeID]peer.Status{n.self(): own}
+	statuses := map[storage.NodeID]peer.Status{mon.self(): own}
 	strange := map[storage.NodeID]bool{} // with another cluster secret
 	for _, a := range answers {
 		strange[a.ID] = cluster.HasOtherSecret(a.Err)
@@ -72,53 +96,53 @@ func (h *healthWatch) look(ctx context.Context) {
 			if a.Value.Removed {
 				// This node was removed from the cluster while it was down. One member's report is enough to stop
 				// it, because node ids are not reused and a removal is never undone (invariant I15).
-				n.membership.endRemoved()
+				mon.membership.endRemoved()
 			}
 		}
 	}
 	if ctx.Err() == nil { // otherwise the members had no time to answer
-		_, term := n.leads()
-		h.unreachable.Record(time.Now(), term, ids, func(id storage.NodeID) bool {
+		_, term := mon.leads()
+		mon.unreachable.Record(time.Now(), term, ids, func(id storage.NodeID) bool {
 			_, answered := statuses[id]
 			return answered
-		}, n.gossips, func(id storage.NodeID) bool { return strange[id] })
-		h.checkSecret(began, ids, len(statuses)-1)
+		}, mon.gossips, func(id storage.NodeID) bool { return strange[id] })
+		mon.checkSecret(began, ids, len(statuses)-1)
 	}
 	for _, id := range unlisted {
 		delete(statuses, id) // the checks below count members by the metadata
 	}
-	n.compareStates(statuses)
-	h.updateReadiness(statuses)
-	margins := h.collectReasons(statuses, len(n.fsm.Nodes()))
-	h.mu.Lock()
-	h.margins, h.statuses = margins, statuses
-	h.mu.Unlock()
-	h.now() // records since when each reason has been there
-	if raft, ok := n.raft(); ok && ctx.Err() == nil && raft.IsLeader() && h.skew.Load() != 0 {
+	mon.compareStates(statuses)
+	mon.updateReadiness(statuses)
+	margins := mon.collectReasons(statuses, len(mon.fsm.Nodes()))
+	mon.mu.Lock()
+	mon.margins, mon.statuses = margins, statuses
+	mon.mu.Unlock()
+	mon.now() // records since when each reason has been there
+	if raft, ok := mon.raft(); ok && ctx.Err() == nil && raft.IsLeader() && mon.skew.Load() != 0 {
 		// Only a leader whose clock agrees with the others may write times into log
 		// entries.
 		if err := handOver(ctx, raft); err != nil {
-			n.logger.Warn("leadership not handed over with a clock that is off", "err", err)
+			mon.logger.Warn("leadership not handed over with a clock that is off", "err", err)
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
-		h.leaveSlowDisk(ctx, raft, statuses)
+		mon.leaveSlowDisk(ctx, raft, statuses)
 	}
 }
 
 // updateReadiness updates two inputs of this node's readiness from the members' statuses: its clock skew,
 // and whether too few members have free space for a write quorum.
-func (h *healthWatch) updateReadiness(statuses map[storage.NodeID]peer.Status) {
+func (mon *monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	skew := health.MedianSkew(statuses)
 	if skew <= clock.SkewMax && skew >= -clock.SkewMax {
 		skew = 0
 	}
-	h.skew.Store(skew.Milliseconds())
-	cur, _ := h.n.fsm.Ring()
+	mon.skew.Store(skew.Milliseconds())
+	cur, _ := mon.fsm.Ring()
 	if cur == nil {
 		return
 	}
-	floor := h.n.store.FloorBytes()
-	if h.noRoom.Load() {
+	floor := mon.store.FloorBytes()
+	if mon.noRoom.Load() {
 		floor += floor / roomAgainParts
 	}
 	able := 0
@@ -126,61 +150,60 @@ func (h *healthWatch) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 		st, known := statuses[m.ID]
 		able += count(cur.CountPartitions(m.ID) > 0 && (!known || health.TakesContent(st, floor)))
 	}
-	h.noRoom.Store(able < cur.W)
+	mon.noRoom.Store(able < cur.W)
 }
 
 // roomAgainParts sets the hysteresis for a full disk: it has room again once free space exceeds the required
 // minimum by 1/roomAgainParts. The margin is needed because compactions make the free space go up and down.
 const roomAgainParts = 10
 
-func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
-	n := h.n
+func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
 	var reasons []health.Reason
 	add := func(code string, count int64, text string) {
 		if count > 0 {
 			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: count})
 		}
 	}
-	if r, unready := n.addresses.wrongCluster(); r.Code != "" && !unready {
+	if r, unready := mon.addresses.wrongCluster(); r.Code != "" && !unready {
 		reasons = append(reasons, r)
 	}
-	add(health.CodeLogFull, int64(count(n.logFails())), "this node's disk has no room for Raft log entries: all writes through it fail, including deletes")
-	cur, next := n.fsm.Ring()
+	add(health.CodeLogFull, int64(count(mon.logFails())), "this node's disk has no room for Raft log entries: all writes through it fail, including deletes")
+	cur, next := mon.fsm.Ring()
 	if cur != nil && cur.R == 1 {
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
 	}
-	down := n.down(statuses)
-	reasons = append(reasons, h.otherSecretReasons(down)...)
-	if r := n.keys.unreadable.Load(); r != nil {
+	down := mon.down(statuses)
+	reasons = append(reasons, mon.otherSecretReasons(down)...)
+	if r := mon.keys.unreadable.Load(); r != nil {
 		reasons = append(reasons, *r)
 	}
 	if len(down) > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DownText(down, size), Members: down})
 	}
-	add(health.CodeNoTolerance, h.noTolerance(statuses), "one more voter lost and nothing can be written")
-	reasons = append(reasons, h.reportedReasons(statuses, size)...)
-	reasons = append(reasons, health.JumpReasons(n.clock.times(), time.Duration(n.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
-	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(n.clock.date()))...)
-	reasons = append(append(reasons, health.SecretReasons(n.openSecrets())...), health.ProxyReasons(n.untrustedProxy.Load(), n.cfg.TrustedProxies, time.Now())...)
-	reasons = append(reasons, health.LinkReasons(n.wrongLinks.Load(), time.Now())...)
-	reasons = append(reasons, health.ReportReasons(n.fsm.Counts().Reports)...)
-	if seen, last, err := n.fsm.Observed(); err == nil { // after an error the node halts
-		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, n.clock.date())...)
+	add(health.CodeNoTolerance, mon.noTolerance(statuses), "one more voter lost and nothing can be written")
+	reasons = append(reasons, mon.reportedReasons(statuses, size)...)
+	reasons = append(reasons, health.JumpReasons(mon.clock.times(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
+	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.date()))...)
+	reasons = append(append(reasons, health.SecretReasons(mon.cfg.openSecrets())...), health.ProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
+	reasons = append(reasons, health.LinkReasons(mon.wrongLinks.Load(), time.Now())...)
+	reasons = append(reasons, health.ReportReasons(mon.fsm.Counts().Reports)...)
+	if seen, last, err := mon.fsm.Observed(); err == nil { // after an error the node halts
+		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.date())...)
 	}
-	reasons = append(reasons, n.backups.reasons(time.Now())...)
-	paused := n.pausedTargets()
+	reasons = append(reasons, mon.backups.reasons(time.Now())...)
+	paused := mon.pausedTargets()
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
-	if h.upgradeLate() {
-		behind := behindLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
+	if mon.upgradeLate() {
+		behind := behindLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
 	}
-	add(health.CodeNoRoom, int64(count(h.noRoom.Load())), "too few nodes have room for content: uploads are refused")
-	if n.fsm.Level() >= meta.Level2 {
-		missing, text := health.MissingLimits(n.fsm.Settings(), statuses)
+	add(health.CodeNoRoom, int64(count(mon.noRoom.Load())), "too few nodes have room for content: uploads are refused")
+	if mon.fsm.Level() >= meta.Level2 {
+		missing, text := health.MissingLimits(mon.fsm.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
 	}
 	if next != nil {
-		left := int64(n.fsm.RingChange().Left)
+		left := int64(mon.fsm.RingChange().Left)
 		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("ring %d is being filled: %d of %d partitions are still to be handed over", next.Version, left, storage.Partitions))
 	}
 	return reasons
@@ -188,16 +211,16 @@ func (h *healthWatch) collectReasons(statuses map[storage.NodeID]peer.Status, si
 
 // reportedReasons returns the health problems that members report about themselves. It adds one if
 // the cluster has too few voters.
-func (h *healthWatch) reportedReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
+func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
 	var reasons []health.Reason
 	names := make(map[storage.NodeID]string, len(statuses))
 	for id := range statuses {
-		m, _ := h.n.fsm.Node(id)
+		m, _ := mon.fsm.Node(id)
 		names[id] = cmp.Or(m.Name, string(id)) // this node has no record before it is a member
 	}
 	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int { return strings.Compare(names[a], names[b]) })
 	one := func(holds bool) int64 { return int64(count(holds)) }
-	floor := h.n.store.FloorBytes()
+	floor := mon.store.FloorBytes()
 	for _, r := range []struct {
 		code  string
 		count func(peer.Status) int64 // 0: the reason is not about this member
@@ -225,8 +248,8 @@ func (h *healthWatch) reportedReasons(statuses map[storage.NodeID]peer.Status, s
 			reasons = append(reasons, health.Reason{Code: r.code, Count: total, Text: health.Where(r.text, where)})
 		}
 	}
-	raft, _ := h.n.raft()
-	if wanting := int64(h.n.voterTarget(size) - len(raft.Voters())); wanting > 0 {
+	raft, _ := mon.raft()
+	if wanting := int64(mon.voterTarget(size) - len(raft.Voters())); wanting > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeVoters, Count: wanting, Text: "members that should vote and do not yet"})
 	}
 	return reasons
@@ -234,28 +257,28 @@ func (h *healthWatch) reportedReasons(statuses map[storage.NodeID]peer.Status, s
 
 // noTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
 // lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
-func (h *healthWatch) noTolerance(statuses map[storage.NodeID]peer.Status) int64 {
-	voters, alive := h.n.votersThatAnswer(statuses)
+func (mon *monitor) noTolerance(statuses map[storage.NodeID]peer.Status) int64 {
+	voters, alive := mon.votersThatAnswer(statuses)
 	return int64(count(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
 }
 
 // now returns the node's health. The problems that make the node unready are evaluated during the
 // call. Other problems, such as a voter that is down, come from the last periodic check.
-func (h *healthWatch) now() health.Health {
-	reasons := h.n.unready()
+func (mon *monitor) now() health.Health {
+	reasons := mon.unready()
 	out := health.Health{Status: "ok", Ready: len(reasons) == 0}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	reasons = append(reasons, h.margins...)
+	mon.mu.Lock()
+	defer mon.mu.Unlock()
+	reasons = append(reasons, mon.margins...)
 	since, now := make(map[string]time.Time, len(reasons)), time.Now()
 	for i, r := range reasons {
-		at, known := h.since[r.Code]
+		at, known := mon.since[r.Code]
 		if !known {
 			at = now
 		}
 		reasons[i].Since, since[r.Code] = at, at
 	}
-	h.since = since
+	mon.since = since
 	switch {
 	case !out.Ready:
 		out.Status = "unavailable"
@@ -267,17 +290,22 @@ func (h *healthWatch) now() health.Health {
 }
 
 // last returns the statuses of the members that answered the last health check, and the current health problems.
-func (h *healthWatch) last() (map[storage.NodeID]peer.Status, []health.Reason) {
-	reasons := h.now().Reasons
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.statuses, reasons
+func (mon *monitor) last() (map[storage.NodeID]peer.Status, []health.Reason) {
+	reasons := mon.now().Reasons
+	return mon.lastStatuses(), reasons
+}
+
+// lastStatuses returns the statuses of the members that responded to the last health check. The caller must not change them.
+func (mon *monitor) lastStatuses() map[storage.NodeID]peer.Status {
+	mon.mu.Lock()
+	defer mon.mu.Unlock()
+	return mon.statuses
 }
 
 // Health returns the node's health report. The problems that make the node unready are evaluated during the
 // call. Other problems, such as a voter that is down, come from the last periodic check, a few seconds ago.
 func (s *Service) Health() Health {
-	out := s.n.health.now()
+	out := s.n.monitor.now()
 	out.Lost = s.n.lost()
 	return out
 }
@@ -291,26 +319,26 @@ const joinNamedMax = 3
 
 // down returns the members that did not answer the last health check, sorted by
 // name.
-func (n *Node) down(statuses map[storage.NodeID]peer.Status) []health.DownMember {
-	book := n.fsm.Nodes()
+func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownMember {
+	book := mon.fsm.Nodes()
 	var join []string
 	for _, m := range book {
 		if _, answered := statuses[m.ID]; answered && len(join) < joinNamedMax {
 			join = append(join, m.RPC)
 		}
 	}
-	voters, answering := n.votersThatAnswer(statuses)
+	voters, answering := mon.votersThatAnswer(statuses)
 	var down []health.DownMember
 	for _, m := range book {
 		if _, answered := statuses[m.ID]; answered {
 			continue
 		}
-		since, noted := n.health.unreachable.Since(m.ID)
+		since, noted := mon.unreachable.Since(m.ID)
 		if !noted { // it stopped answering during this check
 			since = time.Now()
 		}
 		is := health.DownMember{
-			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: n.health.unreachable.HadOtherSecret(m.ID),
+			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
 		}
 		if answering > voters/2 && !is.OtherSecret {
 			is.Replace = replaceCommand(m, book, join)
@@ -340,27 +368,27 @@ func (v *localView) votersThatAnswer(statuses map[storage.NodeID]peer.Status) (v
 // the same index of the Raft log (invariant I10). If a majority has another state, this node stops,
 // since its disk or its program is at fault. If no state has a majority, this node refuses all
 // commands.
-func (n *Node) compareStates(statuses map[storage.NodeID]peer.Status) {
-	own, ok := statuses[n.self()]
+func (mon *monitor) compareStates(statuses map[storage.NodeID]peer.Status) {
+	own, ok := statuses[mon.self()]
 	if !ok {
 		return
 	}
 	at, agree, differ := health.CompareStates(own, statuses)
-	majority := len(n.fsm.Nodes())/2 + 1
+	majority := len(mon.fsm.Nodes())/2 + 1
 	if differ > 0 {
-		n.logger.Error("replicated states differ", "index", at, "agree", agree, "differ", differ)
+		mon.logger.Error("replicated states differ", "index", at, "agree", agree, "differ", differ)
 	}
 	switch {
 	case differ >= majority:
-		n.faults.fail("its state is not the one that a majority has", &storage.Error{
+		mon.faults.fail("its state is not the one that a majority has", &storage.Error{
 			Op: "node.compareStates", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
 			Text: "this node stops because its state is not the one that a majority has. Copy its data directory before you change it: " +
 				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",
 		})
 	case agree >= majority:
-		n.proposer.Freeze(false) // the nodes that differ stop by themselves
+		mon.proposer.Freeze(false) // the nodes that differ stop by themselves
 	case differ > 0:
-		n.proposer.Freeze(true)
+		mon.proposer.Freeze(true)
 	}
 }
 
@@ -392,38 +420,38 @@ func count(holds bool) int {
 // unready returns the reasons why this node should get no requests now. It asks no
 // other node, so load balancers may call it often. A full disk is no reason: the node
 // still serves reads, and deletions that make room.
-func (n *Node) unready() []health.Reason {
+func (mon *monitor) unready() []health.Reason {
 	var reasons []health.Reason
 	add := func(holds bool, code, text string) {
 		if holds {
 			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: 1})
 		}
 	}
-	add(n.health.shutdown.Load(), health.CodeClosing, "this node is shutting down")
-	raft, ok := n.raft()
-	if !ok || !n.member.Load() {
+	add(mon.shutdown.Load(), health.CodeClosing, "this node is shutting down")
+	raft, ok := mon.raft()
+	if !ok || !mon.member.Load() {
 		text := "this node is not a member of a cluster yet"
-		if why := n.membership.joinProblem.Load(); why != nil {
+		if why := mon.membership.joinProblem.Load(); why != nil {
 			text += ": " + *why
 		}
 		add(true, health.CodeNotMember, text)
 		return reasons
 	}
-	if r, wrong := n.addresses.wrongCluster(); wrong {
+	if r, wrong := mon.addresses.wrongCluster(); wrong {
 		reasons = append(reasons, r)
 	}
-	cur, _ := n.fsm.Ring()
-	leaderless := cur == nil || time.Since(raft.LastContact()) > n.cfg.MaxStale && !n.readsWithoutLeader()
+	cur, _ := mon.fsm.Ring()
+	leaderless := cur == nil || time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.readsWithoutLeader()
 	add(leaderless, health.CodeNoLeader, "no leader, or no majority that this node can reach")
-	behind := !n.follower.proven.Load() || n.reads.behindFor() > behindMax
+	behind := !mon.follower.proven.Load() || mon.reads.behindFor() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
-	if skew := n.health.skew.Load(); skew != 0 {
+	if skew := mon.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock is off from the others'", Count: skew})
 	}
-	add(n.proposer.Frozen(), health.CodeDiverged, "nodes disagree about the state and none has a majority: nothing is written")
+	add(mon.proposer.Frozen(), health.CodeDiverged, "nodes disagree about the state and none has a majority: nothing is written")
 	return reasons
 }
 
 // Ready reports whether the node should get requests now: it has all committed
 // entries and can take a write, unless its disk is full.
-func (s *Service) Ready() bool { return len(s.n.unready()) == 0 }
+func (s *Service) Ready() bool { return len(s.n.monitor.unready()) == 0 }

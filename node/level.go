@@ -51,7 +51,7 @@ func (d *leaderDuties) raiseLevel(ctx context.Context, raft *cluster.Raft) error
 	}
 	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
 	// does not support the next level. Asking such a member again would only block the leader.
-	if !founding && (time.Since(d.levels) < levelEvery || len(n.behind(n.fsm.Level()+1)) > 0) {
+	if !founding && (time.Since(d.levels) < levelEvery || len(n.monitor.behind(n.fsm.Level()+1)) > 0) {
 		return nil
 	}
 	d.levels = time.Now()
@@ -152,28 +152,26 @@ func (v *localView) levelInBook(knows meta.Level) meta.Level {
 
 // behind returns the names of the members that did not report support for the given feature level
 // in the last health check.
-func (n *Node) behind(level meta.Level) []string {
-	if !n.member.Load() {
+func (mon *monitor) behind(level meta.Level) []string {
+	if !mon.member.Load() {
 		return nil // this node has not asked yet
 	}
-	n.health.mu.Lock()
-	statuses := n.health.statuses
-	n.health.mu.Unlock()
-	return behindLevel(n.fsm.Nodes(), statuses, level)
+	statuses := mon.lastStatuses()
+	return behindLevel(mon.fsm.Nodes(), statuses, level)
 }
 
 // upgradeLate reports whether, for upgradeMax or longer, the cluster has been at a
 // lower feature level than this node supports.
-func (h *healthWatch) upgradeLate() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (mon *monitor) upgradeLate() bool {
+	mon.mu.Lock()
+	defer mon.mu.Unlock()
 	switch {
-	case h.n.fsm.Level() >= h.n.fsm.KnownLevel():
-		h.upgrade = time.Time{}
-	case h.upgrade.IsZero():
-		h.upgrade = time.Now()
+	case mon.fsm.Level() >= mon.fsm.KnownLevel():
+		mon.upgrade = time.Time{}
+	case mon.upgrade.IsZero():
+		mon.upgrade = time.Now()
 	}
-	return !h.upgrade.IsZero() && time.Since(h.upgrade) >= upgradeMax
+	return !mon.upgrade.IsZero() && time.Since(mon.upgrade) >= upgradeMax
 }
 
 // keepFormat raises the data directory's format number in node.json to match the cluster's feature level.

@@ -29,7 +29,7 @@ func (n *Node) registerMetrics() {
 	n.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		healthReasons{n.health.now},
+		healthReasons{n.monitor.now},
 		buildInfo(n.cfg.Version),
 		&totals{fsm: n.fsm, logger: n.logger},
 	)

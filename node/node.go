@@ -28,7 +28,6 @@ import (
 	"ringbin/cluster/drain"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/periodic"
@@ -77,24 +76,22 @@ type Node struct {
 	state        *state.State // gives the services access to the replicated metadata
 	leaderDuties *leaderDuties
 
-	faults         *faults
-	keys           *keyring
-	addresses      *addressBook
-	relay          *relay
-	reads          *readBarrier
-	follower       *follower
-	clock          *clusterClock
-	membership     *membership
-	backups        *scheduledBackups
-	reporter       *statusReporter
-	registry       *prometheus.Registry
-	service        *Service
-	health         *healthWatch
-	certs          *httpserver.Certificate          // nil without TLS on the public port
-	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
-	wrongLinks     atomic.Pointer[health.WrongLinks]
-	public         *drain.Server
-	admin          *drain.Server
+	faults     *faults
+	keys       *keyring
+	addresses  *addressBook
+	relay      *relay
+	reads      *readBarrier
+	follower   *follower
+	clock      *clusterClock
+	membership *membership
+	backups    *scheduledBackups
+	reporter   *statusReporter
+	monitor    *monitor
+	registry   *prometheus.Registry
+	service    *Service
+	certs      *httpserver.Certificate // nil without TLS on the public port
+	public     *drain.Server
+	admin      *drain.Server
 
 	ctx          context.Context // the lifetime of the node's own goroutines
 	stop         context.CancelCauseFunc
@@ -180,7 +177,6 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openRaft(); err != nil {
 		return err
 	}
-	n.health = newHealthWatch(n)
 	n.registerMetrics()
 	n.start()
 	n.warnOfModes() // last, so that a node that can't start prints one line
@@ -266,7 +262,9 @@ func (n *Node) buildConsensus() {
 	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
 	n.clock = newClusterClock(n.localView, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
 	n.proposer = propose.New(propose.Options{
-		Self: n.self(), FSM: n.fsm, Running: n.clock.running, Stamp: n.clock.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails, Behind: n.behind, Logger: n.logger,
+		Self: n.self(), FSM: n.fsm, Running: n.clock.running, Stamp: n.clock.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails,
+		Behind: func(level meta.Level) []string { return n.monitor.behind(level) }, // the monitor is built later
+		Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
 			r, ok := n.raft()
 			return r, ok
@@ -321,6 +319,10 @@ func (n *Node) buildLoops() {
 		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
 		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing,
 	}
+	n.monitor = newMonitor(monitorOptions{
+		localView: n.localView, cfg: n.cfg, reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
+		reads: n.reads, follower: n.follower, proposer: n.proposer, backups: n.backups, store: n.store, logWrites: &n.logWrites, faults: n.faults,
+	})
 	n.leaderDuties = newLeaderDuties(n, n.logger)
 }
 
@@ -406,7 +408,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { periodic.Repeat(n.ctx, lookEvery, n.fsm.Watch, n.health.look) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, lookEvery, n.fsm.Watch, n.monitor.look) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 
@@ -502,7 +504,7 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
 		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.reads.catchUp(ctx) == nil {
-			n.health.look(ctx)
+			n.monitor.look(ctx)
 			return nil
 		}
 		select {
@@ -529,8 +531,8 @@ func (n *Node) close(ctx context.Context) error {
 	var errs []error
 	// 1. Not ready: load balancers choose other nodes while requests drain.
 	n.beginClosing()
-	if n.health != nil {
-		n.health.shutdown.Store(true)
+	if n.monitor != nil {
+		n.monitor.shutdown.Store(true)
 	}
 	// 2. Stop the public HTTP server first, so that clients notice early and no new commands are proposed.
 	errs = append(errs, shutdownHTTP(ctx, n.public))

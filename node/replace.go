@@ -141,7 +141,7 @@ func (n *Node) mayTakeName(ctx context.Context, same []meta.Node) error {
 	}
 	_, term := n.leads()
 	for _, m := range same {
-		if left := replaceAfter - n.health.unreachable.DeadFor(m.ID, term); left > 0 {
+		if left := replaceAfter - n.monitor.unreachable.DeadFor(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is silent: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
@@ -258,7 +258,7 @@ func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
 		}
 	}
 	_, term := d.n.leads()
-	return d.n.health.unreachable.DeadFor(old, term) >= replaceAfter
+	return d.n.monitor.unreachable.DeadFor(old, term) >= replaceAfter
 }
 
 // joinRequest returns the request with which this node joins a cluster.

@@ -28,32 +28,31 @@ const secretShown = lookEvery - time.Second
 // has ever reached a leader with it. So in a cluster of two, the node whose secret was changed stops. A node
 // that reaches nobody keeps running: it may be alone, or the first to start after the secret was changed on
 // all machines. A node that has reached a leader since its start is never stopped.
-func (h *healthWatch) checkSecret(began time.Time, members []storage.NodeID, answered int) {
-	n := h.n
+func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, answered int) {
 	var strange []string
 	for _, id := range members {
-		if h.unreachable.HadOtherSecret(id) {
-			addr, _ := n.addresses.resolve(id)
+		if mon.unreachable.HadOtherSecret(id) {
+			addr, _ := mon.addresses.resolve(id)
 			strange = append(strange, addr)
 		}
 	}
-	wrong := !n.keys.secretProven.Load() && hasWrongSecret(len(strange), answered, n.dir.Identity().SecretMarks, n.trust.Marks())
+	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(strange), answered, mon.dir.Identity().SecretMarks, mon.keys.trust.Marks())
 	slices.Sort(strange)
-	h.mu.Lock()
-	if len(strange) > 0 && !slices.Equal(strange, h.strangers) {
-		n.logger.Warn("members have another cluster secret than this node", "members", strings.Join(strange, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
+	mon.mu.Lock()
+	if len(strange) > 0 && !slices.Equal(strange, mon.strangers) {
+		mon.logger.Warn("members have another cluster secret than this node", "members", strings.Join(strange, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
 	}
-	h.strangers = strange
+	mon.strangers = strange
 	switch {
 	case !wrong:
-		h.outvoted = time.Time{}
-	case h.outvoted.IsZero():
-		h.outvoted = began
+		mon.outvoted = time.Time{}
+	case mon.outvoted.IsZero():
+		mon.outvoted = began
 	}
-	ends := !h.outvoted.IsZero() && began.Sub(h.outvoted) >= secretShown
-	h.mu.Unlock()
+	ends := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= secretShown
+	mon.mu.Unlock()
 	if ends {
-		n.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", strange))
+		mon.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", strange))
 	}
 }
 
@@ -73,14 +72,14 @@ func secretReplaced(proven, marks []string) bool {
 // unlistedMembers returns the other servers of Raft's configuration that the metadata does not list, until
 // this node has reached a leader. The metadata is not synced to disk, so after a crash it may lack members,
 // and without a leader the node can't apply its log again.
-func (n *Node) unlistedMembers() []storage.NodeID {
-	raft, ok := n.raft()
-	if !ok || n.keys.secretProven.Load() {
+func (mon *monitor) unlistedMembers() []storage.NodeID {
+	raft, ok := mon.raft()
+	if !ok || mon.keys.secretProven.Load() {
 		return nil
 	}
 	var ids []storage.NodeID
 	for _, s := range raft.Servers() {
-		if _, listed := n.fsm.Node(s.ID); !listed && s.ID != n.self() {
+		if _, listed := mon.fsm.Node(s.ID); !listed && s.ID != mon.self() {
 			ids = append(ids, s.ID)
 		}
 	}
@@ -88,11 +87,11 @@ func (n *Node) unlistedMembers() []storage.NodeID {
 }
 
 // otherSecretReasons returns a health reason if members have another cluster secret than this node.
-func (h *healthWatch) otherSecretReasons(down []health.DownMember) []health.Reason {
+func (mon *monitor) otherSecretReasons(down []health.DownMember) []health.Reason {
 	down = slices.Clone(down)
-	for _, id := range h.n.unlistedMembers() {
-		addr, _ := h.n.addresses.resolve(id)
-		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: h.unreachable.HadOtherSecret(id)})
+	for _, id := range mon.unlistedMembers() {
+		addr, _ := mon.addresses.resolve(id)
+		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: mon.unreachable.HadOtherSecret(id)})
 	}
 	return health.OtherSecretReasons(down)
 }
@@ -175,10 +174,10 @@ type sealerName struct {
 }
 
 // openSecrets returns the configured secret files that every user of this machine can read.
-func (n *Node) openSecrets() []health.OpenSecret {
-	files := []string{n.cfg.TLSKey, n.cfg.SMTP.PasswordFile, n.cfg.OIDC.ClientSecretFile, n.cfg.Backup.Access.KeyFile, n.cfg.Backup.Access.CredentialsFile}
-	if len(n.cfg.Secret) == 0 {
-		files = append(files, n.cfg.SecretFile)
+func (c Config) openSecrets() []health.OpenSecret {
+	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile}
+	if len(c.Secret) == 0 {
+		files = append(files, c.SecretFile)
 	}
 	return health.OpenSecrets(files...)
 }
@@ -188,7 +187,7 @@ func (n *Node) warnOfModes() {
 	if err := n.dir.Protect(); err != nil {
 		n.logger.Warn("other users may have access to the data directory", "err", err)
 	}
-	for _, s := range n.openSecrets() {
+	for _, s := range n.cfg.openSecrets() {
 		n.logger.Warn("every user of this machine can read a secret", "file", s.File, "run", s.Mend)
 	}
 }

@@ -53,20 +53,20 @@ func (s *slowDisk) handedOver() {
 }
 
 // leaveSlowDisk hands leadership over if this leader's disk is slow and another voter's disk is much quicker.
-func (h *healthWatch) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
-	own := h.n.logWrites.Usual()
+func (mon *monitor) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
+	own := mon.logWrites.Usual()
 	var quick []storage.NodeID
 	for _, id := range raft.Voters() {
 		if disk.MuchQuicker(time.Duration(statuses[id].LogWrite)*time.Microsecond, own) {
 			quick = append(quick, id)
 		}
 	}
-	if !h.slowDisk.leave(len(quick) > 0) {
+	if !mon.slowDisk.leave(len(quick) > 0) {
 		return
 	}
-	h.n.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
-	h.slowDisk.handedOver() // a failed attempt counts too: Raft accepts no entries during it
+	mon.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
+	mon.slowDisk.handedOver() // a failed attempt counts too: Raft accepts no entries during it
 	if err := handOver(ctx, raft, quick...); err != nil {
-		h.n.logger.Warn("leadership not handed over with a slow disk", "err", err)
+		mon.logger.Warn("leadership not handed over with a slow disk", "err", err)
 	}
 }

@@ -96,7 +96,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		return ClusterStatus{}, err
 	}
 	n := s.n
-	n.health.look(ctx)
+	n.monitor.look(ctx)
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.self()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	_, last, err := n.fsm.Observed()
@@ -120,15 +120,13 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		out.NextRing = next.Version
 	}
 	voters := raft.Voters()
-	n.health.mu.Lock()
-	statuses := n.health.statuses
-	n.health.mu.Unlock()
+	statuses := n.monitor.lastStatuses()
 	out.Move = n.moveStatus(statuses)
 	if n.fsm.Level() < n.fsm.KnownLevel() {
 		out.Behind = behindLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 	}
 	down := map[string]health.DownMember{}
-	for _, m := range n.down(statuses) {
+	for _, m := range n.monitor.down(statuses) {
 		down[m.ID] = m
 	}
 	for _, m := range n.fsm.Nodes() {
