@@ -15,7 +15,6 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/blob"
-	"ringbin/storage/meta"
 	"ringbin/storage/replica"
 )
 
@@ -144,45 +143,14 @@ func (b backend) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, 
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
 	n.addresses.hints.report(q.ID, q.RPC)
-	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
-	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
-	select {
-	case n.joinLock <- struct{}{}:
-		defer func() { <-n.joinLock }()
-	case <-ctx.Done():
-		return peer.JoinReply{}, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
-	}
-	if err := n.checkVersion(ctx, q); err != nil {
-		return peer.JoinReply{}, err
-	}
-	name, err := n.admit(ctx, q)
-	if err != nil {
-		return peer.JoinReply{}, err
-	}
-	record := meta.Node{
-		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
-		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: n.levelInBook(meta.Level(q.Level)),
-	}
-	if err := n.state.Run(ctx, meta.PutNode{Node: record}); err != nil {
-		return peer.JoinReply{}, err
-	}
-	if !n.inConfiguration(q.ID) {
-		if err := raft.AddNonvoter(ctx, q.ID); err != nil {
-			return peer.JoinReply{}, err
-		}
-	}
-	reply := peer.JoinReply{ClusterID: n.clusterID(), Leader: n.self(), CommitIndex: raft.CommitIndex(), Name: name}
-	for _, m := range n.fsm.Nodes() {
-		reply.Nodes = append(reply.Nodes, peer.NodeAddr{ID: m.ID, RPC: m.RPC})
-	}
-	return reply, nil
+	return n.manager.addMember(ctx, raft, q)
 }
 
 func (b backend) Remove(ctx context.Context, id storage.NodeID) error {
 	if err := b.n.knownPeer(ctx); err != nil {
 		return err
 	}
-	return b.n.removeNode(ctx, id)
+	return b.n.manager.removeNode(ctx, id)
 }
 
 // Status returns the state of this node, and whether the calling peer was removed. A

@@ -89,7 +89,7 @@ func (n *Node) Levels() (level, knows meta.Level) { return n.fsm.Level(), n.fsm.
 // the given term.
 func (n *Node) RaiseAs(ctx context.Context, term uint64, level meta.Level) error {
 	raft, _ := n.raft()
-	return n.commitLevel(ctx, raft, term, n.everyMember(raft), level)
+	return n.manager.commitLevel(ctx, raft, term, n.everyMember(raft), level)
 }
 
 // Term returns the node's Raft term.
@@ -101,8 +101,8 @@ func (n *Node) Term() uint64 {
 // Joining makes the node behave as if a member were joining through it, until done
 // is called.
 func (n *Node) Joining() (done func()) {
-	n.joinLock <- struct{}{}
-	return func() { <-n.joinLock }
+	n.manager.joinLock <- struct{}{}
+	return func() { <-n.manager.joinLock }
 }
 
 // OpenGossip starts gossip on new sockets, like a node that becomes a member.

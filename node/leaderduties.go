@@ -28,20 +28,14 @@ type leaderDuties struct {
 	n      *Node
 	logger *slog.Logger
 
-	mu sync.Mutex // protects the fields below
-
 	levels   time.Time // when the members were last asked which feature level they support; used only by run
 	founding time.Time // when this leader first wanted to store a new cluster's settings; used only by run
 	observed time.Time // when this node last reported what it sees of the cluster; used only by run
-	// orders maps dead members to the nodes that replace them. It has only the
-	// replacements that an operator requested from this leader.
-	orders map[storage.NodeID]storage.NodeID
 
-	votes sync.Mutex // held while votes are given: two calls at once could give one too many
 }
 
 func newLeaderDuties(n *Node, logger *slog.Logger) *leaderDuties {
-	return &leaderDuties{n: n, logger: logger, orders: map[storage.NodeID]storage.NodeID{}}
+	return &leaderDuties{n: n, logger: logger}
 }
 
 // waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
@@ -111,9 +105,9 @@ func (d *leaderDuties) runOnce(ctx context.Context, raft *cluster.Raft) {
 	d.warn("raising the cluster's level failed", d.raiseLevel(ctx, raft))
 	d.warn("storing the settings failed", d.storeSettings(ctx, raft))
 	d.warn("changing the ring failed", d.proposeRing(ctx, raft))
-	d.warn("giving votes to members failed", d.addVoters(ctx, raft, ""))
-	d.warn("removing replaced members failed", d.replace(ctx, raft))
-	d.warn("removing leaving members failed", d.removeLeaving(ctx, raft))
+	d.warn("giving votes to members failed", d.n.manager.addVoters(ctx, raft, ""))
+	d.warn("removing replaced members failed", d.n.manager.replace(ctx, raft))
+	d.warn("removing leaving members failed", d.n.manager.removeLeaving(ctx, raft))
 	d.warn("recording what happened failed", d.observe(ctx))
 }
 
@@ -216,11 +210,11 @@ func (d *leaderDuties) ringMembers(book []meta.Node) []storage.RingNode {
 // addVoters promotes up-to-date non-voters until the cluster has enough voters. The count excludes members
 // that are leaving, and the member `going`, which is about to be removed. So their replacements are
 // promoted before they are gone. addVoters never demotes a voter.
-func (d *leaderDuties) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
-	d.votes.Lock()
-	defer d.votes.Unlock()
-	servers := slices.DeleteFunc(raft.Servers(), func(sv cluster.Server) bool { return sv.ID == going || d.n.leaves(sv.ID) })
-	target := d.n.voterTarget(len(servers))
+func (mm *memberManager) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
+	mm.votes.Lock()
+	defer mm.votes.Unlock()
+	servers := slices.DeleteFunc(raft.Servers(), func(sv cluster.Server) bool { return sv.ID == going || mm.leaves(sv.ID) })
+	target := mm.voterTarget(len(servers))
 	voters := 0
 	for _, sv := range servers {
 		voters += count(sv.Voter)
@@ -229,13 +223,13 @@ func (d *leaderDuties) addVoters(ctx context.Context, raft *cluster.Raft, going 
 		if voters >= target {
 			return nil
 		}
-		if sv.Voter || !d.n.isMember(sv.ID) || !d.caughtUp(ctx, raft, sv.ID) {
+		if sv.Voter || !mm.isMember(sv.ID) || !mm.caughtUp(ctx, raft, sv.ID) {
 			continue // the next call tries again
 		}
 		if err := raft.AddVoter(ctx, sv.ID); err != nil {
 			return err
 		}
-		d.logger.Info("node votes now", "node", string(sv.ID))
+		mm.logger.Info("node votes now", "node", string(sv.ID))
 		voters++
 	}
 	return nil

@@ -48,7 +48,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		return Leaving{}, err
 	}
 	n := s.n
-	warnings, grave := n.leaveConsequences(id)
+	warnings, grave := n.manager.leaveConsequences(id)
 	if len(grave) > 0 && !force {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": force is needed (--force)"}
 	}
@@ -64,23 +64,23 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 
 // leaveConsequences describes the redundancy that the cluster would lose if a member left. If `grave` is
 // not empty, the member may leave only with --force.
-func (n *Node) leaveConsequences(id storage.NodeID) (warnings, grave []string) {
-	raft, _ := n.raft()
-	draining := n.fsm.Draining()
+func (mm *memberManager) leaveConsequences(id storage.NodeID) (warnings, grave []string) {
+	raft, _ := mm.raft()
+	draining := mm.fsm.Draining()
 	stay := 0
-	for _, m := range n.fsm.Nodes() {
+	for _, m := range mm.fsm.Nodes() {
 		if _, leaves := draining[m.ID]; !leaves && m.ID != id {
 			stay++
 		}
 	}
-	if cur, _ := n.fsm.Ring(); cur != nil {
-		if after := min(n.fsm.Settings().Copies, stay); after < cur.R {
+	if cur, _ := mm.fsm.Ring(); cur != nil {
+		if after := min(mm.fsm.Settings().Copies, stay); after < cur.R {
 			grave = append(grave, fmt.Sprintf("content will have %d copies instead of %d", after, cur.R))
 		}
 	}
 	voters := slices.DeleteFunc(raft.Voters(), func(v storage.NodeID) bool { _, leaves := draining[v]; return leaves && v != id })
 	before, after := len(voters), len(voters)
-	if slices.Contains(voters, id) && n.voterTarget(stay) < before {
+	if slices.Contains(voters, id) && mm.voterTarget(stay) < before {
 		after--
 	} else if slices.Contains(voters, id) {
 		after = min(before, stay) // another member gets its vote
@@ -131,46 +131,46 @@ func (v *localView) leaves(id storage.NodeID) bool {
 }
 
 // answers reports whether a member answers a request within a second.
-func (n *Node) answers(ctx context.Context, id storage.NodeID) bool {
-	_, err := n.statusOf(ctx, id)
+func (mm *memberManager) answers(ctx context.Context, id storage.NodeID) bool {
+	_, err := mm.statusOf(ctx, id)
 	return err == nil
 }
 
 // statusOf returns the status of a member, which may be this node, within a second.
-func (n *Node) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, error) {
-	if id == n.self() {
-		return n.reporter.status(), nil
+func (mm *memberManager) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, error) {
+	if id == mm.self() {
+		return mm.reporter.status(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	return n.peers.Status(ctx, id)
+	return mm.peers.Status(ctx, id)
 }
 
 // removeLeaving removes the members that were asked to leave, once they are no longer needed. A member is
 // still needed while it owns partitions or is the leader, while other nodes lack copies that it may have, or
 // while its replacement as voter is pending. Every call checks all conditions again, so a new leader
 // continues where the old one stopped.
-func (d *leaderDuties) removeLeaving(ctx context.Context, raft *cluster.Raft) error {
-	draining := d.n.fsm.Draining()
-	cur, next := d.n.fsm.Ring()
+func (mm *memberManager) removeLeaving(ctx context.Context, raft *cluster.Raft) error {
+	draining := mm.fsm.Draining()
+	cur, next := mm.fsm.Ring()
 	if len(draining) == 0 || cur == nil || next != nil {
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(draining)) {
-		if cur.CountPartitions(id) > 0 || !d.copiesNotNeeded(ctx, cur, id, draining[id].Force) || d.voteReplacementPending(ctx, raft, id) {
+		if cur.CountPartitions(id) > 0 || !mm.copiesNotNeeded(ctx, cur, id, draining[id].Force) || mm.voteReplacementPending(ctx, raft, id) {
 			continue
 		}
-		if id == d.n.self() {
+		if id == mm.self() {
 			if len(raft.Voters()) < 2 {
 				continue // no other node could lead; checked again when another one votes
 			}
-			d.logger.Info("leadership is handed over: this node leaves")
+			mm.logger.Info("leadership is handed over: this node leaves")
 			return handOver(ctx, raft)
 		}
-		if err := d.n.removeNode(ctx, id); err != nil {
+		if err := mm.removeNode(ctx, id); err != nil {
 			return err
 		}
-		d.logger.Info("node has left", "node", string(id))
+		mm.logger.Info("node has left", "node", string(id))
 	}
 	return nil
 }
@@ -178,12 +178,12 @@ func (d *leaderDuties) removeLeaving(ctx context.Context, raft *cluster.Raft) er
 // copiesNotNeeded reports whether the cluster can do without the blobs on the leaving member `id`. That
 // is so once every other node has all blobs that the hash ring assigns to it. If force is set, nodes that
 // do not answer are skipped.
-func (d *leaderDuties) copiesNotNeeded(ctx context.Context, cur *storage.Ring, id storage.NodeID, force bool) bool {
-	for _, m := range d.n.fsm.Nodes() {
+func (mm *memberManager) copiesNotNeeded(ctx context.Context, cur *storage.Ring, id storage.NodeID, force bool) bool {
+	for _, m := range mm.fsm.Nodes() {
 		if m.ID == id || cur.CountPartitions(m.ID) == 0 {
 			continue
 		}
-		st, err := d.n.statusOf(ctx, m.ID)
+		st, err := mm.statusOf(ctx, m.ID)
 		if err != nil && force {
 			continue
 		}
@@ -196,44 +196,44 @@ func (d *leaderDuties) copiesNotNeeded(ctx context.Context, cur *storage.Ring, i
 
 // voteReplacementPending reports whether a reachable non-voter is about to be promoted in place of
 // the leaving voter `id`. The new voter is added before the old one is removed.
-func (d *leaderDuties) voteReplacementPending(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
+func (mm *memberManager) voteReplacementPending(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
 	servers := raft.Servers()
 	stay, voters, goes := 0, 0, false
 	for _, sv := range servers {
 		switch {
 		case sv.ID == id:
 			goes = sv.Voter
-		case !d.n.leaves(sv.ID):
+		case !mm.leaves(sv.ID):
 			stay++
 			voters += count(sv.Voter)
 		}
 	}
-	if !goes || voters >= d.n.voterTarget(stay) {
+	if !goes || voters >= mm.voterTarget(stay) {
 		return false
 	}
 	for _, sv := range servers {
-		if sv.ID != id && !sv.Voter && !d.n.leaves(sv.ID) && d.n.isMember(sv.ID) && d.n.answers(ctx, sv.ID) {
+		if sv.ID != id && !sv.Voter && !mm.leaves(sv.ID) && mm.isMember(sv.ID) && mm.answers(ctx, sv.ID) {
 			return true
 		}
 	}
 	return false
 }
 
-func (d *leaderDuties) caughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
-	st, err := d.n.statusOf(ctx, id)
+func (mm *memberManager) caughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
+	st, err := mm.statusOf(ctx, id)
 	return err == nil && st.Applied+caughtUpWithin >= raft.CommitIndex()
 }
 
 // quorumWithout returns an error if removing a voter would leave no majority of
 // voters that answer. The removal itself could then not be committed, and the
 // cluster would stop writing.
-func (n *Node) quorumWithout(ctx context.Context, voters []storage.NodeID, id storage.NodeID) error {
+func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.NodeID, id storage.NodeID) error {
 	if !slices.Contains(voters, id) {
 		return nil
 	}
 	left, there := len(voters)-1, 0
 	for _, v := range voters {
-		if v != id && n.answers(ctx, v) {
+		if v != id && mm.answers(ctx, v) {
 			there++
 		}
 	}

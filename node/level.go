@@ -25,7 +25,7 @@ import (
 //   - The leader asks every node in the replicated member list and in Raft's configuration. It
 //     continues only when all have answered that they support the level.
 //   - No node can join through this leader between its last check of the member list and
-//     the commit (Node.joinLock).
+//     the commit (memberManager.joinLock).
 //   - The entry belongs to the term in which the members were asked. A deposed leader can't
 //     commit it, and nobody proposes it again.
 //   - A node that joins through another leader must enter the member list before Raft's configuration.
@@ -56,36 +56,36 @@ func (d *leaderDuties) raiseLevel(ctx context.Context, raft *cluster.Raft) error
 	}
 	d.levels = time.Now()
 	term, asked := raft.Term(), n.everyMember(raft)
-	level := n.commonLevel(ctx, asked)
+	level := n.manager.commonLevel(ctx, asked)
 	if level <= n.fsm.Level() {
 		return nil
 	}
-	return n.commitLevel(ctx, raft, term, asked, level)
+	return n.manager.commitLevel(ctx, raft, term, asked, level)
 }
 
 // commitLevel commits a higher feature level in the given Raft term. `asked` lists the members that confirmed
 // in that term that they support the level. commitLevel does nothing if the membership has changed since.
-func (n *Node) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64, asked []storage.NodeID, level meta.Level) error {
+func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, term uint64, asked []storage.NodeID, level meta.Level) error {
 	select {
-	case n.joinLock <- struct{}{}:
-		defer func() { <-n.joinLock }()
+	case mm.joinLock <- struct{}{}:
+		defer func() { <-mm.joinLock }()
 	default:
 		return nil // a node is joining: the next call asks it, too
 	}
-	if n.proposer.Frozen() || !slices.Equal(asked, n.everyMember(raft)) {
+	if mm.proposer.Frozen() || !slices.Equal(asked, mm.everyMember(raft)) {
 		return nil
 	}
-	command, err := meta.Encode(n.proposer.Named(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
+	command, err := meta.Encode(mm.proposer.Named(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, propose.BatchTimeout)
 	defer cancel()
-	if _, err := n.proposer.Accept(ctx, peer.ProposalBatch{Origin: n.self(), Term: term, Commands: [][]byte{command}}); err != nil {
+	if _, err := mm.proposer.Accept(ctx, peer.ProposalBatch{Origin: mm.self(), Term: term, Commands: [][]byte{command}}); err != nil {
 		return err
 	}
-	if n.fsm.Level() >= level {
-		n.logger.Info("cluster level raised: every member knows it", "level", uint64(level))
+	if mm.fsm.Level() >= level {
+		mm.logger.Info("cluster level raised: every member knows it", "level", uint64(level))
 	}
 	return nil
 }
@@ -107,15 +107,15 @@ func (v *localView) everyMember(raft *cluster.Raft) []storage.NodeID {
 
 // commonLevel asks the given members for their feature levels, and returns the highest level that all of
 // them support. If a member does not answer, it returns the lowest level, [meta.LevelReleased].
-func (n *Node) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
-	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == n.self() })
+func (mm *memberManager) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
+	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == mm.self() })
 	if len(others) == len(asked) {
 		return meta.LevelReleased // this node is not in the address book yet
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	level := n.fsm.KnownLevel()
-	for _, a := range peer.FanOut(ctx, others, len(others), n.peers.Status) {
+	level := mm.fsm.KnownLevel()
+	for _, a := range peer.FanOut(ctx, others, len(others), mm.peers.Status) {
 		if a.Err != nil {
 			return meta.LevelReleased
 		}
@@ -126,18 +126,18 @@ func (n *Node) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Lev
 
 // checkVersion returns an error for a node whose version does not support the cluster's
 // feature level.
-func (n *Node) checkVersion(ctx context.Context, q peer.JoinRequest) error {
-	if err := n.reads.catchUp(ctx); err != nil { // an earlier leader may have raised the level
+func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) error {
+	if err := mm.reads.catchUp(ctx); err != nil { // an earlier leader may have raised the level
 		return err
 	}
-	level := n.fsm.Level()
+	level := mm.fsm.Level()
 	if meta.Level(q.Level) >= level {
 		return nil
 	}
 	return &storage.Error{
 		Op: "node.checkVersion", Kind: storage.KindForbidden, Code: "old_version",
 		Text: fmt.Sprintf("this cluster needs ringbin %s or a later version (cluster level %d), and the node runs version %s (level %d): install the cluster's version on it and start it again",
-			cmp.Or(n.cfg.Version, "unnamed"), level, cmp.Or(q.Version, "unnamed"), q.Level),
+			cmp.Or(mm.cfg.Version, "unnamed"), level, cmp.Or(q.Version, "unnamed"), q.Level),
 	}
 }
 

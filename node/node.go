@@ -54,7 +54,6 @@ type Node struct {
 	trust     *cluster.Trust
 	identity  *cluster.Identity
 	listeners httpserver.Listeners
-	joinLock  chan struct{} // held on the leader while a node joins, or while the cluster's feature level is raised
 
 	ballast   *disk.Ballast
 	diskFS    vfs.FS // like fs, but takes space from the ballast when the volume is full
@@ -87,6 +86,7 @@ type Node struct {
 	backups    *scheduledBackups
 	reporter   *statusReporter
 	monitor    *monitor
+	manager    *memberManager
 	registry   *prometheus.Registry
 	service    *Service
 	certs      *httpserver.Certificate // nil without TLS on the public port
@@ -119,7 +119,6 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n := &Node{localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger)}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
-	n.joinLock = make(chan struct{}, 1)
 	if err := n.open(ctx, handlers); err != nil {
 		err = datadir.ExplainAccess(cfg.DataDir, err)
 		closing, cancel := context.WithCancel(context.Background())
@@ -322,6 +321,10 @@ func (n *Node) buildLoops() {
 	n.monitor = newMonitor(monitorOptions{
 		localView: n.localView, cfg: n.cfg, reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
 		reads: n.reads, follower: n.follower, proposer: n.proposer, backups: n.backups, store: n.store, logWrites: &n.logWrites, faults: n.faults,
+	})
+	n.manager = newMemberManager(memberManagerOptions{
+		localView: n.localView, cfg: n.cfg, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
+		reporter: n.reporter, unreachable: &n.monitor.unreachable,
 	})
 	n.leaderDuties = newLeaderDuties(n, n.logger)
 }

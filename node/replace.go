@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
+	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -32,35 +34,103 @@ const (
 	codeNameWaits   = "name_waits"
 )
 
+// memberManagerOptions are the dependencies of a memberManager.
+type memberManagerOptions struct {
+	*localView
+
+	cfg         Config
+	peers       *peer.Client
+	state       *state.State
+	proposer    *propose.Proposer
+	reads       *readBarrier
+	reporter    *statusReporter
+	unreachable *health.Unreachable // the monitor records it
+}
+
+// memberManager changes the cluster's membership on the leader: it admits, promotes, replaces and
+// removes members. It serves both the leader's loop and the requests of operators and joining nodes.
+type memberManager struct {
+	memberManagerOptions
+
+	joinLock chan struct{} // held while a node joins, or while the cluster's feature level is raised
+	votes    sync.Mutex    // held while votes are given: two calls at once could give one too many
+
+	mu sync.Mutex // protects orders
+	// orders maps dead members to the nodes that replace them. It has only the
+	// replacements that an operator requested from this leader.
+	orders map[storage.NodeID]storage.NodeID
+}
+
+func newMemberManager(o memberManagerOptions) *memberManager {
+	return &memberManager{memberManagerOptions: o, joinLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{}}
+}
+
+// addMember admits a node on the leader, adds it to the member list, and makes it a non-voter.
+func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q peer.JoinRequest) (peer.JoinReply, error) {
+	const op = "node.Join"
+	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
+	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
+	select {
+	case mm.joinLock <- struct{}{}:
+		defer func() { <-mm.joinLock }()
+	case <-ctx.Done():
+		return peer.JoinReply{}, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
+	}
+	if err := mm.checkVersion(ctx, q); err != nil {
+		return peer.JoinReply{}, err
+	}
+	name, err := mm.admit(ctx, q)
+	if err != nil {
+		return peer.JoinReply{}, err
+	}
+	record := meta.Node{
+		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
+		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelInBook(meta.Level(q.Level)),
+	}
+	if err := mm.state.Run(ctx, meta.PutNode{Node: record}); err != nil {
+		return peer.JoinReply{}, err
+	}
+	if !mm.inConfiguration(q.ID) {
+		if err := raft.AddNonvoter(ctx, q.ID); err != nil {
+			return peer.JoinReply{}, err
+		}
+	}
+	reply := peer.JoinReply{ClusterID: mm.clusterID(), Leader: mm.self(), CommitIndex: raft.CommitIndex(), Name: name}
+	for _, m := range mm.fsm.Nodes() {
+		reply.Nodes = append(reply.Nodes, peer.NodeAddr{ID: m.ID, RPC: m.RPC})
+	}
+	return reply, nil
+}
+
 // admit decides, on the leader, which name a joining node gets. It also records in the
 // metadata which dead members the node replaces.
-func (n *Node) admit(ctx context.Context, q peer.JoinRequest) (string, error) {
+func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string, error) {
 	const op = "node.Join"
-	leads, term := n.leads()
+	leads, term := mm.leads()
 	if !leads {
 		return "", state.NoLeader(op, nil)
 	}
-	if err := n.reads.waitTick(ctx, term); err != nil { // until then the address book may be outdated
+	if err := mm.reads.waitTick(ctx, term); err != nil { // until then the address book may be outdated
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}
-	if gone, err := n.fsm.Removed(q.ID); err != nil || gone {
+	if gone, err := mm.fsm.Removed(q.ID); err != nil || gone {
 		return "", errors.Join(err, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "node_removed"})
 	}
 	name, given := q.WantedName, q.NameGiven
 	if name == "" { // an older version does not report who chose its name
 		name, given = q.Name, !isUnnamed(meta.Node{Name: q.Name, RPC: q.RPC})
 	}
-	if n.inConfiguration(q.ID) {
-		n.recordOrder(q)
-		if self, listed := n.fsm.Node(q.ID); listed && q.WantedName != "" {
+	if mm.inConfiguration(q.ID) {
+		mm.recordOrder(q)
+		if self, listed := mm.fsm.Node(q.ID); listed && q.WantedName != "" {
 			name = self.Name
 		}
 		return name, nil
 	}
-	others := without(n.fsm.Nodes(), q.ID)
+	others := without(mm.fsm.Nodes(), q.ID)
 	var dead []meta.Node
 	if q.Replace != "" {
-		m, err := n.memberToReplace(ctx, others, q)
+		m, err := mm.memberToReplace(ctx, others, q)
 		if err != nil {
 			return "", err
 		}
@@ -70,27 +140,27 @@ func (n *Node) admit(ctx context.Context, q peer.JoinRequest) (string, error) {
 	switch same := membersNamed(others, name); {
 	case len(same) == 0:
 	case storage.BugEnabled(storage.BugEvictByName):
-		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return n.answers(ctx, m.ID) })...)
+		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return mm.answers(ctx, m.ID) })...)
 	case !given:
 		name = freeName(name, others)
 	default:
-		if err := n.mayTakeName(ctx, same); err != nil {
+		if err := mm.mayTakeName(ctx, same); err != nil {
 			return "", err
 		}
 		dead = append(dead, same...)
 	}
 	for _, m := range dead {
-		if err := n.markReplaced(ctx, m, q.ID); err != nil {
+		if err := mm.markReplaced(ctx, m, q.ID); err != nil {
 			return "", err
 		}
 	}
-	n.recordOrder(q)
+	mm.recordOrder(q)
 	return name, nil
 }
 
 // memberToReplace returns the member that an operator wants replaced, or an error
 // when that member is alive or already has another replacement.
-func (n *Node) memberToReplace(ctx context.Context, others []meta.Node, q peer.JoinRequest) (meta.Node, error) {
+func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node, q peer.JoinRequest) (meta.Node, error) {
 	const op = "node.replace"
 	refuse := func(format string, args ...any) error {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: codeNotReplaced, Field: "replace", Text: "replace: " + fmt.Sprintf(format, args...)}
@@ -102,14 +172,14 @@ func (n *Node) memberToReplace(ctx context.Context, others []meta.Node, q peer.J
 		}
 		return m, err
 	}
-	if n.answers(ctx, m.ID) {
+	if mm.answers(ctx, m.ID) {
 		return m, refuse("the member %s answers: stop it first, or let it leave with \"ringbin cluster leave %s\"", memberText(m), m.ID)
 	}
-	successor, taken := n.fsm.Replaced()[m.ID]
-	if taken && successor != q.ID && n.answers(ctx, successor) {
+	successor, taken := mm.fsm.Replaced()[m.ID]
+	if taken && successor != q.ID && mm.answers(ctx, successor) {
 		return m, refuse("%s already comes in the place of %s", successor, memberText(m))
 	}
-	if n.gossips(m.ID) {
+	if mm.gossips(m.ID) {
 		return m, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 			Text: fmt.Sprintf("the member %s may be alive: it does not answer, but takes part in gossip or did a moment ago", memberText(m)),
@@ -120,18 +190,18 @@ func (n *Node) memberToReplace(ctx context.Context, others []meta.Node, q peer.J
 
 // mayTakeName returns nil if a joining node may replace the members in `same`, which all have the name that it
 // asks for. There can be several such members if earlier replacement nodes died before they took over.
-func (n *Node) mayTakeName(ctx context.Context, same []meta.Node) error {
+func (mm *memberManager) mayTakeName(ctx context.Context, same []meta.Node) error {
 	const op = "node.Join"
 	name := same[0].Name
 	refuse := func(format string, args ...any) error {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: codeNameTaken, Field: "name", Text: fmt.Sprintf("name: "+format, args...)}
 	}
 	for _, m := range same {
-		if n.answers(ctx, m.ID) {
+		if mm.answers(ctx, m.ID) {
 			return refuse("the member %s has this name and answers: choose another --name", memberText(m))
 		}
 	}
-	replaced := n.fsm.Replaced()
+	replaced := mm.fsm.Replaced()
 	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool { _, marked := replaced[m.ID]; return marked })
 	if len(owners) > 1 {
 		return refuse("%d members have the name %q and none of them answers: give the id of one with --replace, %s", len(owners), name, memberIDs(owners))
@@ -139,9 +209,9 @@ func (n *Node) mayTakeName(ctx context.Context, same []meta.Node) error {
 	if m := same[0]; isUnnamed(m) {
 		return refuse("the silent member %s has this name: start with --replace %s to take its place, or choose another --name", memberText(m), m.ID)
 	}
-	_, term := n.leads()
+	_, term := mm.leads()
 	for _, m := range same {
-		if left := replaceAfter - n.monitor.unreachable.DeadFor(m.ID, term); left > 0 {
+		if left := replaceAfter - mm.unreachable.DeadFor(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is silent: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
@@ -154,33 +224,33 @@ func (n *Node) mayTakeName(ctx context.Context, same []meta.Node) error {
 
 // markReplaced records in the metadata which node replaces a dead member, so that
 // later leaders know it, too.
-func (n *Node) markReplaced(ctx context.Context, dead meta.Node, successor storage.NodeID) error {
-	if n.fsm.Replaced()[dead.ID] == successor {
+func (mm *memberManager) markReplaced(ctx context.Context, dead meta.Node, successor storage.NodeID) error {
+	if mm.fsm.Replaced()[dead.ID] == successor {
 		return nil
 	}
 	// The metadata accepts a replacement only if the new node has the dead member's name. An earlier
 	// join attempt may have registered the new node under another name, so rename it first.
-	if m, listed := n.fsm.Node(successor); listed && m.Name != dead.Name {
+	if m, listed := mm.fsm.Node(successor); listed && m.Name != dead.Name {
 		m.Name = dead.Name
-		if err := n.state.Run(ctx, meta.PutNode{Node: m}); err != nil {
+		if err := mm.state.Run(ctx, meta.PutNode{Node: m}); err != nil {
 			return err
 		}
 	}
-	if err := n.state.Run(ctx, meta.ReplaceNode{Old: dead.ID, New: successor}); err != nil {
+	if err := mm.state.Run(ctx, meta.ReplaceNode{Old: dead.ID, New: successor}); err != nil {
 		return err
 	}
-	n.logger.Info("a node comes in the place of a dead one", "node", string(successor), "dead", string(dead.ID), "name", dead.Name)
+	mm.logger.Info("a node comes in the place of a dead one", "node", string(successor), "dead", string(dead.ID), "name", dead.Name)
 	return nil
 }
 
 // recordOrder remembers, in the leader's memory, that an operator asked with --replace for the
 // joining node to replace a dead member.
-func (n *Node) recordOrder(q peer.JoinRequest) {
-	for old, successor := range n.fsm.Replaced() {
-		if m, _ := n.fsm.Node(old); successor == q.ID && isNamed(q.Replace, m) {
-			n.leaderDuties.mu.Lock()
-			n.leaderDuties.orders[old] = successor
-			n.leaderDuties.mu.Unlock()
+func (mm *memberManager) recordOrder(q peer.JoinRequest) {
+	for old, successor := range mm.fsm.Replaced() {
+		if m, _ := mm.fsm.Node(old); successor == q.ID && isNamed(q.Replace, m) {
+			mm.mu.Lock()
+			mm.orders[old] = successor
+			mm.mu.Unlock()
 		}
 	}
 }
@@ -207,28 +277,28 @@ func (v *localView) leads() (leads bool, term uint64) {
 
 // replace removes dead members that have a replacement. It waits until the new node has caught up, and until there are
 // enough voters without the dead one. If the old member answers after all, the replacement is canceled instead.
-func (d *leaderDuties) replace(ctx context.Context, raft *cluster.Raft) error {
-	replaced := d.n.fsm.Replaced()
-	d.mu.Lock()
-	maps.DeleteFunc(d.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
-	d.mu.Unlock()
+func (mm *memberManager) replace(ctx context.Context, raft *cluster.Raft) error {
+	replaced := mm.fsm.Replaced()
+	mm.mu.Lock()
+	maps.DeleteFunc(mm.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
+	mm.mu.Unlock()
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
-		if d.n.answers(ctx, old) {
-			d.logger.Warn("not replaced: it answers", "node", string(old), "newcomer", string(successor))
-			if err := d.n.state.Run(ctx, meta.ReplaceNode{Old: old, New: successor, Cancel: true}); err != nil {
+		if mm.answers(ctx, old) {
+			mm.logger.Warn("not replaced: it answers", "node", string(old), "newcomer", string(successor))
+			if err := mm.state.Run(ctx, meta.ReplaceNode{Old: old, New: successor, Cancel: true}); err != nil {
 				return err
 			}
 			continue
 		}
-		if !d.mayReplace(old, successor) || !d.caughtUp(ctx, raft, successor) || d.voteReplacementPending(ctx, raft, old) {
+		if !mm.mayReplace(old, successor) || !mm.caughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
 			continue
 		}
-		if err := d.n.removeNode(ctx, old); err != nil {
+		if err := mm.removeNode(ctx, old); err != nil {
 			return err
 		}
-		m, _ := d.n.fsm.Node(successor)
-		d.logger.Info("dead node replaced", "node", string(old), "by", string(successor), "name", m.Name)
+		m, _ := mm.fsm.Node(successor)
+		mm.logger.Info("dead node replaced", "node", string(old), "by", string(successor), "name", m.Name)
 	}
 	return nil
 }
@@ -236,29 +306,29 @@ func (d *leaderDuties) replace(ctx context.Context, raft *cluster.Raft) error {
 // mayReplace reports whether the member `old`, which the metadata lists as being replaced, may be removed. That
 // entry alone is not enough: leaders running older versions wrote it whenever a new node had the name of an
 // unreachable member. The entry does not record its reason, so each leader checks the conditions itself.
-func (d *leaderDuties) mayReplace(old, successor storage.NodeID) bool {
-	dead, _ := d.n.fsm.Node(old)
-	d.mu.Lock()
-	ordered := d.orders[old] == successor
-	d.mu.Unlock()
+func (mm *memberManager) mayReplace(old, successor storage.NodeID) bool {
+	dead, _ := mm.fsm.Node(old)
+	mm.mu.Lock()
+	ordered := mm.orders[old] == successor
+	mm.mu.Unlock()
 	switch {
 	case storage.BugEnabled(storage.BugEvictByName):
 		return true
-	case d.n.gossips(old):
+	case mm.gossips(old):
 		return false
-	case ordered || successor == d.n.self() && isNamed(d.n.cfg.Replace, dead):
+	case ordered || successor == mm.self() && isNamed(mm.cfg.Replace, dead):
 		return true
 	case isUnnamed(dead):
 		return false
 	}
-	replaced := d.n.fsm.Replaced()
-	for _, m := range membersNamed(d.n.fsm.Nodes(), dead.Name) {
+	replaced := mm.fsm.Replaced()
+	for _, m := range membersNamed(mm.fsm.Nodes(), dead.Name) {
 		if _, marked := replaced[m.ID]; !marked && m.ID != successor {
 			return false // another member also has this name
 		}
 	}
-	_, term := d.n.leads()
-	return d.n.monitor.unreachable.DeadFor(old, term) >= replaceAfter
+	_, term := mm.leads()
+	return mm.unreachable.DeadFor(old, term) >= replaceAfter
 }
 
 // joinRequest returns the request with which this node joins a cluster.

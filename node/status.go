@@ -165,7 +165,7 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	if err := s.operatorAtMember(ctx, "node.RemoveNode", c, id); err != nil {
 		return err
 	}
-	if err := s.n.removeNode(ctx, id); err != nil {
+	if err := s.n.manager.removeNode(ctx, id); err != nil {
 		return err
 	}
 	if err := s.n.reads.catchUp(ctx); err != nil { // so that this node's next status is right
@@ -189,9 +189,9 @@ func (s *Service) operatorAtMember(ctx context.Context, op string, c accounts.Ca
 	return nil
 }
 
-func (n *Node) removeNode(ctx context.Context, id storage.NodeID) error {
+func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) error {
 	const op = "node.removeNode"
-	raft, ok := n.raft()
+	raft, ok := mm.raft()
 	if !ok {
 		return state.NoLeader(op, nil)
 	}
@@ -199,26 +199,26 @@ func (n *Node) removeNode(ctx context.Context, id storage.NodeID) error {
 	switch {
 	case !ok:
 		return state.NoLeader(op, nil)
-	case leader != n.self():
-		return n.peers.Remove(ctx, leader, id)
-	case id == n.self():
+	case leader != mm.self():
+		return mm.peers.Remove(ctx, leader, id)
+	case id == mm.self():
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
 	}
 	if len(raft.Voters()) <= 1 && slices.Contains(raft.Voters(), id) {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last voter can't be removed"}
 	}
-	if err := n.quorumWithout(ctx, raft.Voters(), id); err != nil {
+	if err := mm.quorumWithout(ctx, raft.Voters(), id); err != nil {
 		return err
 	}
-	if err := n.leaderDuties.addVoters(ctx, raft, id); err != nil {
+	if err := mm.addVoters(ctx, raft, id); err != nil {
 		return err
 	}
 	if voters := raft.Voters(); slices.Contains(voters, id) {
-		n.logger.Info("a voter is taken out", "node", string(id), "voters_left", len(voters)-1)
+		mm.logger.Info("a voter is taken out", "node", string(id), "voters_left", len(voters)-1)
 	}
 	if err := raft.RemoveServer(ctx, id); err != nil {
 		return err
 	}
-	n.peers.CloseIdleByID(id)
-	return n.state.Run(ctx, meta.RemoveNode{ID: id})
+	mm.peers.CloseIdleByID(id)
+	return mm.state.Run(ctx, meta.RemoveNode{ID: id})
 }
