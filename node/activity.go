@@ -88,29 +88,28 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 
 // observe records in the metadata who leads, which members are down, and which health problems
 // persist. It writes only if one of these has changed.
-func (d *leaderDuties) observe(ctx context.Context) error {
-	n := d.n
-	if n.fsm.Level() < meta.Level3 || time.Since(d.observed) < observeEvery {
+func (l *leaderLoop) observe(ctx context.Context) error {
+	if l.fsm.Level() < meta.Level3 || time.Since(l.observed) < observeEvery {
 		return nil
 	}
-	statuses, reasons := n.monitor.last()
+	statuses, reasons := l.monitor.last()
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
-	was, _, err := n.fsm.Observed()
+	was, _, err := l.fsm.Observed()
 	if err != nil {
 		return err
 	}
 	knows := func(code string, id storage.NodeID) bool {
 		return slices.ContainsFunc(was.Conditions, func(c meta.Condition) bool { return c.Code == code && c.Node == id })
 	}
-	_, term := n.leads()
-	now := meta.ObserveCluster{Leader: n.self()}
-	for _, m := range n.fsm.Nodes() {
+	_, term := l.leads()
+	now := meta.ObserveCluster{Leader: l.self()}
+	for _, m := range l.fsm.Nodes() {
 		_, answers := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if n.monitor.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
+		if l.monitor.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}
 	}
@@ -124,6 +123,6 @@ func (d *leaderDuties) observe(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
-	d.observed = time.Now()
-	return n.state.Run(ctx, now)
+	l.observed = time.Now()
+	return l.state.Run(ctx, now)
 }

@@ -15,14 +15,14 @@ const idleTick = time.Minute
 
 // advanceTime updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
-func (d *leaderDuties) advanceTime(ctx context.Context) error {
-	s, now := d.n.fsm.Settings(), d.n.clock.times()
+func (l *leaderLoop) advanceTime(ctx context.Context) error {
+	s, now := l.fsm.Settings(), l.clock.times()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
-	idle := now.Running-d.n.fsm.Times().Running >= pause
-	if !idle && !d.n.clock.clocksMoved(ctx, now) {
+	idle := now.Running-l.fsm.Times().Running >= pause
+	if !idle && !l.clock.clocksMoved(ctx, now) {
 		return nil
 	}
-	return d.n.state.Run(ctx, meta.Tick{})
+	return l.state.Run(ctx, meta.Tick{})
 }
 
 // runCollect garbage-collects the blobs on this node until ctx ends. It first waits until the node has applied
@@ -33,7 +33,7 @@ func (n *Node) runCollect(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(leaderDutiesEvery):
+		case <-time.After(leaderLoopEvery):
 		}
 	}
 	n.replicas.RunCollect(ctx)

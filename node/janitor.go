@@ -24,18 +24,25 @@ const (
 // the janitor has a goroutine of its own. Its tasks take turns, and each turn proposes at most one command of limited
 // size. A backlog in one task therefore delays neither the other tasks nor the clients' writes.
 type janitor struct {
-	n    *Node
-	raft *cluster.Raft
+	*localView
+
+	raft  *cluster.Raft
+	state *state.State
+	clock *clusterClock
 
 	looked  time.Time // when it last looked for work
 	reports time.Time // when it last searched the abuse reports
 	expiry  meta.ExpirySearch
 }
 
+func newJanitor(view *localView, raft *cluster.Raft, st *state.State, clock *clusterClock) *janitor {
+	return &janitor{localView: view, raft: raft, state: st, clock: clock}
+}
+
 // run does the janitor's tasks until ctx ends, whenever this node is the leader.
 func (j *janitor) run(ctx context.Context) {
-	periodic.Repeat(ctx, leaderDutiesEvery, j.n.fsm.Watch, func(ctx context.Context) {
-		grace := time.Duration(j.n.fsm.Settings().DeletionGraceSeconds) * time.Second
+	periodic.Repeat(ctx, leaderLoopEvery, j.fsm.Watch, func(ctx context.Context) {
+		grace := time.Duration(j.fsm.Settings().DeletionGraceSeconds) * time.Second
 		more := time.Since(j.looked) >= min(sweepEvery, grace/10)
 		for more && ctx.Err() == nil && j.raft.IsLeader() {
 			j.looked = time.Now()
@@ -57,7 +64,7 @@ func (j *janitor) giveTurns(ctx context.Context) (more bool) {
 		{"dropping settled abuse reports failed", j.dropReports},
 	} {
 		again, err := task.turn(ctx)
-		j.n.leaderDuties.warn(task.failure, err)
+		warnOfFailure(j.logger, task.failure, err)
 		more = more || again && err == nil
 	}
 	return more
@@ -65,17 +72,17 @@ func (j *janitor) giveTurns(ctx context.Context) (more bool) {
 
 // sweep removes expired records from the metadata.
 func (j *janitor) sweep(ctx context.Context) (more bool, err error) {
-	if !j.n.fsm.SweepDue(j.n.clock.times().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
+	if !j.fsm.SweepDue(j.clock.times().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, nil
 	}
-	r, err := state.Submit[meta.SweepResult](ctx, j.n.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
+	r, err := state.Submit[meta.SweepResult](ctx, j.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
 	return r.More, err
 }
 
 // expireObjects searches one page of a bucket, and deletes what its lifecycle rules have expired.
 func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	began := time.Now()
-	c, due, err := j.n.fsm.ExpiredObjects(&j.expiry, j.n.clock.times().Settled)
+	c, due, err := j.fsm.ExpiredObjects(&j.expiry, j.clock.times().Settled)
 	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, err
 	}
@@ -87,7 +94,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 		}
 		return true, nil
 	}
-	if err = j.n.state.Run(ctx, c); err != nil {
+	if err = j.state.Run(ctx, c); err != nil {
 		j.expiry.Restart(c.Bucket) // the scan is already past these objects
 	}
 	return true, err
@@ -97,21 +104,21 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 // whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks each
 // CID again against the timestamp of the log entry, and may find that none is due yet.
 func (j *janitor) condemn(ctx context.Context) (more bool, err error) {
-	cids, err := j.n.fsm.CondemnDue(j.n.clock.running(), condemnBatch)
+	cids, err := j.fsm.CondemnDue(j.clock.running(), condemnBatch)
 	if err != nil || len(cids) == 0 {
 		return false, err
 	}
-	r, err := state.Submit[meta.CondemnResult](ctx, j.n.state, state.Nobody{}, meta.Condemn{CIDs: cids})
+	r, err := state.Submit[meta.CondemnResult](ctx, j.state, state.Nobody{}, meta.Condemn{CIDs: cids})
 	return r.Condemned+r.Dropped > 0, err
 }
 
 // dropCondemned deletes the records of content that was marked for erasure long ago.
 func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
-	due, err := j.n.fsm.DropDue(j.n.clock.running())
+	due, err := j.fsm.DropDue(j.clock.running())
 	if err != nil || !due {
 		return false, err
 	}
-	r, err := state.Submit[meta.DropResult](ctx, j.n.state, state.Nobody{}, meta.DropCondemned{Limit: dropBatch})
+	r, err := state.Submit[meta.DropResult](ctx, j.state, state.Nobody{}, meta.DropCondemned{Limit: dropBatch})
 	return r.More, err
 }
 
@@ -122,9 +129,9 @@ func (j *janitor) dropReports(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	j.reports = time.Now()
-	gone, err := j.n.fsm.GoneReports(j.n.clock.times().Settled)
+	gone, err := j.fsm.GoneReports(j.clock.times().Settled)
 	if err != nil || len(gone) == 0 {
 		return false, err
 	}
-	return false, j.n.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
+	return false, j.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
 }

@@ -9,24 +9,38 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/layout"
+	"ringbin/cluster/peer"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
 // Intervals and limits of the background tasks that only the leader runs.
 const (
-	leaderDutiesEvery = time.Second // the duties run this often even if nothing has changed in the metadata
-	caughtUpWithin    = 256         // a member that lacks at most this many committed entries counts as caught up
+	leaderLoopEvery = time.Second // the duties run this often even if nothing has changed in the metadata
+	caughtUpWithin  = 256         // a member that lacks at most this many committed entries counts as caught up
 )
 
-// leaderDuties runs the tasks that only the leader does. It begins its term by committing a Tick,
+// leaderLoopOptions are the dependencies of a leaderLoop.
+type leaderLoopOptions struct {
+	*localView
+
+	peers    *peer.Client
+	state    *state.State
+	reads    *readBarrier
+	clock    *clusterClock
+	reporter *statusReporter
+	monitor  *monitor
+	manager  *memberManager
+}
+
+// leaderLoop runs the tasks that only the leader does. It begins its term by committing a Tick,
 // an empty command, to catch up with all that earlier leaders committed. It proposes rings, and promotes
 // and removes members. Every duty is idempotent and runs again whenever something changes, so a new
 // leader continues where the old one stopped. Work that grows with the users' data belongs to the
 // [janitor], so that it cannot delay these duties.
-type leaderDuties struct {
-	n      *Node
-	logger *slog.Logger
+type leaderLoop struct {
+	leaderLoopOptions
 
 	levels   time.Time // when the members were last asked which feature level they support; used only by run
 	founding time.Time // when this leader first wanted to store a new cluster's settings; used only by run
@@ -34,9 +48,7 @@ type leaderDuties struct {
 
 }
 
-func newLeaderDuties(n *Node, logger *slog.Logger) *leaderDuties {
-	return &leaderDuties{n: n, logger: logger}
-}
+func newLeaderLoop(o leaderLoopOptions) *leaderLoop { return &leaderLoop{leaderLoopOptions: o} }
 
 // waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
 // given term. From then on this node's FSM has everything that earlier leaders committed.
@@ -72,20 +84,20 @@ func (b *readBarrier) hasTicked(term uint64) bool {
 }
 
 // run does the duties until ctx ends, whenever this node is the leader.
-func (d *leaderDuties) run(ctx context.Context, raft *cluster.Raft) {
+func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	leadership, stopLeadership := raft.Watch()
 	defer stopLeadership()
-	changes, stopChanges := d.n.fsm.Watch()
+	changes, stopChanges := l.fsm.Watch()
 	defer stopChanges()
-	timer := time.NewTicker(leaderDutiesEvery)
+	timer := time.NewTicker(leaderLoopEvery)
 	defer timer.Stop()
 	var cleaning sync.WaitGroup
 	defer cleaning.Wait()
-	cleaning.Go(func() { (&janitor{n: d.n, raft: raft}).run(ctx) })
+	cleaning.Go(func() { newJanitor(l.localView, raft, l.state, l.clock).run(ctx) })
 	for {
-		d.n.clock.times() // called for its side effect: the first call after a log entry starts counting the running time
+		l.clock.times() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
-			d.runOnce(ctx, raft)
+			l.runOnce(ctx, raft)
 		}
 		select {
 		case <-ctx.Done():
@@ -97,68 +109,69 @@ func (d *leaderDuties) run(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
-func (d *leaderDuties) runOnce(ctx context.Context, raft *cluster.Raft) {
-	if !d.tick(ctx, raft) {
+func (l *leaderLoop) runOnce(ctx context.Context, raft *cluster.Raft) {
+	if !l.tick(ctx, raft) {
 		return
 	}
-	d.warn("advancing the cluster's time failed", d.advanceTime(ctx))
-	d.warn("raising the cluster's level failed", d.raiseLevel(ctx, raft))
-	d.warn("storing the settings failed", d.storeSettings(ctx, raft))
-	d.warn("changing the ring failed", d.proposeRing(ctx, raft))
-	d.warn("giving votes to members failed", d.n.manager.addVoters(ctx, raft, ""))
-	d.warn("removing replaced members failed", d.n.manager.replace(ctx, raft))
-	d.warn("removing leaving members failed", d.n.manager.removeLeaving(ctx, raft))
-	d.warn("recording what happened failed", d.observe(ctx))
+	warnOfFailure(l.logger, "advancing the cluster's time failed", l.advanceTime(ctx))
+	warnOfFailure(l.logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
+	warnOfFailure(l.logger, "storing the settings failed", l.storeSettings(ctx, raft))
+	warnOfFailure(l.logger, "changing the ring failed", l.proposeRing(ctx, raft))
+	warnOfFailure(l.logger, "giving votes to members failed", l.manager.addVoters(ctx, raft, ""))
+	warnOfFailure(l.logger, "removing replaced members failed", l.manager.replace(ctx, raft))
+	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeLeaving(ctx, raft))
+	warnOfFailure(l.logger, "recording what happened failed", l.observe(ctx))
 }
 
-func (d *leaderDuties) warn(msg string, err error) {
+// warnOfFailure logs the error of a background task, if there is one.
+func warnOfFailure(logger *slog.Logger, msg string, err error) {
 	if err != nil {
-		d.logger.Warn(msg, "err", err) //nolint:sloglint // one of the constants above
+		logger.Warn(msg, "err", err) //nolint:sloglint // callers pass constants
 	}
 }
 
 // tick commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
 // It reports whether the command is committed.
-func (d *leaderDuties) tick(ctx context.Context, raft *cluster.Raft) bool {
+func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
-	if d.n.reads.hasTicked(term) {
+	if l.reads.hasTicked(term) {
 		return true
 	}
-	if err := d.n.state.Run(ctx, meta.Tick{}); err != nil {
-		d.logger.Debug("tick not committed", "term", term, "err", err)
+	if err := l.state.Run(ctx, meta.Tick{}); err != nil {
+		l.logger.Debug("tick not committed", "term", term, "err", err)
 		return false
 	}
 	if raft.Term() != term || !raft.IsLeader() {
 		return false
 	}
-	d.n.reads.setTicked(term)
+	l.reads.setTicked(term)
 	return true
 }
 
 // proposeRing proposes a new hash ring when the cluster's members differ from those in the current
 // ring. It proposes none while an earlier ring change is still in progress.
-func (d *leaderDuties) proposeRing(ctx context.Context, raft *cluster.Raft) error {
-	cur, next := d.n.fsm.Ring()
-	book := d.n.fsm.Nodes()
-	nodes := d.ringMembers(book)
-	change := d.n.fsm.RingChange()
+func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
+	cur, next := l.fsm.Ring()
+	book := l.fsm.Nodes()
+	nodes := l.ringMembers(book)
+	change := l.fsm.RingChange()
 	if next != nil {
 		switch {
 		case !fitsRing(next, nodes):
-			d.logger.Warn("ring change given up: one of its nodes leaves or stays, is no member any more, or came up blank", "version", next.Version)
-			return d.n.state.Run(ctx, meta.AbortRing{Version: next.Version})
+			l.logger.Warn("ring change given up: one of its nodes leaves or stays, is no member any more, or came up blank", "version", next.Version)
+			return l.state.Run(ctx, meta.AbortRing{Version: next.Version})
 		case change.Left == 0:
 			// A ring change normally completes when nodes report that they have fetched their new partitions.
 			// Here no partition has to move, so the leader sends that report itself.
-			self, _ := d.n.fsm.Node(d.n.self())
-			return d.n.state.Run(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
+			self, _ := l.fsm.Node(l.self())
+			return l.state.Run(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
 		}
 		return nil
 	}
 	if change.Held {
 		return nil
 	}
-	if cur == nil && (!haveAll(book, raft.Servers()) || !d.n.fsm.SettingsStored()) {
+	if cur == nil && (!haveAll(book, raft.Servers()) || !l.fsm.SettingsStored()) {
 		return nil // the first ring waits until all founders are in the address book, and for the settings
 	}
 	able := 0
@@ -168,7 +181,7 @@ func (d *leaderDuties) proposeRing(ctx context.Context, raft *cluster.Raft) erro
 	if able == 0 {
 		return nil
 	}
-	copies := min(d.n.fsm.Settings().Copies, able)
+	copies := min(l.fsm.Settings().Copies, able)
 	// Keep the current ring if it still fits, unless an aborted rebalancing has left it half-changed
 	// (Mixed). Such a ring has all copies, but some of them on the wrong nodes.
 	if cur != nil && cur.R == copies && sameRing(cur.Nodes, nodes) && !change.Mixed {
@@ -181,18 +194,18 @@ func (d *leaderDuties) proposeRing(ctx context.Context, raft *cluster.Raft) erro
 	set := meta.SetRing{Ring: ring}
 	if cur != nil {
 		set.From = cur.Version
-		d.logger.Info("ring change proposed", "version", ring.Version, "nodes", len(nodes), "partitions_moved", layout.CountMoves(cur, &ring))
+		l.logger.Info("ring change proposed", "version", ring.Version, "nodes", len(nodes), "partitions_moved", layout.CountMoves(cur, &ring))
 	}
-	return d.n.state.Run(ctx, set)
+	return l.state.Run(ctx, set)
 }
 
 // ringMembers returns the members for the next ring. Draining members have capacity
 // 0. Dead members that are being replaced are left out.
-func (d *leaderDuties) ringMembers(book []meta.Node) []storage.RingNode {
-	draining, replaced := d.n.fsm.Draining(), d.n.fsm.Replaced()
+func (l *leaderLoop) ringMembers(book []meta.Node) []storage.RingNode {
+	draining, replaced := l.fsm.Draining(), l.fsm.Replaced()
 	nodes := make([]storage.RingNode, 0, len(book))
 	for _, m := range book {
-		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{d.n.localView}).Alive(m.ID) {
+		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{l.localView}).Alive(m.ID) {
 			continue
 		}
 		if _, dead := replaced[m.ID]; dead {

@@ -42,25 +42,24 @@ const (
 
 // raiseLevel raises the cluster's feature level to the highest one that every member
 // supports.
-func (d *leaderDuties) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
-	n := d.n
-	cur, _ := n.fsm.Ring()
+func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
+	cur, _ := l.fsm.Ring()
 	founding := cur == nil // the first settings and the first ring follow at once
-	if n.fsm.Level() >= n.fsm.KnownLevel() {
+	if l.fsm.Level() >= l.fsm.KnownLevel() {
 		return nil
 	}
 	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
 	// does not support the next level. Asking such a member again would only block the leader.
-	if !founding && (time.Since(d.levels) < levelEvery || len(n.monitor.behind(n.fsm.Level()+1)) > 0) {
+	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.behind(l.fsm.Level()+1)) > 0) {
 		return nil
 	}
-	d.levels = time.Now()
-	term, asked := raft.Term(), n.everyMember(raft)
-	level := n.manager.commonLevel(ctx, asked)
-	if level <= n.fsm.Level() {
+	l.levels = time.Now()
+	term, asked := raft.Term(), l.everyMember(raft)
+	level := l.manager.commonLevel(ctx, asked)
+	if level <= l.fsm.Level() {
 		return nil
 	}
-	return n.manager.commitLevel(ctx, raft, term, asked, level)
+	return l.manager.commitLevel(ctx, raft, term, asked, level)
 }
 
 // commitLevel commits a higher feature level in the given Raft term. `asked` lists the members that confirmed
@@ -191,39 +190,38 @@ func (ms *membership) keepFormat() {
 // A new cluster (one without a hash ring) gets this version's defaults. An existing cluster must keep the settings that
 // it was running with. So the leader commits an empty settings update, which makes every node, even an older version,
 // store its current settings. Being empty, the update can't undo an operator's concurrent change.
-func (d *leaderDuties) storeSettings(ctx context.Context, raft *cluster.Raft) error {
-	fsm := d.n.fsm
+func (l *leaderLoop) storeSettings(ctx context.Context, raft *cluster.Raft) error {
+	fsm := l.fsm
 	if fsm.SettingsStored() {
 		return nil
 	}
 	var set meta.SetSettings
 	if cur, _ := fsm.Ring(); cur == nil {
-		first, ready := d.firstSettings(ctx, raft)
+		first, ready := l.firstSettings(ctx, raft)
 		if !ready {
 			return nil
 		}
 		set.Patch = first.Patch()
 	}
-	return d.n.state.Run(ctx, set)
+	return l.state.Run(ctx, set)
 }
 
 // firstSettings returns the settings of a new cluster. They depend on its feature level and on the disk sizes
 // of its founding nodes. `ready` is false while the leader waits for their answers, at most foundingWait.
-func (d *leaderDuties) firstSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
-	n := d.n
-	founders := n.everyMember(raft)
+func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
+	founders := l.everyMember(raft)
 	if founders == nil {
 		return s, false
 	}
-	if d.founding.IsZero() {
-		d.founding = time.Now()
+	if l.founding.IsZero() {
+		l.founding = time.Now()
 	}
-	own := n.reporter.status()
-	volume, level, answered := own.TotalBytes, n.fsm.KnownLevel(), true
+	own := l.reporter.status()
+	volume, level, answered := own.TotalBytes, l.fsm.KnownLevel(), true
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == n.self() })
-	for _, a := range peer.FanOut(ctx, others, len(others), n.peers.Status) {
+	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.self() })
+	for _, a := range peer.FanOut(ctx, others, len(others), l.peers.Status) {
 		if a.Err != nil {
 			answered = false
 			continue
@@ -233,10 +231,10 @@ func (d *leaderDuties) firstSettings(ctx context.Context, raft *cluster.Raft) (s
 			volume = total
 		}
 	}
-	if (!answered || n.fsm.Level() < level) && time.Since(d.founding) < foundingWait {
+	if (!answered || l.fsm.Level() < level) && time.Since(l.founding) < foundingWait {
 		return s, false
 	}
-	return meta.NewClusterSettings(n.fsm.Level(), volume), true
+	return meta.NewClusterSettings(l.fsm.Level(), volume), true
 }
 
 // behindLevel returns the names of the members that did not report support for a feature

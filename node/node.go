@@ -71,9 +71,9 @@ type Node struct {
 
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
 
-	proposer     *propose.Proposer
-	state        *state.State // gives the services access to the replicated metadata
-	leaderDuties *leaderDuties
+	proposer   *propose.Proposer
+	state      *state.State // gives the services access to the replicated metadata
+	leaderLoop *leaderLoop
 
 	faults     *faults
 	keys       *keyring
@@ -326,7 +326,9 @@ func (n *Node) buildLoops() {
 		localView: n.localView, cfg: n.cfg, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
 		reporter: n.reporter, unreachable: &n.monitor.unreachable,
 	})
-	n.leaderDuties = newLeaderDuties(n, n.logger)
+	n.leaderLoop = newLeaderLoop(leaderLoopOptions{
+		localView: n.localView, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager,
+	})
 }
 
 // serveRPC starts serving the requests of other nodes. Every part that they call must exist.
@@ -388,7 +390,7 @@ func (n *Node) start() {
 		}
 		n.member.Store(true)
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.self()))
-		n.wg.Go(func() { n.leaderDuties.run(n.ctx, raft) })
+		n.wg.Go(func() { n.leaderLoop.run(n.ctx, raft) })
 		n.wg.Go(func() {
 			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.look(ctx, raft) })
 		})
