@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"ringbin/node/garbage"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
@@ -132,11 +131,68 @@ func (n *Node) Collect(ctx context.Context) error {
 	return n.replicas.Collect(ctx)
 }
 
-// Holdings counts the blob copies on a node, grouped by the reason why the node stores them.
-type Holdings = garbage.Holdings
+// Holdings counts the blobs on a node's disk, grouped by their garbage collection state.
+type Holdings struct {
+	Live    Holding // this node owns them, and a reference names them
+	Waiting Holding // without a live reference or taken down, and not yet marked for erasure on all nodes
+	Grace   Holding // stored or confirmed within the deletion grace period, but no reference names them or this node does not own them
+	ToErase Holding // the next pass erases them; moved copies only after their new owners have confirmed good copies
+}
 
-// Holdings counts the blobs on this node, grouped by the reason why they are still stored. Once the cluster
-// has been idle for long enough, every blob should be in use or within the deletion grace period.
+// Holding is the number and total size of a node's blobs that are in one garbage collection state.
+type Holding struct {
+	Blobs, Bytes int64
+	CIDs         []storage.CID // at most holdingMax
+}
+
+const (
+	holdingPage = 1000
+	holdingMax  = 10_000 // CIDs listed for each reason
+)
+
+func (h *Holding) add(cid storage.CID) {
+	h.Blobs++
+	h.Bytes += cid.Size()
+	if len(h.CIDs) < holdingMax {
+		h.CIDs = append(h.CIDs, cid)
+	}
+}
+
+// Holdings groups the blobs on this node by their garbage collection state. Once the cluster has been idle
+// for long enough, all blobs are in Holdings.Live or Holdings.Grace.
 func (n *Node) Holdings(ctx context.Context) (Holdings, error) {
-	return garbage.Count(ctx, n.self(), n.store, n.fsm)
+	var all Holdings
+	for after := (*storage.CID)(nil); ; {
+		page, err := n.store.List(after, holdingPage)
+		if err != nil {
+			return all, err
+		}
+		cids := make([]storage.CID, len(page))
+		for i := range page {
+			cids[i] = page[i].CID
+		}
+		standings, err := n.fsm.Standings(n.self(), cids)
+		if err != nil {
+			return all, err
+		}
+		for i, st := range standings {
+			switch {
+			case st.Fate(page[i]) != storage.FateKeep:
+				all.ToErase.add(cids[i])
+			case st.Waiting:
+				all.Waiting.add(cids[i])
+			case st.Referenced && st.Owned:
+				all.Live.add(cids[i])
+			default:
+				all.Grace.add(cids[i])
+			}
+		}
+		if len(page) < holdingPage {
+			return all, nil
+		}
+		if err := ctx.Err(); err != nil {
+			return all, storage.E("garbage.Count", storage.KindUnavailable, err)
+		}
+		after = &cids[len(cids)-1]
+	}
 }
