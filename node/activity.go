@@ -106,10 +106,10 @@ func (l *leaderLoop) observe(ctx context.Context) error {
 	_, term := l.leads()
 	now := meta.ObserveCluster{Leader: l.self()}
 	for _, m := range l.fsm.Nodes() {
-		_, answers := statuses[m.ID]
+		_, responded := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if l.monitor.unreachable.DeadFor(m.ID, term) >= awayAfter || !answers && knows(health.CodeNodeDown, m.ID) {
+		if l.monitor.unreachable.DeadFor(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}
 	}

@@ -116,13 +116,13 @@ func (b backend) Hello(ctx context.Context, body []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	answer := b.n.addresses.former.Reply(q)
-	b.n.addresses.completeHello(ctx, q, &answer)
-	reply, err := cbor.Marshal(answer)
+	response := b.n.addresses.former.Reply(q)
+	b.n.addresses.completeHello(ctx, q, &response)
+	reply, err := cbor.Marshal(response)
 	return reply, storage.Wrap(op, storage.KindInternal, err)
 }
 
-// Join admits a node. It puts the node's address into the replicated address book, and
+// Join admits a node. It puts the node's address into the replicated member list, and
 // adds the node to the Raft group as a non-voter. The node gets a vote once it has
 // caught up, if another voter is needed.
 func (b backend) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, error) {
@@ -168,7 +168,7 @@ func (b backend) Status(ctx context.Context) (peer.Status, error) {
 }
 
 // WasRemoved reports whether the calling node was removed from the cluster. It also
-// answers nodes that are no longer members.
+// responded nodes that are no longer members.
 func (b backend) WasRemoved(ctx context.Context) (bool, error) {
 	id, ok := peer.Caller(ctx)
 	if !ok {

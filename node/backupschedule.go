@@ -31,9 +31,9 @@ type BackupSchedule struct {
 // Intervals and limits of scheduled backups. A period is the configured time between two backups.
 const (
 	defaultBackupEvery = 24 * time.Hour
-	backupEveryLeast   = time.Second
-	backupLooks        = 10 // a node checks at least this many times per period whether a backup is due
-	backupLookMost     = time.Minute
+	backupEveryMin     = time.Second
+	backupChecks       = 10 // a node checks at least this many times per period whether a backup is due
+	backupCheckMax     = time.Minute
 	backupRetries      = 4 // minimum number of attempts per period while backups fail
 	backupFailuresSeen = 3 // this many failures in a row show in the health report, even before a backup is late
 	blobTries          = 5 // attempts to find a copy of a blob
@@ -49,8 +49,8 @@ func (b BackupSchedule) fault(dataDir string) (field, want string) {
 	switch wrong := backup.TargetFault(b.To, dataDir); {
 	case b.To != "" && wrong != "":
 		return "backup-to", wrong
-	case every < backupEveryLeast:
-		return "backup-every", "at least " + backupEveryLeast.String()
+	case every < backupEveryMin:
+		return "backup-every", "at least " + backupEveryMin.String()
 	case b.Keep != 0 && b.Keep < every:
 		return "backup-keep", "at least as long as backup-every, or 0 to keep all backups"
 	}
@@ -90,7 +90,7 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	s.awaitRing(ctx)
-	periodic.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.look(ctx, raft) })
+	periodic.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.tick(ctx, raft) })
 }
 
 // awaitRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup would
@@ -105,7 +105,7 @@ func (s *scheduledBackups) awaitRing(ctx context.Context) {
 	})
 }
 
-func (s *scheduledBackups) pause() time.Duration { return min(s.Every/backupLooks, backupLookMost) }
+func (s *scheduledBackups) pause() time.Duration { return min(s.Every/backupChecks, backupCheckMax) }
 
 // due reports whether the current period has no backup yet. A backup dated in the future was made
 // with a wrong clock and does not count.
@@ -116,7 +116,7 @@ func (s *scheduledBackups) due() bool {
 	return s.last.Before(now.Truncate(s.Every)) || s.last.After(now.Add(s.Every))
 }
 
-func (s *scheduledBackups) look(ctx context.Context, raft *cluster.Raft) {
+func (s *scheduledBackups) tick(ctx context.Context, raft *cluster.Raft) {
 	if s.locked { // also on a former leader, whose lock would hold up the next one
 		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
 	}
@@ -184,7 +184,7 @@ func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() {
-		periodic.Repeat(ctx, backupLookMost, raft.Watch, func(context.Context) {
+		periodic.Repeat(ctx, backupCheckMax, raft.Watch, func(context.Context) {
 			if !raft.IsLeader() {
 				cancel()
 			}

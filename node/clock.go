@@ -132,7 +132,7 @@ func (c *clusterClock) votersAhead(ctx context.Context, r clockReading) []int64 
 	}
 	voters := raft.Voters()
 	others := slices.DeleteFunc(slices.Clone(voters), func(id storage.NodeID) bool { return id == c.self() })
-	asking, cancel := context.WithTimeout(ctx, lookTimeout)
+	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	ahead := []int64{0}
 	for _, a := range c.askStatus(asking, others, r) {

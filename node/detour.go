@@ -23,12 +23,12 @@ import (
 
 // Timeouts and limits for reaching the leader through another member when a direct connection fails.
 const (
-	leaderPatience = 500 * time.Millisecond // after this long without a reply, a Term request probes the leader
-	termWithin     = 300 * time.Millisecond // timeout of that request
-	leaderHeard    = 250 * time.Millisecond // a leader whose last message is no older than this is alive
-	refusalsWithin = 5 * time.Second        // failed dials within this time form one series
-	checkEvery     = time.Second            // interval of checks whether the leader can be reached directly
-	relayTries     = 2                      // members that are asked to forward one request
+	leaderPatience  = 500 * time.Millisecond // after this long without a reply, a Term request probes the leader
+	termWithin      = 300 * time.Millisecond // timeout of that request
+	leaderHeard     = 250 * time.Millisecond // a leader whose last message is no older than this is alive
+	refusalsWithin  = 5 * time.Second        // failed dials within this time form one series
+	relayCheckEvery = time.Second            // interval of checks whether the leader can be reached directly
+	relayTries      = 2                      // members that are asked to forward one request
 
 	// cutOffAfter is how long a node goes without contact with a leader before it asks whether
 	// other members have one. It is long enough for the others to notice a dead leader, too.
@@ -120,7 +120,7 @@ func callLeader[A any](
 	checked := make(chan struct{})
 	watch := time.AfterFunc(leaderPatience, func() {
 		defer close(checked)
-		if !r.answersTerm(direct, leader) && direct.Err() == nil && r.hasLeaderContact(raft) {
+		if !r.respondsToTerm(direct, leader) && direct.Err() == nil && r.hasLeaderContact(raft) {
 			cancel(errOneWay)
 		}
 	})
@@ -146,7 +146,7 @@ func (r *relay) hasLeaderContact(raft *cluster.Raft) bool {
 	return time.Since(raft.LastContact()) < r.leaderHeard()
 }
 
-func (r *relay) answersTerm(ctx context.Context, id storage.NodeID) bool {
+func (r *relay) respondsToTerm(ctx context.Context, id storage.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, termWithin)
 	defer cancel()
 	_, err := r.peers.Term(ctx, id)
@@ -183,9 +183,9 @@ func (r *relay) forwardTo(ctx context.Context, asked bool) (leader storage.NodeI
 // watch checks, until ctx ends, whether the leader can be reached directly
 // again, and whether this node is cut off from a leader that others follow.
 func (r *relay) watch(ctx context.Context, raft *cluster.Raft) {
-	periodic.Repeat(ctx, checkEvery, nil, func(ctx context.Context) {
+	periodic.Repeat(ctx, relayCheckEvery, nil, func(ctx context.Context) {
 		leader, term, led := raft.Leader()
-		if led && r.active(leader, term) && r.answersTerm(ctx, leader) {
+		if led && r.active(leader, term) && r.respondsToTerm(ctx, leader) {
 			r.begin("", 0)
 		}
 		r.cutOff.Store(r.lacksLeaderContact(raft) && r.othersFollowLeader(ctx, raft.Term()))
@@ -203,7 +203,7 @@ func (r *relay) lacksLeaderContact(raft *cluster.Raft) bool {
 // othersFollowLeader reports whether a member follows a leader of this term or a later one.
 func (r *relay) othersFollowLeader(ctx context.Context, term uint64) bool {
 	others := r.otherMembers()
-	ctx, cancel := context.WithTimeout(ctx, checkEvery)
+	ctx, cancel := context.WithTimeout(ctx, relayCheckEvery)
 	defer cancel()
 	for _, a := range peer.FanOut(ctx, others, len(others), r.peers.Status) {
 		if a.Err == nil && a.Value.Leader != "" && a.Value.Leader != r.self() && a.Value.Term >= term {
@@ -223,7 +223,7 @@ func (r *relay) isCutOff() bool {
 	r.mu.Lock()
 	since := r.since
 	r.mu.Unlock()
-	if r.closed.Load() && time.Since(since) > checkEvery && r.hasLeaderContact(raft) {
+	if r.closed.Load() && time.Since(since) > relayCheckEvery && r.hasLeaderContact(raft) {
 		leader, term, led := raft.Leader()
 		return led && r.active(leader, term)
 	}

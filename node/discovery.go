@@ -89,7 +89,7 @@ func (ab *addressBook) hello(ctx context.Context, addr string, q cluster.HelloRe
 func (ab *addressBook) learn(addr string, r cluster.HelloReply) {
 	d := ab.discovery
 	if r.Self.ID == ab.self() {
-		ab.own.recordAnswer(addr, r.Run.Nonce == d.nonce)
+		ab.own.recordResponse(addr, r.Run.Nonce == d.nonce)
 		d.forget(addr)
 		if r.Run.Nonce != d.nonce && d.run().StartedAfter(r.Run) {
 			d.mu.Lock()
@@ -101,7 +101,7 @@ func (ab *addressBook) learn(addr string, r cluster.HelloReply) {
 		}
 		return
 	}
-	ab.own.recordAnswer(addr, false)
+	ab.own.recordResponse(addr, false)
 	if r.Run.Nonce != 0 && r.Run.Since == 0 {
 		return // the other process may run on a copied data directory, and be about to stop
 	}
@@ -162,9 +162,9 @@ func (ab *addressBook) askDuplicates(ctx context.Context) {
 	}
 }
 
-// lookAround probes the --join addresses and this node's own address from its last run. If another
+// probeAtStart probes the --join addresses and this node's own address from its last run. If another
 // process runs on a copy of this node's data directory, it is likely to answer at that last address.
-func (ab *addressBook) lookAround(ctx context.Context) {
+func (ab *addressBook) probeAtStart(ctx context.Context) {
 	addrs := ab.own.joinAddresses(ctx, discoveryAddrsMax)
 	addrs = addrs[:min(len(addrs), discoveryAddrsMax-1)]
 	if last := ab.dir.Identity().Peers[ab.self()]; last != "" && !slices.Contains(addrs, last) {
@@ -175,7 +175,7 @@ func (ab *addressBook) lookAround(ctx context.Context) {
 }
 
 // takePart records that this process takes part in consensus from now on. It returns an error if
-// [addressBook.lookAround] found an earlier process with the same node id, because that id would then vote twice.
+// [addressBook.probeAtStart] found an earlier process with the same node id, because that id would then vote twice.
 func (ab *addressBook) takePart(ctx context.Context) error {
 	d := ab.discovery
 	d.mu.Lock()
@@ -225,7 +225,7 @@ func (ab *addressBook) discoveryEvery() time.Duration {
 	if line := ab.dir.Identity().Join; line != nil {
 		accepted = *line
 	}
-	if _, wrong := ab.wrongCluster(); wrong || ab.joinLine() != accepted || ab.own.joinUnanswered() {
+	if _, wrong := ab.wrongCluster(); wrong || ab.joinLine() != accepted || ab.own.awaitsJoinResponse() {
 		return discoveryPending
 	}
 	for _, m := range ab.fsm.Nodes() {

@@ -13,8 +13,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// eventTokenMax is the maximum length in bytes of a webhook's authorization token.
-const eventTokenMax = 512
+// webhookTokenMax is the maximum length in bytes of a webhook's authorization token.
+const webhookTokenMax = 512
 
 // SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their
 // events. If `token` is empty, requests to it have no Authorization header. Only the operator may call it.
@@ -30,7 +30,7 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 		return storage.Invalid(op, "invalid_parameter", "name", "1 to 64 letters, digits, hyphens and underscores")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(to) > meta.WebhookURLMax:
 		return storage.Invalid(op, "invalid_parameter", "url", "an absolute http or https URL without a user, at most 1024 bytes")
-	case len(token) > eventTokenMax || strings.ContainsFunc(token, unprintable):
+	case len(token) > webhookTokenMax || strings.ContainsFunc(token, unprintable):
 		return storage.Invalid(op, "invalid_parameter", "token", "at most 512 printable ASCII characters")
 	}
 	set := meta.SetWebhook{Name: name, URL: to}
@@ -73,8 +73,8 @@ func (s *Service) ResumeEvents(ctx context.Context, c accounts.Caller) ([]string
 	return state.Submit[[]string](ctx, s.state, c, meta.ResumeEvents{})
 }
 
-// pausedTargets returns the names of the targets that a restore has paused.
-func (v *localView) pausedTargets() (names []string) {
+// pausedWebhooks returns the names of the targets that a restore has paused.
+func (v *localView) pausedWebhooks() (names []string) {
 	all, _ := v.fsm.Webhooks() // after an error the node halts
 	for _, t := range all {
 		if t.Paused {
@@ -84,8 +84,8 @@ func (v *localView) pausedTargets() (names []string) {
 	return names
 }
 
-// eventToken returns the token of a target, or "".
-func (kr *keyring) eventToken(t meta.Webhook) (string, error) {
+// webhookToken returns the token of a target, or "".
+func (kr *keyring) webhookToken(t meta.Webhook) (string, error) {
 	if len(t.Sealed) == 0 {
 		return "", nil
 	}
@@ -97,8 +97,8 @@ func (kr *keyring) eventToken(t meta.Webhook) (string, error) {
 	return string(token), err
 }
 
-// staleEventTokens finds the webhooks whose authorization tokens are encrypted with an old key.
-func (kr *keyring) staleEventTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
+// staleWebhookTokens finds the webhooks whose authorization tokens are encrypted with an old key.
+func (kr *keyring) staleWebhookTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
 	all, err := kr.fsm.Webhooks()
 	for _, t := range all {
 		if len(t.Sealed) == 0 {

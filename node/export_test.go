@@ -62,7 +62,7 @@ func EventToken(n *Node, target string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return n.keys.eventToken(t)
+	return n.keys.webhookToken(t)
 }
 
 // WaitRing returns once the current ring has the given number of nodes and no ring
@@ -115,7 +115,7 @@ func (n *Node) OpenGossip(ctx context.Context) error {
 }
 
 // End reports an error through [Node.Failed], as a fault does.
-func (n *Node) End(err error) { n.faults.end(err) }
+func (n *Node) End(err error) { n.faults.report(err) }
 
 // CountedLong makes the node behave as if it had counted requests for an hour.
 func (n *Node) CountedLong() { n.service.Limits.SkipCounterDelay() }

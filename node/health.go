@@ -26,8 +26,8 @@ import (
 
 // Interval and timeout of the periodic health check.
 const (
-	lookEvery   = 5 * time.Second
-	lookTimeout = 2 * time.Second
+	healthCheckEvery = 5 * time.Second
+	statusTimeout    = 2 * time.Second
 )
 
 // monitorOptions are the dependencies of a monitor.
@@ -56,9 +56,9 @@ type monitor struct {
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
 	wrongLinks     atomic.Pointer[health.WrongLinks]
 
-	shutdown atomic.Bool
-	skew     atomic.Int64 // milliseconds by which this node's clock is off; 0 while that is tolerable
-	noRoom   atomic.Bool  // whether the disk was too full at the last check
+	shutdown    atomic.Bool
+	skew        atomic.Int64 // milliseconds by which this node's clock is off; 0 while that is tolerable
+	noFreeSpace atomic.Bool  // whether the disk was too full at the last check
 
 	mu       sync.Mutex                     // protects the fields below
 	margins  []health.Reason                // reasons that do not make the node unready, as of the last check
@@ -68,44 +68,44 @@ type monitor struct {
 
 	slowDisk slowDisk
 
-	unreachable health.Unreachable
-	outvoted    time.Time // begin of the first check that found this node's cluster secret to be the wrong one; zero: none did
-	strangers   []string  // addresses of the members that had another cluster secret at the last check
+	unreachable      health.Unreachable
+	outvoted         time.Time // begin of the first check that found this node's cluster secret to be the wrong one; zero: none did
+	otherSecretAddrs []string  // addresses of the members that had another cluster secret at the last check
 }
 
 func newMonitor(o monitorOptions) *monitor {
 	return &monitor{monitorOptions: o, since: map[string]time.Time{}}
 }
 
-// look asks every member for its status and updates this node's health.
-func (mon *monitor) look(ctx context.Context) {
+// check asks every member for its status and updates this node's health.
+func (mon *monitor) check(ctx context.Context) {
 	began := time.Now()
 	unlisted := mon.unlistedMembers()
 	ids := append(mon.otherMembers(), unlisted...)
-	asking, cancel := context.WithTimeout(ctx, lookTimeout)
-	answers := mon.clock.askStatus(asking, ids, mon.clock.readClock())
+	asking, cancel := context.WithTimeout(ctx, statusTimeout)
+	responses := mon.clock.askStatus(asking, ids, mon.clock.readClock())
 	cancel()
 	own := mon.reporter.status()
 	own.Clock = 0
 	statuses := map[storage.NodeID]peer.Status{mon.self(): own}
-	strange := map[storage.NodeID]bool{} // with another cluster secret
-	for _, a := range answers {
-		strange[a.ID] = cluster.HasOtherSecret(a.Err)
+	otherSecret := map[storage.NodeID]bool{} // with another cluster secret
+	for _, a := range responses {
+		otherSecret[a.ID] = cluster.HasOtherSecret(a.Err)
 		if a.Err == nil {
 			statuses[a.ID] = a.Value
 			if a.Value.Removed {
 				// This node was removed from the cluster while it was down. One member's report is enough to stop
 				// it, because node ids are not reused and a removal is never undone (invariant I15).
-				mon.membership.endRemoved()
+				mon.membership.stopRemoved()
 			}
 		}
 	}
 	if ctx.Err() == nil { // otherwise the members had no time to answer
 		_, term := mon.leads()
 		mon.unreachable.Record(time.Now(), term, ids, func(id storage.NodeID) bool {
-			_, answered := statuses[id]
-			return answered
-		}, mon.gossips, func(id storage.NodeID) bool { return strange[id] })
+			_, responded := statuses[id]
+			return responded
+		}, mon.gossips, func(id storage.NodeID) bool { return otherSecret[id] })
 		mon.checkSecret(began, ids, len(statuses)-1)
 	}
 	for _, id := range unlisted {
@@ -142,20 +142,20 @@ func (mon *monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 		return
 	}
 	floor := mon.store.FloorBytes()
-	if mon.noRoom.Load() {
-		floor += floor / roomAgainParts
+	if mon.noFreeSpace.Load() {
+		floor += floor / freeSpaceMarginParts
 	}
 	able := 0
 	for _, m := range cur.Nodes {
 		st, known := statuses[m.ID]
 		able += count(cur.CountPartitions(m.ID) > 0 && (!known || health.TakesContent(st, floor)))
 	}
-	mon.noRoom.Store(able < cur.W)
+	mon.noFreeSpace.Store(able < cur.W)
 }
 
-// roomAgainParts sets the hysteresis for a full disk: it has room again once free space exceeds the required
-// minimum by 1/roomAgainParts. The margin is needed because compactions make the free space go up and down.
-const roomAgainParts = 10
+// freeSpaceMarginParts sets the hysteresis for a full disk: it has room again once free space exceeds the required
+// minimum by 1/freeSpaceMarginParts. The margin is needed because compactions make the free space go up and down.
+const freeSpaceMarginParts = 10
 
 func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
 	var reasons []health.Reason
@@ -191,13 +191,13 @@ func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size
 		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.date())...)
 	}
 	reasons = append(reasons, mon.backups.reasons(time.Now())...)
-	paused := mon.pausedTargets()
+	paused := mon.pausedWebhooks()
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
 	if mon.upgradeLate() {
 		behind := behindLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
 	}
-	add(health.CodeNoRoom, int64(count(mon.noRoom.Load())), "too few nodes have room for content: uploads are refused")
+	add(health.CodeNoRoom, int64(count(mon.noFreeSpace.Load())), "too few nodes have room for content: uploads are refused")
 	if mon.fsm.Level() >= meta.Level2 {
 		missing, text := health.MissingLimits(mon.fsm.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
@@ -258,7 +258,7 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 // noTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
 // lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
 func (mon *monitor) noTolerance(statuses map[storage.NodeID]peer.Status) int64 {
-	voters, alive := mon.votersThatAnswer(statuses)
+	voters, alive := mon.respondingVoters(statuses)
 	return int64(count(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
 }
 
@@ -320,17 +320,17 @@ const joinNamedMax = 3
 // down returns the members that did not answer the last health check, sorted by
 // name.
 func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownMember {
-	book := mon.fsm.Nodes()
+	members := mon.fsm.Nodes()
 	var join []string
-	for _, m := range book {
-		if _, answered := statuses[m.ID]; answered && len(join) < joinNamedMax {
+	for _, m := range members {
+		if _, responded := statuses[m.ID]; responded && len(join) < joinNamedMax {
 			join = append(join, m.RPC)
 		}
 	}
-	voters, answering := mon.votersThatAnswer(statuses)
+	voters, responding := mon.respondingVoters(statuses)
 	var down []health.DownMember
-	for _, m := range book {
-		if _, answered := statuses[m.ID]; answered {
+	for _, m := range members {
+		if _, responded := statuses[m.ID]; responded {
 			continue
 		}
 		since, noted := mon.unreachable.Since(m.ID)
@@ -340,8 +340,8 @@ func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownM
 		is := health.DownMember{
 			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
 		}
-		if answering > voters/2 && !is.OtherSecret {
-			is.Replace = replaceCommand(m, book, join)
+		if responding > voters/2 && !is.OtherSecret {
+			is.Replace = replaceCommand(m, members, join)
 		}
 		down = append(down, is)
 	}
@@ -349,19 +349,19 @@ func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownM
 	return down
 }
 
-// votersThatAnswer returns the number of voters, and how many of them answered the last health
+// respondingVoters returns the number of voters, and how many of them answered the last health
 // check.
-func (v *localView) votersThatAnswer(statuses map[storage.NodeID]peer.Status) (voters, answering int) {
+func (v *localView) respondingVoters(statuses map[storage.NodeID]peer.Status) (voters, responding int) {
 	raft, ok := v.raft()
 	if !ok {
 		return 0, 0
 	}
 	all := raft.Voters()
 	for _, id := range all {
-		_, answered := statuses[id]
-		answering += count(answered)
+		_, responded := statuses[id]
+		responding += count(responded)
 	}
-	return len(all), answering
+	return len(all), responding
 }
 
 // compareStates compares the hash of this node's replicated state with the hashes of other nodes at

@@ -76,11 +76,11 @@ func (n *Node) Replication() replica.Status { return n.replicas.Status() }
 // and no rebalancing is in progress or was left unfinished.
 func (n *Node) Placed() bool {
 	cur, next := n.fsm.Ring()
-	book := n.fsm.Nodes()
-	if cur == nil || next != nil || len(cur.Nodes) != len(book) || n.fsm.RingChange().Mixed {
+	members := n.fsm.Nodes()
+	if cur == nil || next != nil || len(cur.Nodes) != len(members) || n.fsm.RingChange().Mixed {
 		return false
 	}
-	for _, m := range book {
+	for _, m := range members {
 		if _, in := cur.Node(m.ID); !in {
 			return false
 		}

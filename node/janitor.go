@@ -13,7 +13,7 @@ import (
 
 // Intervals and batch sizes of the janitor.
 const (
-	sweepEvery   = 5 * time.Second // between two looks for work; a tenth of the deletion grace period if that is less
+	sweepEvery   = 5 * time.Second // between two checks for work; a tenth of the deletion grace period if that is less
 	reportsEvery = time.Minute     // between searches for abuse reports of items that no longer exist
 	sweepLimit   = 500             // expired records that one command removes
 	condemnBatch = 200             // CIDs that one command marks for erasure
@@ -30,7 +30,7 @@ type janitor struct {
 	state *state.State
 	clock *clusterClock
 
-	looked  time.Time // when it last looked for work
+	checked time.Time // when it last checked for work
 	reports time.Time // when it last searched the abuse reports
 	expiry  meta.ExpirySearch
 }
@@ -43,9 +43,9 @@ func newJanitor(view *localView, raft *cluster.Raft, st *state.State, clock *clu
 func (j *janitor) run(ctx context.Context) {
 	periodic.Repeat(ctx, leaderLoopEvery, j.fsm.Watch, func(ctx context.Context) {
 		grace := time.Duration(j.fsm.Settings().DeletionGraceSeconds) * time.Second
-		more := time.Since(j.looked) >= min(sweepEvery, grace/10)
+		more := time.Since(j.checked) >= min(sweepEvery, grace/10)
 		for more && ctx.Err() == nil && j.raft.IsLeader() {
-			j.looked = time.Now()
+			j.checked = time.Now()
 			more = j.giveTurns(ctx)
 		}
 	})

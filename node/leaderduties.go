@@ -17,7 +17,7 @@ import (
 
 // Intervals and limits of the background tasks that only the leader runs.
 const (
-	leaderLoopEvery = time.Second // the duties run this often even if nothing has changed in the metadata
+	leaderLoopEvery = time.Second // the tasks run this often even if nothing has changed in the metadata
 	caughtUpWithin  = 256         // a member that lacks at most this many committed entries counts as caught up
 )
 
@@ -36,9 +36,9 @@ type leaderLoopOptions struct {
 
 // leaderLoop runs the tasks that only the leader does. It begins its term by committing a Tick,
 // an empty command, to catch up with all that earlier leaders committed. It proposes rings, and promotes
-// and removes members. Every duty is idempotent and runs again whenever something changes, so a new
+// and removes members. Every task is idempotent and runs again whenever something changes, so a new
 // leader continues where the old one stopped. Work that grows with the users' data belongs to the
-// [janitor], so that it cannot delay these duties.
+// [janitor], so that it cannot delay these tasks.
 type leaderLoop struct {
 	leaderLoopOptions
 
@@ -83,7 +83,7 @@ func (b *readBarrier) hasTicked(term uint64) bool {
 	return b.tickTerm == term
 }
 
-// run does the duties until ctx ends, whenever this node is the leader.
+// run does the tasks until ctx ends, whenever this node is the leader.
 func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	leadership, stopLeadership := raft.Watch()
 	defer stopLeadership()
@@ -97,7 +97,7 @@ func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	for {
 		l.clock.times() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
-			l.runOnce(ctx, raft)
+			l.tick(ctx, raft)
 		}
 		select {
 		case <-ctx.Done():
@@ -109,8 +109,8 @@ func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
-func (l *leaderLoop) runOnce(ctx context.Context, raft *cluster.Raft) {
-	if !l.tick(ctx, raft) {
+func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) {
+	if !l.commitTick(ctx, raft) {
 		return
 	}
 	warnOfFailure(l.logger, "advancing the cluster's time failed", l.advanceTime(ctx))
@@ -130,9 +130,9 @@ func warnOfFailure(logger *slog.Logger, msg string, err error) {
 	}
 }
 
-// tick commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
+// commitTick commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
 // It reports whether the command is committed.
-func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) bool {
+func (l *leaderLoop) commitTick(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
 	if l.reads.hasTicked(term) {
 		return true
@@ -152,8 +152,8 @@ func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) bool {
 // ring. It proposes none while an earlier ring change is still in progress.
 func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	cur, next := l.fsm.Ring()
-	book := l.fsm.Nodes()
-	nodes := l.ringMembers(book)
+	members := l.fsm.Nodes()
+	nodes := l.ringMembers(members)
 	change := l.fsm.RingChange()
 	if next != nil {
 		switch {
@@ -171,8 +171,8 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	if change.Held {
 		return nil
 	}
-	if cur == nil && (!haveAll(book, raft.Servers()) || !l.fsm.SettingsStored()) {
-		return nil // the first ring waits until all founders are in the address book, and for the settings
+	if cur == nil && (!haveAll(members, raft.Servers()) || !l.fsm.SettingsStored()) {
+		return nil // the first ring waits until all founders are in the member list, and for the settings
 	}
 	able := 0
 	for _, m := range nodes {
@@ -201,10 +201,10 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 
 // ringMembers returns the members for the next ring. Draining members have capacity
 // 0. Dead members that are being replaced are left out.
-func (l *leaderLoop) ringMembers(book []meta.Node) []storage.RingNode {
+func (l *leaderLoop) ringMembers(members []meta.Node) []storage.RingNode {
 	draining, replaced := l.fsm.Draining(), l.fsm.Replaced()
-	nodes := make([]storage.RingNode, 0, len(book))
-	for _, m := range book {
+	nodes := make([]storage.RingNode, 0, len(members))
+	for _, m := range members {
 		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{l.localView}).Alive(m.ID) {
 			continue
 		}
@@ -264,10 +264,10 @@ func fitsRing(next *storage.Ring, now []storage.RingNode) bool {
 	return true
 }
 
-// haveAll reports whether every server in Raft's configuration is in book, the replicated list of members.
-func haveAll(book []meta.Node, servers []cluster.Server) bool {
+// haveAll reports whether every server in Raft's configuration is in members, the replicated list of members.
+func haveAll(members []meta.Node, servers []cluster.Server) bool {
 	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
-		return !slices.ContainsFunc(book, func(m meta.Node) bool { return m.ID == sv.ID })
+		return !slices.ContainsFunc(members, func(m meta.Node) bool { return m.ID == sv.ID })
 	})
 }
 

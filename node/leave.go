@@ -130,8 +130,8 @@ func (v *localView) leaves(id storage.NodeID) bool {
 	return replaced
 }
 
-// answers reports whether a member answers a request within a second.
-func (mm *memberManager) answers(ctx context.Context, id storage.NodeID) bool {
+// responds reports whether a member answers a request within a second.
+func (mm *memberManager) responds(ctx context.Context, id storage.NodeID) bool {
 	_, err := mm.statusOf(ctx, id)
 	return err == nil
 }
@@ -212,7 +212,7 @@ func (mm *memberManager) voteReplacementPending(ctx context.Context, raft *clust
 		return false
 	}
 	for _, sv := range servers {
-		if sv.ID != id && !sv.Voter && !mm.leaves(sv.ID) && mm.isMember(sv.ID) && mm.answers(ctx, sv.ID) {
+		if sv.ID != id && !sv.Voter && !mm.leaves(sv.ID) && mm.isMember(sv.ID) && mm.responds(ctx, sv.ID) {
 			return true
 		}
 	}
@@ -233,7 +233,7 @@ func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.Nod
 	}
 	left, there := len(voters)-1, 0
 	for _, v := range voters {
-		if v != id && mm.answers(ctx, v) {
+		if v != id && mm.responds(ctx, v) {
 			there++
 		}
 	}
@@ -259,7 +259,7 @@ func (ms *membership) detectRemoval(ctx context.Context) {
 	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.WasRemoved) {
 		if a.Err == nil && a.Value { // one answer is enough: a removal is committed and final
 			ms.removed = true
-			ms.endRemoved()
+			ms.stopRemoved()
 			return
 		}
 	}
@@ -289,12 +289,12 @@ func (ms *membership) recordLeaving() {
 	}
 }
 
-// endRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
+// stopRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
 // if the node was asked to leave, and wraps [ErrRemoved] otherwise.
-func (ms *membership) endRemoved() {
+func (ms *membership) stopRemoved() {
 	if _, draining := ms.fsm.Draining()[ms.self()]; draining || ms.leaving.Load() {
 		ms.logger.Info("this node has left the cluster")
-		ms.faults.end(ErrLeft)
+		ms.faults.report(ErrLeft)
 		return
 	}
 	if err := recordRemoval(ms.dir, true); err != nil {
@@ -303,7 +303,7 @@ func (ms *membership) endRemoved() {
 	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
 		ErrRemoved, ms.clusterID(), datadir.RejoinSteps(ms.cfg.DataDir))
 	ms.logger.Error("removed from the cluster", "err", err)
-	ms.faults.end(err)
+	ms.faults.report(err)
 }
 
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
@@ -321,8 +321,8 @@ func recordRemoval(dir *datadir.Dir, removed bool) error {
 	})
 }
 
-// end sends an error on [Node.Failed], unless an earlier one is still unread.
-func (f *faults) end(why error) {
+// report sends an error on [Node.Failed], unless an earlier one is still unread.
+func (f *faults) report(why error) {
 	select {
 	case f.failed <- why:
 	default:

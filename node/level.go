@@ -92,12 +92,12 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 // everyMember returns the ids of all nodes in the replicated member list, sorted. It returns nil
 // while Raft's configuration has a server that is not in that list.
 func (v *localView) everyMember(raft *cluster.Raft) []storage.NodeID {
-	book := v.fsm.Nodes()
-	if !haveAll(book, raft.Servers()) {
+	members := v.fsm.Nodes()
+	if !haveAll(members, raft.Servers()) {
 		return nil
 	}
-	ids := make([]storage.NodeID, 0, len(book))
-	for _, m := range book {
+	ids := make([]storage.NodeID, 0, len(members))
+	for _, m := range members {
 		ids = append(ids, m.ID)
 	}
 	slices.Sort(ids)
@@ -109,9 +109,9 @@ func (v *localView) everyMember(raft *cluster.Raft) []storage.NodeID {
 func (mm *memberManager) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
 	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == mm.self() })
 	if len(others) == len(asked) {
-		return meta.LevelReleased // this node is not in the address book yet
+		return meta.LevelReleased // this node is not in the member list yet
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	level := mm.fsm.KnownLevel()
 	for _, a := range peer.FanOut(ctx, others, len(others), mm.peers.Status) {
@@ -140,9 +140,9 @@ func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) e
 	}
 }
 
-// levelInBook returns the feature level to store in a member's replicated record. Normally that is `knows`, the highest
+// levelToRecord returns the feature level to store in a member's replicated record. Normally that is `knows`, the highest
 // level that the member supports. It returns 0 while some member may run a version whose records lack this field.
-func (v *localView) levelInBook(knows meta.Level) meta.Level {
+func (v *localView) levelToRecord(knows meta.Level) meta.Level {
 	if v.fsm.Level() >= meta.LevelMembers {
 		return knows
 	}
@@ -217,13 +217,13 @@ func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s m
 		l.founding = time.Now()
 	}
 	own := l.reporter.status()
-	volume, level, answered := own.TotalBytes, l.fsm.KnownLevel(), true
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	volume, level, responded := own.TotalBytes, l.fsm.KnownLevel(), true
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.self() })
 	for _, a := range peer.FanOut(ctx, others, len(others), l.peers.Status) {
 		if a.Err != nil {
-			answered = false
+			responded = false
 			continue
 		}
 		level = min(level, meta.Level(a.Value.Level))
@@ -231,7 +231,7 @@ func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s m
 			volume = total
 		}
 	}
-	if (!answered || l.fsm.Level() < level) && time.Since(l.founding) < foundingWait {
+	if (!responded || l.fsm.Level() < level) && time.Since(l.founding) < foundingWait {
 		return s, false
 	}
 	return meta.NewClusterSettings(l.fsm.Level(), volume), true
@@ -239,13 +239,13 @@ func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s m
 
 // behindLevel returns the names of the members that did not report support for a feature
 // level.
-func behindLevel(book []meta.Node, statuses map[storage.NodeID]peer.Status, level meta.Level) []string {
+func behindLevel(members []meta.Node, statuses map[storage.NodeID]peer.Status, level meta.Level) []string {
 	behind := []string{}
-	for _, m := range book {
+	for _, m := range members {
 		name := cmp.Or(m.Name, string(m.ID))
-		st, answers := statuses[m.ID]
+		st, responded := statuses[m.ID]
 		switch {
-		case !answers:
+		case !responded:
 			behind = append(behind, name+" (does not answer)")
 		case meta.Level(st.Level) < level:
 			behind = append(behind, fmt.Sprintf("%s (version %s, level %d)", name, cmp.Or(st.Version, "unnamed"), st.Level))

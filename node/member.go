@@ -22,7 +22,7 @@ import (
 const (
 	formEvery     = 500 * time.Millisecond // between two attempts to find founders or a cluster
 	joinEvery     = 2 * time.Second        // between two requests to join
-	announceEvery = 2 * time.Second        // between two checks of a member's own duties
+	announceEvery = 2 * time.Second        // between two checks of a member's own tasks
 	memberRPC     = 5 * time.Second        // timeout of a request to a possible member; joining may take twice as long
 )
 
@@ -48,12 +48,12 @@ type membership struct {
 	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
 	leaving     atomic.Bool            // whether this node was draining when it was last listed as a member
 
-	// Only the goroutine of runMember uses the fields below.
-	namesake       bool          // another member has the name in Config.Name
-	orderTerm      uint64        // last Raft term in which Config.Replace was sent
-	removed        bool          // this node was removed from the cluster
-	reconciledRing atomic.Uint64 // version of the newest ring for which a check of this node's copies was scheduled
-	movedRing      atomic.Uint64 // version of the newest next ring that replication was notified of
+	// Only the goroutine of run uses the fields below.
+	nameConflict     bool          // another member has the name in Config.Name
+	orderTerm        uint64        // last Raft term in which Config.Replace was sent
+	removed          bool          // this node was removed from the cluster
+	reconciledRing   atomic.Uint64 // version of the newest ring for which a check of this node's copies was scheduled
+	notifiedNextRing atomic.Uint64 // version of the newest next ring that replication was notified of
 }
 
 func newMembership(o membershipOptions) *membership {
@@ -171,14 +171,14 @@ func (ms *membership) record() meta.Node {
 	return meta.Node{
 		ID: ms.self(), Name: ms.nodeName(), Incarnation: ms.dir.Identity().Incarnation,
 		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
-		Zone: ms.cfg.Zone, Capacity: ms.cfg.Capacity, Version: ms.cfg.Version, Level: ms.levelInBook(ms.fsm.KnownLevel()),
+		Zone: ms.cfg.Zone, Capacity: ms.cfg.Capacity, Version: ms.cfg.Version, Level: ms.levelToRecord(ms.fsm.KnownLevel()),
 	}
 }
 
-// runMember runs the background tasks of a member until ctx ends. It keeps this node's entry in the replicated
+// run runs the background tasks of a member until ctx ends. It keeps this node's entry in the replicated
 // member list current, and saves the peers' addresses for the next start. It also notifies the replicator when
 // the hash ring changes, and detects whether this node was removed.
-func (ms *membership) runMember(ctx context.Context) {
+func (ms *membership) run(ctx context.Context) {
 	changes, stop := ms.fsm.Watch()
 	defer stop()
 	timer := time.NewTicker(announceEvery)
@@ -188,7 +188,7 @@ func (ms *membership) runMember(ctx context.Context) {
 		if g := ms.gossipNow.Load(); g != nil { // reopenGossip replaces it
 			peersChanged = g.Events()
 		}
-		ms.memberDuties(ctx)
+		ms.tick(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -203,7 +203,7 @@ func (ms *membership) runMember(ctx context.Context) {
 	}
 }
 
-func (ms *membership) memberDuties(ctx context.Context) {
+func (ms *membership) tick(ctx context.Context) {
 	raft, ok := ms.raft()
 	if !ok {
 		return
@@ -211,7 +211,7 @@ func (ms *membership) memberDuties(ctx context.Context) {
 	ms.keepFormat()
 	ms.recordLeaving()
 	ms.detectRemoval(ctx)
-	ms.ringDuties()
+	ms.notifyRingChange()
 	leader, term, led := raft.Leader()
 	if !led {
 		return

@@ -9,19 +9,19 @@ import (
 	"ringbin/storage/meta"
 )
 
-// moves gives the replicator what it needs for rebalancing after the hash ring has changed. It lists the partitions
+// rebalancing gives the replicator what it needs for rebalancing after the hash ring has changed. It lists the partitions
 // that this node must fetch, and records in the Raft log which of them this node has fetched completely.
-type moves struct {
+type rebalancing struct {
 	*localView
 
 	state *state.State
 }
 
-func (m moves) PartitionsToFetch() (version uint64, partitions []int, err error) {
+func (m rebalancing) PartitionsToFetch() (version uint64, partitions []int, err error) {
 	return m.fsm.PartitionsToReport(m.self(), m.dir.Identity().Incarnation)
 }
 
-func (m moves) ReportComplete(ctx context.Context, version uint64, partitions []int) error {
+func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partitions []int) error {
 	set := meta.NewPartitionSet()
 	for _, p := range partitions {
 		set.Add(p)
@@ -31,19 +31,19 @@ func (m moves) ReportComplete(ctx context.Context, version uint64, partitions []
 	})
 }
 
-// ringDuties notifies the replicator when the current or the next hash ring has a new version. It ignores the
+// notifyRingChange notifies the replicator when the current or the next hash ring has a new version. It ignores the
 // progress of single partitions during rebalancing, so that the replicator does not rescan all blobs each time.
-func (ms *membership) ringDuties() {
+func (ms *membership) notifyRingChange() {
 	cur, next := ms.fsm.Ring()
 	if cur != nil && ms.reconciledRing.Swap(cur.Version) != cur.Version {
 		ms.replicas.ScheduleReconcile()
 	}
-	if next != nil && ms.movedRing.Swap(next.Version) != next.Version {
+	if next != nil && ms.notifiedNextRing.Swap(next.Version) != next.Version {
 		ms.replicas.OnRingChange()
 	}
 }
 
-func (n *Node) moveStatus(statuses map[storage.NodeID]peer.Status) MoveStatus {
+func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStatus {
 	cur, next := n.fsm.Ring()
 	c := n.fsm.RingChange()
 	m := MoveStatus{Left: c.Left, Since: c.Since, Held: c.Held}

@@ -52,10 +52,10 @@ func (ms *membership) settleName() {
 			return // this node is catching up, and may not have applied yet whom it replaces
 		}
 		same := membersNamed(others, ms.cfg.Name)
-		if len(same) > 0 && !ms.namesake {
+		if len(same) > 0 && !ms.nameConflict {
 			ms.logger.Warn("another member has this node's name: commands need their ids, and nobody takes their places by name", "name", ms.cfg.Name, "other", string(same[0].ID))
 		}
-		ms.namesake = len(same) > 0
+		ms.nameConflict = len(same) > 0
 		return
 	}
 	base, name := ms.wantedName(), ms.nodeName()
@@ -124,14 +124,14 @@ func isUnnamed(m meta.Node) bool {
 	return i > 0 && isNumbered(m.Name, m.Name[:i]+"-"+port)
 }
 
-// without returns a copy of the member list `book` that omits the member with the given id.
-func without(book []meta.Node, id storage.NodeID) []meta.Node {
-	return slices.DeleteFunc(slices.Clone(book), func(m meta.Node) bool { return m.ID == id })
+// without returns a copy of the member list `members` that omits the member with the given id.
+func without(members []meta.Node, id storage.NodeID) []meta.Node {
+	return slices.DeleteFunc(slices.Clone(members), func(m meta.Node) bool { return m.ID == id })
 }
 
 // membersNamed returns the members with the given name.
-func membersNamed(book []meta.Node, name string) []meta.Node {
-	return slices.DeleteFunc(slices.Clone(book), func(m meta.Node) bool { return m.Name != name })
+func membersNamed(members []meta.Node, name string) []meta.Node {
+	return slices.DeleteFunc(slices.Clone(members), func(m meta.Node) bool { return m.Name != name })
 }
 
 // Error codes for looking up a member by its name.
@@ -142,11 +142,11 @@ const (
 
 // findMember returns the member whose id or name is ref. If ref is the id of one member and
 // the name of another, the id counts.
-func findMember(op string, book []meta.Node, ref string) (meta.Node, error) {
-	if i := slices.IndexFunc(book, func(m meta.Node) bool { return string(m.ID) == ref }); i >= 0 {
-		return book[i], nil
+func findMember(op string, members []meta.Node, ref string) (meta.Node, error) {
+	if i := slices.IndexFunc(members, func(m meta.Node) bool { return string(m.ID) == ref }); i >= 0 {
+		return members[i], nil
 	}
-	switch found := membersNamed(book, ref); len(found) {
+	switch found := membersNamed(members, ref); len(found) {
 	case 0:
 		return meta.Node{}, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: codeNoMember, Text: fmt.Sprintf("no member has the name or the id %q", ref)}
 	case 1:
@@ -178,18 +178,18 @@ func memberIDs(members []meta.Node) string {
 
 // replaceCommand returns the shell command that starts a replacement for a dead member. If an
 // operator chose the dead member's name, the command gives the new node that name.
-func replaceCommand(dead meta.Node, book []meta.Node, join []string) string {
+func replaceCommand(dead meta.Node, members []meta.Node, join []string) string {
 	name := ""
-	if !isUnnamed(dead) && len(membersNamed(book, dead.Name)) == 1 {
+	if !isUnnamed(dead) && len(membersNamed(members, dead.Name)) == 1 {
 		name = " --name " + health.ShellWord(dead.Name)
 	}
-	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR", memberRef(dead, book), name, health.ShellWord(strings.Join(join, ",")))
+	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR", memberRef(dead, members), name, health.ShellWord(strings.Join(join, ",")))
 }
 
 // memberRef returns a member's name for a command line, or its id if the name is
 // not unique.
-func memberRef(m meta.Node, book []meta.Node) string {
-	if found, err := findMember("", book, m.Name); err != nil || found.ID != m.ID || m.Name == "" {
+func memberRef(m meta.Node, members []meta.Node) string {
+	if found, err := findMember("", members, m.Name); err != nil || found.ID != m.ID || m.Name == "" {
 		return string(m.ID)
 	}
 	return health.ShellWord(m.Name)

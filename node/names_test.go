@@ -31,22 +31,22 @@ func TestMadeNames(t *testing.T) {
 			t.Errorf("%s at %s counts as unnamed: %t", c.name, c.rpc, got)
 		}
 	}
-	book := []meta.Node{{Name: "box-8081"}, {Name: "box-8081-3"}, {Name: "box-8081-2"}}
-	if got := freeName("box-8081", book); got != "box-8081-4" {
+	members := []meta.Node{{Name: "box-8081"}, {Name: "box-8081-3"}, {Name: "box-8081-2"}}
+	if got := freeName("box-8081", members); got != "box-8081-4" {
 		t.Errorf("the next free name is %s", got)
 	}
-	if got := freeName("other-8081", book); got != "other-8081" {
+	if got := freeName("other-8081", members); got != "other-8081" {
 		t.Errorf("a free name became %s", got)
 	}
 }
 
 func TestFindMember(t *testing.T) {
 	t.Parallel()
-	book := []meta.Node{{ID: "x1", Name: "a"}, {ID: "x2", Name: "b"}, {ID: "x3", Name: "b"}, {ID: "a", Name: "c"}}
+	members := []meta.Node{{ID: "x1", Name: "a"}, {ID: "x2", Name: "b"}, {ID: "x3", Name: "b"}, {ID: "a", Name: "c"}}
 	for _, c := range []struct{ ref, id, code string }{
 		{"x2", "x2", ""}, {"a", "a", ""}, {"c", "a", ""}, {"b", "", codeNameAmbiguous}, {"nobody", "", codeNoMember}, {"", "", codeNoMember},
 	} {
-		m, err := findMember("test", book, c.ref)
+		m, err := findMember("test", members, c.ref)
 		e, _ := err.(*storage.Error) //nolint:errorlint // made by the function itself
 		if string(m.ID) != c.id || (e == nil) != (c.code == "") || e != nil && e.Code != c.code {
 			t.Errorf("%q: %s, %v", c.ref, m.ID, err)
@@ -59,7 +59,7 @@ func TestFindMember(t *testing.T) {
 
 func TestReplaceCommand(t *testing.T) {
 	t.Parallel()
-	book := []meta.Node{
+	members := []meta.Node{
 		{ID: "x1", Name: "box-8081", RPC: "h:8081"},
 		{ID: "x2", Name: "it's b", RPC: "h:8081"},
 		{ID: "x3", Name: "c", RPC: "h:8081"},
@@ -67,8 +67,8 @@ func TestReplaceCommand(t *testing.T) {
 		{ID: "x5", Name: "d", RPC: "h:8081"},
 	}
 	for i, want := range []string{"--replace box-8081 --join", `--replace 'it'\''s b' --name 'it'\''s b' --join`, "--replace x3 --join", "--replace x4 --join", "--replace d --name d --join"} {
-		if got := replaceCommand(book[i], book, []string{"a:1", "b:2"}); !strings.HasPrefix(got, "ringbin serve "+want+" a:1,b:2 ") {
-			t.Errorf("%s: %s", book[i].ID, got)
+		if got := replaceCommand(members[i], members, []string{"a:1", "b:2"}); !strings.HasPrefix(got, "ringbin serve "+want+" a:1,b:2 ") {
+			t.Errorf("%s: %s", members[i].ID, got)
 		}
 	}
 }

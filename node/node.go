@@ -143,7 +143,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openCertificate(); err != nil {
 		return err
 	}
-	places, err := counters.OpenCountries(n.cfg.GeoIPFile)
+	geoIP, err := counters.OpenCountries(n.cfg.GeoIPFile)
 	if err != nil {
 		return err
 	}
@@ -152,24 +152,24 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	}
 	// Probe the other nodes concurrently with opening the databases. Either step can take up to a second: the
 	// probe if nodes are down, and the opening if this node has much data.
-	looking, cancel := context.WithCancel(ctx)
+	probing, cancel := context.WithCancel(ctx)
 	defer cancel()
-	looked := make(chan struct{})
+	probed := make(chan struct{})
 	n.wg.Go(func() {
-		defer close(looked)
-		n.addresses.lookAround(looking)
+		defer close(probed)
+		n.addresses.probeAtStart(probing)
 	})
 	if err := n.openDisks(); err != nil { // a store outlives the call that opens it
 		return err
 	}
 	n.buildConsensus()
 	n.buildReplication()
-	if err := n.openService(places); err != nil {
+	if err := n.openService(geoIP); err != nil {
 		return err
 	}
 	n.buildLoops()
 	n.serveRPC()
-	<-looked
+	<-probed
 	if err := n.addresses.takePart(ctx); err != nil {
 		return err
 	}
@@ -287,7 +287,7 @@ func (n *Node) buildReplication() {
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
-		Catalogue: n.catalogue, RingChanges: moves{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
+		Catalogue: n.catalogue, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
 	})
@@ -295,7 +295,7 @@ func (n *Node) buildReplication() {
 }
 
 // openService creates the Service that the HTTP APIs call.
-func (n *Node) openService(places *counters.Countries) error {
+func (n *Node) openService(geoIP *counters.Countries) error {
 	var bodies *spool.Spool
 	err := n.ballast.Retry(func() (err error) { // Open creates a directory
 		bodies, err = spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
@@ -304,7 +304,7 @@ func (n *Node) openService(places *counters.Countries) error {
 	if err != nil {
 		return err
 	}
-	n.service = newService(n, places, bodies)
+	n.service = newService(n, geoIP, bodies)
 	return nil
 }
 
@@ -351,7 +351,7 @@ func (n *Node) openRaft() error {
 		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.dialed,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
-		OnRemoved: n.membership.endRemoved,
+		OnRemoved: n.membership.stopRemoved,
 		OnStuck:   func(err error) { n.faults.fail("Raft is stuck", stuck(err)) },
 	})
 	if err != nil {
@@ -392,10 +392,10 @@ func (n *Node) start() {
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.self()))
 		n.wg.Go(func() { n.leaderLoop.run(n.ctx, raft) })
 		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.look(ctx, raft) })
+			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.check(ctx, raft) })
 		})
 		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
-		n.wg.Go(func() { n.membership.runMember(n.ctx) })
+		n.wg.Go(func() { n.membership.run(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
 		n.wg.Go(func() { n.runCollect(n.ctx) })
@@ -406,14 +406,14 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.keys.watchSealed(n.ctx) })
 		n.wg.Go(func() {
 			webhook.Run(n.ctx, webhook.Options{
-				State: n.state, Raft: raft, WaitTick: n.reads.waitTick, Token: n.keys.eventToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
+				State: n.state, Raft: raft, WaitTick: n.reads.waitTick, Token: n.keys.webhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
 			})
 		})
 		n.wg.Go(func() { n.runAudits(n.ctx) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { periodic.Repeat(n.ctx, lookEvery, n.fsm.Watch, n.monitor.look) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.check) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 
@@ -455,7 +455,7 @@ func (f *faults) fail(what string, err error) {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once
 	}
-	f.end(fault)
+	f.report(fault)
 }
 
 // recovered handles a panic that a server of this node has recovered. After a panic
@@ -509,14 +509,14 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
 		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.reads.catchUp(ctx) == nil {
-			n.monitor.look(ctx)
+			n.monitor.check(ctx)
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return storage.E("node.WaitReady", storage.KindUnavailable, ctx.Err())
 		case err := <-n.faults.failed:
-			n.faults.end(err) // [Node.Failed] still yields it, or a fault that came after it
+			n.faults.report(err) // [Node.Failed] still yields it, or a fault that came after it
 			return err
 		case <-time.After(propose.RetryPause):
 		}

@@ -37,22 +37,22 @@ type ownAddresses struct {
 
 	mu sync.Mutex // protects the fields below
 	// resolved has the addresses to which each --join entry resolved last.
-	resolved map[string][]string
-	answers  map[string]answered // by address
+	resolved  map[string][]string
+	responses map[string]responders // by address
 	// local is this machine's IP address on a connection with another node. Other nodes can therefore reach it.
 	local netip.Addr
 }
 
-// answered records who has answered probes of one address since this process started: this process
+// responders records who has answered probes of one address since this process started: this process
 // itself, other nodes, or both.
-type answered struct {
+type responders struct {
 	own, others bool // whether this process has answered; whether another node has
 	wasLocal    bool // the address belonged to this machine then
 }
 
 // newOwnAddresses returns an ownAddresses that has learned nothing yet.
 func newOwnAddresses(o ownOptions) *ownAddresses {
-	return &ownAddresses{o: o, resolved: map[string][]string{}, answers: map[string]answered{}}
+	return &ownAddresses{o: o, resolved: map[string][]string{}, responses: map[string]responders{}}
 }
 
 // advertise determines the addresses that others dial. It uses the first of these that
@@ -100,7 +100,7 @@ func (o *ownAddresses) ownEntry() string {
 func (o *ownAddresses) leadsHere(entry string) bool {
 	here := false
 	for _, addr := range append([]string{entry}, o.resolved[entry]...) {
-		a := o.answers[addr]
+		a := o.responses[addr]
 		if a.others {
 			return false
 		}
@@ -184,8 +184,8 @@ func localAddrs() []netip.Addr {
 }
 
 // recordLocal records this machine's address on a connection with another node.
-func (o *ownAddresses) recordLocal(end net.Addr) {
-	tcp, ok := end.(*net.TCPAddr)
+func (o *ownAddresses) recordLocal(addr net.Addr) {
+	tcp, ok := addr.(*net.TCPAddr)
 	if !ok {
 		return
 	}
@@ -197,14 +197,14 @@ func (o *ownAddresses) recordLocal(end net.Addr) {
 	}
 }
 
-// recordAnswer records who answered a probe of addr: this process itself if `own` is true, or else another node.
-func (o *ownAddresses) recordAnswer(addr string, own bool) {
+// recordResponse records who answered a probe of addr: this process itself if `own` is true, or else another node.
+func (o *ownAddresses) recordResponse(addr string, own bool) {
 	local := own && isLocal(addr)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	a, known := o.answers[addr]
-	if known || len(o.answers) < nodesMax {
-		o.answers[addr] = answered{own: a.own || own, others: a.others || !own, wasLocal: a.wasLocal || local}
+	a, known := o.responses[addr]
+	if known || len(o.responses) < nodesMax {
+		o.responses[addr] = responders{own: a.own || own, others: a.others || !own, wasLocal: a.wasLocal || local}
 	}
 }
 
@@ -215,12 +215,12 @@ func (o *ownAddresses) inJoin(addr string) bool {
 	return slices.Contains(o.o.Join, addr) || slices.ContainsFunc(o.o.Join, func(entry string) bool { return slices.Contains(o.resolved[entry], addr) })
 }
 
-// joinUnanswered reports whether some --join entry has had no answer yet.
-func (o *ownAddresses) joinUnanswered() bool {
+// awaitsJoinResponse reports whether some --join entry has had no answer yet.
+func (o *ownAddresses) awaitsJoinResponse() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.ContainsFunc(o.o.Join, func(entry string) bool {
-		return !slices.ContainsFunc(append([]string{entry}, o.resolved[entry]...), func(addr string) bool { return o.answers[addr] != answered{} })
+		return !slices.ContainsFunc(append([]string{entry}, o.resolved[entry]...), func(addr string) bool { return o.responses[addr] != responders{} })
 	})
 }
 

@@ -121,15 +121,15 @@ func (ab *addressBook) lookupMember(ctx context.Context, host string) ([]string,
 
 // recordCallerLocal records the local IP address at which the calling peer has reached this machine.
 func (ab *addressBook) recordCallerLocal(ctx context.Context) {
-	end, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
+	addr, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
 	if id, known := peer.Caller(ctx); ok && known && id != ab.self() {
-		ab.own.recordLocal(end)
+		ab.own.recordLocal(addr)
 	}
 }
 
 // resolve returns a node's address as host:port. In order of preference it uses: an address at
 // which the node has answered, the gossiped address, one that other nodes sent, the replicated
-// address book, and the one saved by the last run. The address book ranks low because it may be
+// member list, and the one saved by the last run. The member list ranks low because it may be
 // outdated: a node that moved can't update it before it reaches another node.
 func (ab *addressBook) resolve(id storage.NodeID) (string, bool) {
 	return ab.hints.best(id, ab.addressesOf(id))
@@ -171,9 +171,9 @@ func (ab *addressBook) dialAddr(ctx context.Context, addr string) (net.Conn, err
 // gossipPeers returns the other members with their gossip addresses. If a member has answered at a
 // different host than its replicated record names, the result uses the host that answered.
 func (ab *addressBook) gossipPeers() []cluster.GossipPeer {
-	book := ab.fsm.Nodes()
-	peers := make([]cluster.GossipPeer, 0, len(book))
-	for _, m := range book {
+	members := ab.fsm.Nodes()
+	peers := make([]cluster.GossipPeer, 0, len(members))
+	for _, m := range members {
 		if m.ID == ab.self() || m.Gossip == "" {
 			continue
 		}

@@ -85,7 +85,7 @@ func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q pe
 	}
 	record := meta.Node{
 		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
-		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelInBook(meta.Level(q.Level)),
+		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelToRecord(meta.Level(q.Level)),
 	}
 	if err := mm.state.Run(ctx, meta.PutNode{Node: record}); err != nil {
 		return peer.JoinReply{}, err
@@ -110,7 +110,7 @@ func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string,
 	if !leads {
 		return "", state.NoLeader(op, nil)
 	}
-	if err := mm.reads.waitTick(ctx, term); err != nil { // until then the address book may be outdated
+	if err := mm.reads.waitTick(ctx, term); err != nil { // until then the member list may be outdated
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}
 	if gone, err := mm.fsm.Removed(q.ID); err != nil || gone {
@@ -140,7 +140,7 @@ func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string,
 	switch same := membersNamed(others, name); {
 	case len(same) == 0:
 	case storage.BugEnabled(storage.BugEvictByName):
-		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return mm.answers(ctx, m.ID) })...)
+		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return mm.responds(ctx, m.ID) })...)
 	case !given:
 		name = freeName(name, others)
 	default:
@@ -172,11 +172,11 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 		}
 		return m, err
 	}
-	if mm.answers(ctx, m.ID) {
+	if mm.responds(ctx, m.ID) {
 		return m, refuse("the member %s answers: stop it first, or let it leave with \"ringbin cluster leave %s\"", memberText(m), m.ID)
 	}
 	successor, taken := mm.fsm.Replaced()[m.ID]
-	if taken && successor != q.ID && mm.answers(ctx, successor) {
+	if taken && successor != q.ID && mm.responds(ctx, successor) {
 		return m, refuse("%s already comes in the place of %s", successor, memberText(m))
 	}
 	if mm.gossips(m.ID) {
@@ -197,7 +197,7 @@ func (mm *memberManager) mayTakeName(ctx context.Context, same []meta.Node) erro
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: codeNameTaken, Field: "name", Text: fmt.Sprintf("name: "+format, args...)}
 	}
 	for _, m := range same {
-		if mm.answers(ctx, m.ID) {
+		if mm.responds(ctx, m.ID) {
 			return refuse("the member %s has this name and answers: choose another --name", memberText(m))
 		}
 	}
@@ -284,7 +284,7 @@ func (mm *memberManager) replace(ctx context.Context, raft *cluster.Raft) error 
 	mm.mu.Unlock()
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
-		if mm.answers(ctx, old) {
+		if mm.responds(ctx, old) {
 			mm.logger.Warn("not replaced: it answers", "node", string(old), "newcomer", string(successor))
 			if err := mm.state.Run(ctx, meta.ReplaceNode{Old: old, New: successor, Cancel: true}); err != nil {
 				return err

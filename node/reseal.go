@@ -48,7 +48,7 @@ func (kr *keyring) sealedKinds() []sealedKind {
 		{"JSONBin access keys", cluster.SealAccessKeys, kr.staleAccessKeys},
 		{"S3 keys", cluster.SealS3Keys, kr.staleS3Keys},
 		{"burn-after-read pastes", cluster.SealNotes, kr.staleNotes},
-		{"tokens of event targets", cluster.SealWebhooks, kr.staleEventTokens},
+		{"tokens of event targets", cluster.SealWebhooks, kr.staleWebhookTokens},
 	}
 }
 

@@ -15,52 +15,52 @@ import (
 	"ringbin/storage"
 )
 
-// secretShown is how long a node with the wrong cluster secret keeps running before it stops itself. The
-// delay lets the other members notice the wrong secret in their health checks, which run every lookEvery.
+// wrongSecretDelay is how long a node with the wrong cluster secret keeps running before it stops itself. The
+// delay lets the other members notice the wrong secret in their health checks, which run every healthCheckEvery.
 // It is a little shorter than that interval, so that the node stops at its own next check.
-const secretShown = lookEvery - time.Second
+const wrongSecretDelay = healthCheckEvery - time.Second
 
 // checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
 // the other members are dead, and make a second cluster out of this node. `members` are the other members.
-// `answered` is how many of them have the same secret as this node.
+// `responded` is how many of them have the same secret as this node.
 //
 // The reachable members decide by majority which secret is right. This node votes for its own secret if it
 // has ever reached a leader with it. So in a cluster of two, the node whose secret was changed stops. A node
 // that reaches nobody keeps running: it may be alone, or the first to start after the secret was changed on
 // all machines. A node that has reached a leader since its start is never stopped.
-func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, answered int) {
-	var strange []string
+func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, responded int) {
+	var otherSecret []string
 	for _, id := range members {
 		if mon.unreachable.HadOtherSecret(id) {
 			addr, _ := mon.addresses.resolve(id)
-			strange = append(strange, addr)
+			otherSecret = append(otherSecret, addr)
 		}
 	}
-	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(strange), answered, mon.dir.Identity().SecretMarks, mon.keys.trust.Marks())
-	slices.Sort(strange)
+	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(otherSecret), responded, mon.dir.Identity().SecretMarks, mon.keys.trust.Marks())
+	slices.Sort(otherSecret)
 	mon.mu.Lock()
-	if len(strange) > 0 && !slices.Equal(strange, mon.strangers) {
-		mon.logger.Warn("members have another cluster secret than this node", "members", strings.Join(strange, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
+	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
+		mon.logger.Warn("members have another cluster secret than this node", "members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
 	}
-	mon.strangers = strange
+	mon.otherSecretAddrs = otherSecret
 	switch {
 	case !wrong:
 		mon.outvoted = time.Time{}
 	case mon.outvoted.IsZero():
 		mon.outvoted = began
 	}
-	ends := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= secretShown
+	stops := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= wrongSecretDelay
 	mon.mu.Unlock()
-	if ends {
-		mon.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", strange))
+	if stops {
+		mon.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", otherSecret))
 	}
 }
 
-// hasWrongSecret reports whether more members use a different cluster secret (`strange`) than use this node's
+// hasWrongSecret reports whether more members use a different cluster secret (`otherSecret`) than use this node's
 // (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
 // that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
-func hasWrongSecret(strange, same int, proven, marks []string) bool {
-	return strange > same+count(!secretReplaced(proven, marks))
+func hasWrongSecret(otherSecret, same int, proven, marks []string) bool {
+	return otherSecret > same+count(!secretReplaced(proven, marks))
 }
 
 // secretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by

@@ -7,9 +7,9 @@ func TestWrongSecretOfMember(t *testing.T) {
 	t.Parallel()
 	old, renewed := []string{"1"}, []string{"2"}
 	for name, c := range map[string]struct {
-		strange, same int
-		proven, marks []string
-		wrong         bool
+		otherSecret, same int
+		proven, marks     []string
+		wrong             bool
 	}{
 		"alone with a new secret":                     {0, 0, old, renewed, false},
 		"the first one after all got a new secret":    {0, 0, old, renewed, false},
@@ -23,7 +23,7 @@ func TestWrongSecretOfMember(t *testing.T) {
 		"one of two, after an older version":          {1, 0, nil, renewed, false},
 		"a secret is being changed node by node":      {0, 2, old, []string{"2", "1"}, false},
 	} {
-		if got := hasWrongSecret(c.strange, c.same, c.proven, c.marks); got != c.wrong {
+		if got := hasWrongSecret(c.otherSecret, c.same, c.proven, c.marks); got != c.wrong {
 			t.Errorf("%s: ends %v, want %v", name, got, c.wrong)
 		}
 	}

@@ -51,9 +51,9 @@ type Service struct {
 	Moving   *transfer.Service
 }
 
-func newService(n *Node, places *counters.Countries, bodies *spool.Spool) *Service {
+func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Service {
 	st := n.state
-	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counters.New(st, places, n.logger)}
+	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counters.New(st, geoIP, n.logger)}
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,

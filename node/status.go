@@ -96,7 +96,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		return ClusterStatus{}, err
 	}
 	n := s.n
-	n.monitor.look(ctx)
+	n.monitor.check(ctx)
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.self()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	_, last, err := n.fsm.Observed()
@@ -121,7 +121,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	}
 	voters := raft.Voters()
 	statuses := n.monitor.lastStatuses()
-	out.Move = n.moveStatus(statuses)
+	out.Move = n.rebalanceStatus(statuses)
 	if n.fsm.Level() < n.fsm.KnownLevel() {
 		out.Behind = behindLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 	}

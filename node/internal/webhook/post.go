@@ -19,22 +19,22 @@ import (
 
 // Limits of one delivery.
 const (
-	eventTimeout   = 10 * time.Second
-	eventAnswerMax = 64 << 10 // bytes of an answer that are read, so that the connection can be used again
+	eventTimeout = 10 * time.Second
+	responseMax  = 64 << 10 // bytes of a response that are read, so that the connection can be used again
 )
 
-// lostHeader is the header with the number of events that were dropped because their target was down for too long.
+// lostHeader is the header with the number of events that were dropped because their webhook was down for too long.
 const lostHeader = "X-Ringbin-Lost"
 
-// eventClient returns a client that follows no redirects: only the operator chooses where events go.
-func eventClient(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
+// newClient returns a client that follows no redirects: only the operator chooses where events go.
+func newClient(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
 	return &http.Client{
 		Transport:     &http.Transport{DialContext: dial, TLSHandshakeTimeout: eventTimeout, IdleConnTimeout: eventPauseMax, MaxIdleConnsPerHost: 1},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// postEvent posts an event. It returns an error unless the target accepts it with a status of 2xx. Errors do not contain the
+// postEvent posts an event. It returns an error unless the webhook accepts it with a status of 2xx. Errors do not contain the
 // URL, which may have secrets.
 func postEvent(ctx context.Context, client *http.Client, to, token string, e meta.Event, lost int64) error {
 	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
@@ -55,17 +55,17 @@ func postEvent(ctx context.Context, client *http.Client, to, token string, e met
 	if lost > 0 {
 		r.Header.Set(lostHeader, strconv.FormatInt(lost, 10))
 	}
-	answer, err := client.Do(r)
+	response, err := client.Do(r)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err
 	}
 	if err != nil {
 		return fmt.Errorf("post: %w", err)
 	}
-	_, _ = io.CopyN(io.Discard, answer.Body, eventAnswerMax) // only the status counts
-	_ = answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("the target answers with status %d", answer.StatusCode)
+	_, _ = io.CopyN(io.Discard, response.Body, responseMax) // only the status counts
+	_ = response.Body.Close()
+	if response.StatusCode/100 != 2 {
+		return fmt.Errorf("the target answers with status %d", response.StatusCode)
 	}
 	return nil
 }

@@ -20,10 +20,10 @@ import (
 // BatchMax is how many events are posted before they are removed. A new leader may post this many again.
 const BatchMax = 100
 
-// Intervals and limits for posting S3 bucket events to webhooks (targets).
+// Intervals and limits for posting S3 bucket events to webhooks.
 const (
 	eventsEvery     = time.Second        // polling interval for events while the metadata does not change
-	eventsKept      = 7 * 24 * time.Hour // how long an event is kept while its target is down
+	eventsKept      = 7 * 24 * time.Hour // how long an event is kept while its webhook is down
 	eventPauseFirst = time.Second        // after the first failure; each further one doubles the pause
 	eventPauseMax   = 5 * time.Minute
 )
@@ -40,20 +40,20 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// eventPoster runs on the leader and posts S3 bucket events to webhooks (targets). Each target with pending
-// events has its own goroutine, so that a slow target does not delay the others.
-type eventPoster struct {
+// poster runs on the leader and posts S3 bucket events to webhooks. Each webhook with pending
+// events has its own goroutine, so that a slow webhook does not delay the others.
+type poster struct {
 	Options
 
 	client *http.Client
 	wg     sync.WaitGroup // the goroutines
 
-	mu      sync.Mutex                  // protects targets
-	targets map[int64]*targetDeliveries // by their numbers
+	mu       sync.Mutex            // protects webhooks
+	webhooks map[int64]*deliveries // by their numbers
 }
 
-// targetDeliveries is the delivery state of one target. While busy is set, only the target's goroutine uses it.
-type targetDeliveries struct {
+// deliveries is the delivery state of one webhook. While busy is set, only the webhook's goroutine uses it.
+type deliveries struct {
 	busy  bool
 	url   string
 	pause time.Duration // after the last delivery; 0: it succeeded
@@ -63,14 +63,14 @@ type targetDeliveries struct {
 
 // Run posts events while this node is the leader. It returns when ctx ends.
 func Run(ctx context.Context, o Options) {
-	p := &eventPoster{Options: o, client: eventClient(o.Dial), targets: map[int64]*targetDeliveries{}}
-	periodic.Repeat(ctx, eventsEvery, o.State.Applied.Watch, p.look)
+	p := &poster{Options: o, client: newClient(o.Dial), webhooks: map[int64]*deliveries{}}
+	periodic.Repeat(ctx, eventsEvery, o.State.Applied.Watch, p.tick)
 	p.wg.Wait()
 	p.client.CloseIdleConnections()
 }
 
-// look starts a delivery goroutine for each target that has pending events and is not paused.
-func (p *eventPoster) look(ctx context.Context) {
+// tick starts a delivery goroutine for each webhook that has pending events and is not paused.
+func (p *poster) tick(ctx context.Context) {
 	if !p.Raft.IsLeader() {
 		return
 	}
@@ -87,16 +87,16 @@ func (p *eventPoster) look(ctx context.Context) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for number, d := range p.targets {
+	for number, d := range p.webhooks {
 		if !d.busy && !slices.ContainsFunc(all, func(t meta.Webhook) bool { return t.Number == number }) {
-			delete(p.targets, number)
+			delete(p.webhooks, number)
 		}
 	}
 	for _, t := range all {
-		d := p.targets[t.Number]
+		d := p.webhooks[t.Number]
 		if d == nil {
-			d = &targetDeliveries{}
-			p.targets[t.Number] = d
+			d = &deliveries{}
+			p.webhooks[t.Number] = d
 		}
 		if d.busy || t.Paused || t.Waiting == 0 || t.URL == d.url && time.Now().Before(d.next) {
 			continue
@@ -111,8 +111,8 @@ func (p *eventPoster) look(ctx context.Context) {
 	}
 }
 
-// deliver posts events to a target until none is left or a delivery fails.
-func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliveries) {
+// deliver posts events to a webhook until none is left or a delivery fails.
+func (p *poster) deliver(ctx context.Context, name string, d *deliveries) {
 	for ctx.Err() == nil && p.Raft.IsLeader() {
 		t, waiting, err := p.State.Applied.Webhook(name, BatchMax)
 		if err != nil || len(waiting) == 0 {
@@ -146,7 +146,7 @@ func (p *eventPoster) deliver(ctx context.Context, name string, d *targetDeliver
 }
 
 // postAll posts events to a webhook one by one, and then removes the accepted ones from the webhook's queue.
-func (p *eventPoster) postAll(ctx context.Context, t meta.Webhook, waiting []meta.Event) error {
+func (p *poster) postAll(ctx context.Context, t meta.Webhook, waiting []meta.Event) error {
 	token, err := p.Token(t)
 	if err != nil {
 		return err
