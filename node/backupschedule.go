@@ -160,12 +160,12 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 	case m.Cluster != s.clusterID():
 		return backup.OtherCluster(m.Cluster, s.clusterID())
 	}
-	return s.note(m)
+	return s.recordManifest(m)
 }
 
-// note records the creation time in a backup's manifest as the time of the last backup. If the manifest lists
-// missing blobs, note records nothing and returns an error.
-func (s *scheduledBackups) note(m backup.Manifest) error {
+// recordManifest records the creation time in a backup's manifest as the time of the last backup. If the manifest lists
+// missing blobs, it records nothing and returns an error.
+func (s *scheduledBackups) recordManifest(m backup.Manifest) error {
 	if len(m.Missing) > 0 {
 		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))
 	}
@@ -204,7 +204,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 		WorkDir: s.dir.Path(datadir.Spool), // each start empties it
 	})
 	if err == nil {
-		err = s.note(r.Manifest)
+		err = s.recordManifest(r.Manifest)
 	}
 	if err != nil {
 		return err

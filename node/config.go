@@ -242,11 +242,11 @@ func hostOfURL(text string) string {
 	return strings.ToLower(u.Hostname())
 }
 
-// secret returns the cluster secret: the configured one, the content of its file, or
+// loadSecret returns the cluster secret: the configured one, the content of its file, or
 // one that this node creates in its own directory. Only nodes that run alone create
 // one.
-func (n *Node) secret() ([]byte, error) {
-	const op = "node.secret"
+func (n *Node) loadSecret() ([]byte, error) {
+	const op = "node.loadSecret"
 	if len(n.cfg.Secret) > 0 {
 		return n.cfg.Secret, nil
 	}

@@ -59,9 +59,9 @@ func newRelay(view *localView, peers *peer.Client, multiplier int) *relay {
 	return &relay{localView: view, peers: peers, multiplier: multiplier}
 }
 
-// dialFailed records a failed dial to the leader, and reports whether the leader is alive although it can't be dialed.
+// recordDialFailure records a failed dial to the leader, and reports whether the leader is alive although it can't be dialed.
 // That is so if its last message (received at `heard`) came more than `margin` after the dials began to fail.
-func (r *relay) dialFailed(heard time.Time, margin time.Duration) bool {
+func (r *relay) recordDialFailure(heard time.Time, margin time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if now := time.Now(); now.Sub(r.refused) > refusalsWithin {
@@ -83,14 +83,14 @@ func (r *relay) active(leader storage.NodeID, term uint64) bool {
 	return r.leader == leader && r.term == term
 }
 
-// toLeader sends a request to the leader, or has another member forward it.
-func toLeader[A any](
+// sendToLeader sends a request to the leader, or has another member forward it.
+func sendToLeader[A any](
 	ctx context.Context, r *relay, leader storage.NodeID, call func(ctx context.Context, to storage.NodeID, forward bool) (A, error),
 ) (A, error) {
 	raft, ok := r.raft()
 	if !ok {
 		var none A
-		return none, state.NoLeader("node.toLeader", nil)
+		return none, state.NoLeader("node.sendToLeader", nil)
 	}
 	term := raft.Term()
 	var direct error
@@ -103,7 +103,7 @@ func toLeader[A any](
 		r.begin(leader, term)
 		direct = err
 	}
-	a, err := throughOthers(ctx, r, leader, call)
+	a, err := sendThroughOthers(ctx, r, leader, call)
 	r.closed.Store(err != nil && ctx.Err() == nil)
 	if err != nil && storage.KindOf(direct) == storage.KindUnknown {
 		return a, direct // the leader may have received the request nevertheless
@@ -132,7 +132,7 @@ func callLeader[A any](
 	if err == nil || ctx.Err() != nil {
 		return a, err
 	}
-	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == "unreachable" && r.dialFailed(raft.LastContact(), r.leaderHeard()/2) {
+	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == "unreachable" && r.recordDialFailure(raft.LastContact(), r.leaderHeard()/2) {
 		return a, &storage.Error{Op: "node.callLeader", Kind: storage.KindOf(err), Code: storage.CodeOf(err), Err: errors.Join(errOneWay, err)}
 	}
 	return a, err
@@ -153,12 +153,12 @@ func (r *relay) respondsToTerm(ctx context.Context, id storage.NodeID) bool {
 	return err == nil
 }
 
-// throughOthers asks other members to forward a request to the leader. A member refuses if it runs an
+// sendThroughOthers asks other members to forward a request to the leader. A member refuses if it runs an
 // older version or is not following the leader.
-func throughOthers[A any](
+func sendThroughOthers[A any](
 	ctx context.Context, r *relay, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (a A, err error) {
-	err = state.NoLeader("node.throughOthers", errOneWay)
+	err = state.NoLeader("node.sendThroughOthers", errOneWay)
 	others := slices.DeleteFunc(r.otherMembers(), func(id storage.NodeID) bool { return id == leader })
 	for _, id := range others[:min(len(others), relayTries)] {
 		if a, err = call(ctx, id, true); err == nil || storage.KindOf(err) != storage.KindUnavailable {

@@ -61,9 +61,9 @@ func (d *discovery) run() cluster.ProcessRun {
 	return cluster.ProcessRun{Nonce: d.nonce, Since: d.since.Load()}
 }
 
-// hello asks which node answers at an address, and records that node's identity and cluster.
-func (ab *addressBook) hello(ctx context.Context, addr string, q cluster.HelloRequest) (cluster.HelloReply, error) {
-	const op = "node.hello"
+// sendHello asks which node answers at an address, and records that node's identity and cluster.
+func (ab *addressBook) sendHello(ctx context.Context, addr string, q cluster.HelloRequest) (cluster.HelloReply, error) {
+	const op = "node.sendHello"
 	var reply cluster.HelloReply
 	q.Run = ab.discovery.run()
 	body, err := cbor.Marshal(q)
@@ -80,13 +80,13 @@ func (ab *addressBook) hello(ctx context.Context, addr string, q cluster.HelloRe
 	if err := cbor.Unmarshal(b, &reply); err != nil {
 		return reply, storage.E(op, storage.KindInvalid, err)
 	}
-	ab.learn(addr, reply)
+	ab.recordHello(addr, reply)
 	return reply, nil
 }
 
-// learn records which node answered at an address. If that is another process with this node's id, and
-// it started before this one, learn stops this node.
-func (ab *addressBook) learn(addr string, r cluster.HelloReply) {
+// recordHello records which node answered at an address. If that is another process with this node's id, and
+// it started before this one, recordHello stops this node.
+func (ab *addressBook) recordHello(addr string, r cluster.HelloReply) {
 	d := ab.discovery
 	if r.Self.ID == ab.self() {
 		ab.own.recordResponse(addr, r.Run.Nonce == d.nonce)
@@ -96,7 +96,7 @@ func (ab *addressBook) learn(addr string, r cluster.HelloReply) {
 			d.original = addr
 			d.mu.Unlock()
 			if d.since.Load() != 0 {
-				ab.faults.fail("copied data directory", ab.copied(addr))
+				ab.faults.fail("copied data directory", ab.copiedDirError(addr))
 			}
 		}
 		return
@@ -147,7 +147,7 @@ func (ab *addressBook) askAddresses(ctx context.Context, addrs []string) {
 	var wg sync.WaitGroup
 	for _, addr := range addrs[:min(len(addrs), discoveryAddrsMax)] {
 		wg.Go(func() {
-			if _, err := ab.hello(ctx, addr, q); err != nil {
+			if _, err := ab.sendHello(ctx, addr, q); err != nil {
 				ab.logger.Debug("no answer to hello", "address", addr, "err", err)
 			}
 		})
@@ -182,7 +182,7 @@ func (ab *addressBook) takePart(ctx context.Context) error {
 	original := d.original
 	d.mu.Unlock()
 	if original != "" {
-		return ab.copied(original)
+		return ab.copiedDirError(original)
 	}
 	d.since.Store(time.Now().UnixMilli())
 	ab.followAddress(ctx)
@@ -190,7 +190,7 @@ func (ab *addressBook) takePart(ctx context.Context) error {
 	return nil
 }
 
-func (ab *addressBook) copied(original string) error {
+func (ab *addressBook) copiedDirError(original string) error {
 	return &storage.Error{
 		Op: "node.takePart", Kind: storage.KindConflict, Code: "data_dir_copied",
 		Text: fmt.Sprintf("data directory %s is a copy: node %s runs already, at %s. Leave that one as it is; to make a new node of the copy, "+

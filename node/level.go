@@ -173,9 +173,9 @@ func (mon *monitor) upgradeLate() bool {
 	return !mon.upgrade.IsZero() && time.Since(mon.upgrade) >= upgradeMax
 }
 
-// keepFormat raises the data directory's format number in node.json to match the cluster's feature level.
+// raiseFormat raises the data directory's format number in node.json to match the cluster's feature level.
 // This makes ringbin's first release refuse to open the directory, whose data it could not understand.
-func (ms *membership) keepFormat() {
+func (ms *membership) raiseFormat() {
 	format := datadir.FormatOf(ms.fsm.Level())
 	if ms.dir.Identity().Format >= format {
 		return

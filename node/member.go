@@ -93,7 +93,7 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 		ids = append(ids, c.ID)
 		ms.addresses.hints.save(c.ID, c.RPC)
 	}
-	if err := ms.addresses.keepHints(); err != nil {
+	if err := ms.addresses.saveHints(); err != nil {
 		return err
 	}
 	// Ignore KindConflict: it means that another founding node has already requested this node's vote or
@@ -123,9 +123,9 @@ func (ms *membership) setCluster(id string) error {
 	return ms.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
-// promise writes to disk the set of founding nodes with which this node agrees to form a cluster.
+// savePromise writes to disk the set of founding nodes with which this node agrees to form a cluster.
 // Other nodes may rely on that agreement only after the write has finished.
-func (ab *addressBook) promise(ids []storage.NodeID) error {
+func (ab *addressBook) savePromise(ids []storage.NodeID) error {
 	return ab.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
 }
 
@@ -162,7 +162,7 @@ func (ms *membership) askToJoin(ctx context.Context, via string) error {
 	for _, a := range reply.Nodes {
 		ms.addresses.hints.save(a.ID, a.RPC)
 	}
-	return ms.addresses.keepHints()
+	return ms.addresses.saveHints()
 }
 
 // record returns this node's entry for the cluster's replicated list of members.
@@ -208,7 +208,7 @@ func (ms *membership) tick(ctx context.Context) {
 	if !ok {
 		return
 	}
-	ms.keepFormat()
+	ms.raiseFormat()
 	ms.recordLeaving()
 	ms.detectRemoval(ctx)
 	ms.notifyRingChange()
@@ -216,7 +216,7 @@ func (ms *membership) tick(ctx context.Context) {
 	if !led {
 		return
 	}
-	ms.keys.keepSecretMarks()
+	ms.keys.saveSecretMarks()
 	ms.repeatOrder(ctx, leader, term)
 	ms.settleName()
 	if m, ok := ms.fsm.Node(ms.self()); ms.inConfiguration(ms.self()) && (!ok || m != ms.record()) {
@@ -224,7 +224,7 @@ func (ms *membership) tick(ctx context.Context) {
 			ms.logger.Debug("own record not written yet", "err", err)
 		}
 	}
-	if err := ms.addresses.keepHints(); err != nil {
+	if err := ms.addresses.saveHints(); err != nil {
 		ms.logger.Error("addresses not written down", "err", err)
 	}
 }

@@ -39,15 +39,15 @@ func (n *Node) registerMetrics() {
 	gauge("fsm_applied_index", "Index of the last log entry that the metadata has applied.", func() float64 { return float64(n.fsm.AppliedIndex()) })
 	gauge("cluster_level", "Level of the features that all members know and the cluster uses.", func() float64 { return float64(n.fsm.Level()) })
 	gauge("known_level", "Highest cluster level that this node's program knows.", func() float64 { return float64(n.fsm.KnownLevel()) })
-	n.raftMetrics(gauge)
-	n.storeMetrics(gauge)
-	n.diskMetrics()
-	n.repairMetrics(gauge)
-	n.ringMetrics(gauge)
-	n.ledgerMetrics(gauge)
-	n.eventMetrics(gauge)
-	n.service.Counts.Metrics(n.counter)
-	n.service.Requests.Metrics(n.counter)
+	n.registerRaftMetrics(gauge)
+	n.registerStoreMetrics(gauge)
+	n.registerDiskMetrics()
+	n.registerRepairMetrics(gauge)
+	n.registerRingMetrics(gauge)
+	n.registerLedgerMetrics(gauge)
+	n.registerEventMetrics(gauge)
+	n.service.Counts.Metrics(n.registerCounter)
+	n.service.Requests.Metrics(n.registerCounter)
 }
 
 // buildInfo returns the metric whose labels describe the program. The revision is empty for a
@@ -95,24 +95,24 @@ func (r healthReasons) Collect(out chan<- prometheus.Metric) {
 
 type gaugeFunc func(name, help string, read func() float64)
 
-func (n *Node) raftMetrics(gauge gaugeFunc) {
+func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
 	raft, _ := n.raft()
 	gauge("raft_term", "Current Raft term.", func() float64 { return float64(raft.Term()) })
 	gauge("raft_commit_index", "Commit index that this node knows.", func() float64 { return float64(raft.CommitIndex()) })
 	gauge("raft_is_leader", "1 on the leader.", func() float64 { return float64(count(raft.IsLeader())) })
 	gauge("raft_voters", "Members that vote.", func() float64 { return float64(len(raft.Voters())) })
-	n.counter("raft_rounds_total", "Log entries with commands that this node has brought into the log as leader.", func() float64 {
+	n.registerCounter("raft_rounds_total", "Log entries with commands that this node has brought into the log as leader.", func() float64 {
 		entries, _ := n.proposer.Committed()
 		return float64(entries)
 	})
-	n.counter("raft_round_commands_total", "Commands in them.", func() float64 {
+	n.registerCounter("raft_round_commands_total", "Commands in them.", func() float64 {
 		_, commands := n.proposer.Committed()
 		return float64(commands)
 	})
 	gauge("raft_last_contact_seconds", "Time since this node last heard of the leader.", func() float64 { return time.Since(raft.LastContact()).Seconds() })
 }
 
-func (n *Node) storeMetrics(gauge gaugeFunc) {
+func (n *Node) registerStoreMetrics(gauge gaugeFunc) {
 	gauge("store_blobs", "Blobs that this node holds.", func() float64 { return float64(n.store.Stats().Blobs) })
 	gauge("store_bytes", "Bytes of blobs that this node holds.", func() float64 { return float64(n.store.Stats().Bytes) })
 	gauge("store_free_bytes", "Free bytes of the volume below the blobs.", func() float64 {
@@ -137,7 +137,7 @@ func (n *Node) storeMetrics(gauge gaugeFunc) {
 	gauge("replica_corrupt_copies", "Copies on this node that failed their check.", func() float64 { return float64(n.replicas.Status().Corrupt) })
 }
 
-func (n *Node) ringMetrics(gauge gaugeFunc) {
+func (n *Node) registerRingMetrics(gauge gaugeFunc) {
 	gauge("ring_version", "Version of the ring that holds.", func() float64 {
 		if cur, _ := n.fsm.Ring(); cur != nil {
 			return float64(cur.Version)
@@ -157,17 +157,17 @@ func (n *Node) ringMetrics(gauge gaugeFunc) {
 	})
 	gauge("ring_move_blobs_left", "Blobs that this node still has to fetch for the ring change under way.", func() float64 { return float64(n.replicas.RebalanceLeft().Blobs) })
 	gauge("ring_move_bytes_left", "Bytes of those blobs.", func() float64 { return float64(n.replicas.RebalanceLeft().Bytes) })
-	n.counter("replica_pulled_blobs_total", "Copies fetched from other nodes for ring changes and repair.", func() float64 { return float64(n.replicas.Pulled().Blobs) })
-	n.counter("replica_pulled_bytes_total", "Bytes fetched from other nodes for ring changes and repair, of failed attempts, too.", func() float64 {
+	n.registerCounter("replica_pulled_blobs_total", "Copies fetched from other nodes for ring changes and repair.", func() float64 { return float64(n.replicas.Pulled().Blobs) })
+	n.registerCounter("replica_pulled_bytes_total", "Bytes fetched from other nodes for ring changes and repair, of failed attempts, too.", func() float64 {
 		return float64(n.replicas.Pulled().Bytes)
 	})
 }
 
-func (n *Node) counter(name, help string, read func() float64) {
+func (n *Node) registerCounter(name, help string, read func() float64) {
 	n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: "ringbin", Name: name, Help: help}, read))
 }
 
-func (n *Node) ledgerMetrics(gauge gaugeFunc) {
+func (n *Node) registerLedgerMetrics(gauge gaugeFunc) {
 	count := func(read func(meta.Counts) int64) func() float64 {
 		return func() float64 { return float64(read(n.fsm.Counts())) }
 	}
@@ -184,11 +184,11 @@ func (n *Node) ledgerMetrics(gauge gaugeFunc) {
 	gauge("catalogue_references", "References, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.References }))
 }
 
-// diskMetrics registers metrics of the bytes written: by the whole process, where
+// registerDiskMetrics registers metrics of the bytes written: by the whole process, where
 // the system reports that, and by the blob store for each reason.
-func (n *Node) diskMetrics() {
+func (n *Node) registerDiskMetrics() {
 	if _, known := disk.ProcessWritten(); known {
-		n.counter("process_written_bytes_total", "Bytes that this process has sent to disks.", func() float64 {
+		n.registerCounter("process_written_bytes_total", "Bytes that this process has sent to disks.", func() float64 {
 			written, _ := disk.ProcessWritten()
 			return float64(written)
 		})
@@ -196,7 +196,7 @@ func (n *Node) diskMetrics() {
 	n.registry.MustRegister(disk.StoreWrites(n.store.DiskStats))
 }
 
-func (n *Node) repairMetrics(gauge gaugeFunc) {
+func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
 	r := n.replicas
 	gauge("replica_lost_blobs", "Blobs that this node owns and nobody has a good copy of.", func() float64 { return float64(r.Status().Lost) })
 	gauge("replica_pass_lacking_copies", "Copies that the running or last pass found missing or corrupt.", func() float64 { return float64(r.Status().Progress.ToRestore) })
@@ -204,8 +204,8 @@ func (n *Node) repairMetrics(gauge gaugeFunc) {
 	gauge("replica_pass_restored_bytes", "Bytes of the copies that the running or last pass restored.", func() float64 { return float64(r.Status().Progress.RestoredBytes) })
 	gauge("store_rebuild", "1 while a corrupt database of blobs is being replaced.", func() float64 { return float64(count(r.Rebuilding())) })
 	checked, corrupt := func() float64 { return float64(r.Scrub().Bytes) }, func() float64 { return float64(r.Scrub().Found) }
-	n.counter("scrub_checked_bytes_total", "Bytes that the scrub has read and found right, ever.", checked)
-	n.counter("scrub_corrupt_copies_total", "Copies that the scrub found wrong, ever.", corrupt)
+	n.registerCounter("scrub_checked_bytes_total", "Bytes that the scrub has read and found right, ever.", checked)
+	n.registerCounter("scrub_corrupt_copies_total", "Copies that the scrub found wrong, ever.", corrupt)
 	gauge("scrub_bytes", "Deprecated: ringbin_scrub_checked_bytes_total is the same as a counter.", checked)
 	gauge("scrub_found_copies", "Deprecated: ringbin_scrub_corrupt_copies_total is the same as a counter.", corrupt)
 	gauge("scrub_age_seconds", "Since the last whole round of the scrub ended, or since the first one began.", func() float64 { return r.Scrub().Age(time.Now()).Seconds() })
@@ -217,8 +217,8 @@ func (n *Node) repairMetrics(gauge gaugeFunc) {
 	})
 }
 
-// eventMetrics registers metrics of the events of all targets.
-func (n *Node) eventMetrics(gauge gaugeFunc) {
+// registerEventMetrics registers metrics of the events of all targets.
+func (n *Node) registerEventMetrics(gauge gaugeFunc) {
 	sum := func(of func(meta.Webhook) int64) func() float64 {
 		return func() float64 {
 			var total int64

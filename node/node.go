@@ -187,7 +187,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 }
 
 func (n *Node) openTrust() error {
-	text, err := n.secret()
+	text, err := n.loadSecret()
 	if err != nil {
 		return err
 	}
@@ -269,7 +269,7 @@ func (n *Node) buildConsensus() {
 			return r, ok
 		},
 		Send: func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error) {
-			return toLeader(ctx, n.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
+			return sendToLeader(ctx, n.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
 				p.Forward = forward
 				return n.peers.Propose(ctx, to, p)
 			})
@@ -334,7 +334,7 @@ func (n *Node) buildLoops() {
 // serveRPC starts serving the requests of other nodes. Every part that they call must exist.
 func (n *Node) serveRPC() {
 	n.mux = cluster.NewMux(n.listeners.RPC, n.identity, n.logger)
-	n.server = peer.NewServer(backend{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.recovered})
+	n.server = peer.NewServer(backend{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
 	n.wg.Go(func() {
 		if err := n.server.Serve(n.mux.Peer()); err != nil && n.ctx.Err() == nil {
 			n.faults.fail("peer RPC can't go on", err)
@@ -348,7 +348,7 @@ func (n *Node) openRaft() error {
 	n.raftLog = nil
 	raft, err := cluster.OpenRaft(cluster.Options{
 		ID: n.self(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
-		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.dialed,
+		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.recordDial,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.membership.stopRemoved,
@@ -458,9 +458,9 @@ func (f *faults) fail(what string, err error) {
 	f.report(fault)
 }
 
-// recovered handles a panic that a server of this node has recovered. After a panic
+// handlePanic handles a panic that a server of this node has recovered. After a panic
 // inside a database the node must stop: the database's locks may never be released.
-func (n *Node) recovered(value any, stack []byte) {
+func (n *Node) handlePanic(value any, stack []byte) {
 	if pebbledb.PanickedInDatabase(stack) && n.closing.Err() == nil {
 		n.faults.fail("a database panicked", fmt.Errorf("%v", value))
 	}

@@ -58,7 +58,7 @@ func newAddressBook(ctx context.Context, o addressBookOptions) *addressBook {
 	}
 	ab.former = cluster.NewFormation(cluster.FormOptions{
 		Self: cluster.Candidate{ID: o.self(), RPC: ab.advertised().RPC}, Expect: o.cfg.BootstrapExpect, Join: o.cfg.Join,
-		Hello: ab.hello, Promised: saved.Promise, Promise: ab.promise, ClusterID: saved.Cluster, Logger: o.logger, Every: formEvery,
+		Hello: ab.sendHello, Promised: saved.Promise, Promise: ab.savePromise, ClusterID: saved.Cluster, Logger: o.logger, Every: formEvery,
 	})
 	return ab
 }
@@ -159,7 +159,7 @@ func (ab *addressBook) dialPeer(ctx context.Context, id storage.NodeID) (net.Con
 		return nil, fmt.Errorf("no address for node %s", id)
 	}
 	conn, err := ab.dialTLS(ctx, addr, id)
-	ab.hints.dialed(id, addr, err)
+	ab.hints.recordDial(id, addr, err)
 	return conn, err
 }
 
@@ -200,9 +200,9 @@ func (ab *addressBook) aliveMembers() []cluster.Candidate {
 	return alive[:min(len(alive), discoveryAddrsMax)]
 }
 
-// keepHints saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
+// saveHints saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
 // because after a restart localView.hasPeers treats every saved node as a member.
-func (ab *addressBook) keepHints() error {
+func (ab *addressBook) saveHints() error {
 	peers := ab.hints.allSaved()
 	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return ab.wasRemoved(id) })
 	for _, m := range ab.fsm.Nodes() {
@@ -277,9 +277,9 @@ func (h *addressHints) unconfirm(addr string) {
 	maps.DeleteFunc(h.confirmed, func(_ storage.NodeID, at string) bool { return at == addr })
 }
 
-// dialed records whether a node was reached at an address. After a failure the next
+// recordDial records whether a node was reached at an address. After a failure the next
 // dial tries another address first, if there is one.
-func (h *addressHints) dialed(id storage.NodeID, addr string, err error) {
+func (h *addressHints) recordDial(id storage.NodeID, addr string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {

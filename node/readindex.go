@@ -118,7 +118,7 @@ func (b *readBarrier) askReadIndex(ctx context.Context) (uint64, error) {
 	case leader == b.self():
 		return b.leaderReads.Get(ctx)
 	}
-	r, err := toLeader(ctx, b.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
+	r, err := sendToLeader(ctx, b.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
 		return b.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
 	})
 	return r.Index, err

@@ -96,9 +96,9 @@ func (mon *monitor) otherSecretReasons(down []health.DownMember) []health.Reason
 	return health.OtherSecretReasons(down)
 }
 
-// keepSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
+// saveSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
 // It is called once the node has reached a leader with these secrets.
-func (kr *keyring) keepSecretMarks() {
+func (kr *keyring) saveSecretMarks() {
 	kr.secretProven.Store(true)
 	marks := kr.trust.Marks()
 	if slices.Equal(kr.dir.Identity().SecretMarks, marks) {

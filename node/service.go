@@ -115,7 +115,7 @@ func (s *Service) Closing() context.Context { return s.n.closing }
 
 // Recovered must be called by a server of this node that has recovered a handler's
 // panic. It stops the node if the panic came from a database.
-func (s *Service) Recovered(value any, stack []byte) { s.n.recovered(value, stack) }
+func (s *Service) Recovered(value any, stack []byte) { s.n.handlePanic(value, stack) }
 
 // Metrics returns the registry of the node's metrics, to which package api adds its
 // own.

@@ -45,8 +45,8 @@ func (s *slowDisk) leave(quicker bool) bool {
 	return false
 }
 
-// handedOver records that this node hands leadership over because of its disk.
-func (s *slowDisk) handedOver() {
+// recordHandOver records that this node hands leadership over because of its disk.
+func (s *slowDisk) recordHandOver() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left, s.since = time.Now(), time.Time{}
@@ -65,7 +65,7 @@ func (mon *monitor) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, statu
 		return
 	}
 	mon.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
-	mon.slowDisk.handedOver() // a failed attempt counts too: Raft accepts no entries during it
+	mon.slowDisk.recordHandOver() // a failed attempt counts too: Raft accepts no entries during it
 	if err := handOver(ctx, raft, quick...); err != nil {
 		mon.logger.Warn("leadership not handed over with a slow disk", "err", err)
 	}

@@ -28,7 +28,7 @@ func TestLeaveSlowDisk(t *testing.T) {
 				t.Errorf("step %d: leave %v", i, leave)
 			}
 			if leave {
-				s.handedOver()
+				s.recordHandOver()
 			}
 		}
 	})
