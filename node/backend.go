@@ -18,28 +18,28 @@ import (
 	"ringbin/storage/replica"
 )
 
-// backend handles the RPCs that this node receives from other nodes.
-type backend struct{ n *Node }
+// rpcServer handles the RPCs that this node receives from other nodes.
+type rpcServer struct{ n *Node }
 
-var _ peer.Backend = backend{}
+var _ peer.Backend = rpcServer{}
 
-func (b backend) PutBlob(ctx context.Context, cid storage.CID, sealed io.Reader) (storage.Receipt, error) {
-	return b.n.owner.ReceiveFramed(ctx, cid, sealed)
+func (s rpcServer) PutBlob(ctx context.Context, cid storage.CID, sealed io.Reader) (storage.Receipt, error) {
+	return s.n.owner.ReceiveFramed(ctx, cid, sealed)
 }
 
-func (b backend) PutBlobs(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply {
-	return b.n.owner.ReceiveAll(ctx, blobs)
+func (s rpcServer) PutBlobs(ctx context.Context, blobs []storage.VerifiedBlob) []storage.PutReply {
+	return s.n.owner.ReceiveAll(ctx, blobs)
 }
 
-func (b backend) ConfirmBlob(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
-	return b.n.confirmOwned(ctx, cid)
+func (s rpcServer) ConfirmBlob(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
+	return s.n.confirmOwned(ctx, cid)
 }
 
-func (b backend) OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
-	r, err := b.n.store.Open(ctx, cid, offset, length)
+func (s rpcServer) OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
+	r, err := s.n.store.Open(ctx, cid, offset, length)
 	if err != nil {
 		if kind := storage.KindOf(err); kind == storage.KindNotFound || kind == storage.KindCorrupt {
-			b.n.replicas.RequestRepair(cid) // fetch a good copy in the background; the calling node tries another owner
+			s.n.replicas.RequestRepair(cid) // fetch a good copy in the background; the calling node tries another owner
 		}
 		return nil, err
 	}
@@ -49,75 +49,75 @@ func (b backend) OpenBlob(ctx context.Context, cid storage.CID, offset, length i
 	return storage.NewFramedReader(cid, offset, length, r), nil
 }
 
-func (b backend) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInfo, bool, error) {
-	info, ok, err := b.n.store.Stat(cid)
+func (s rpcServer) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInfo, bool, error) {
+	info, ok, err := s.n.store.Stat(cid)
 	if err == nil && (!ok || info.Corrupt) {
-		b.n.replicas.RequestRepair(cid)
+		s.n.replicas.RequestRepair(cid)
 	}
 	return info, ok, err
 }
 
-func (b backend) StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error) {
+func (s rpcServer) StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error) {
 	holdings := make([]storage.CopyStatus, len(cids))
 	for i, cid := range cids {
 		if err := ctx.Err(); err != nil {
 			return nil, context.Cause(ctx)
 		}
-		h, err := b.n.store.CopyStatus(cid)
+		h, err := s.n.store.CopyStatus(cid)
 		if err != nil {
 			return nil, err
 		}
 		if holdings[i] = h; h != storage.CopyGood {
-			b.n.replicas.RequestRepair(cid)
+			s.n.replicas.RequestRepair(cid)
 		}
 	}
 	return holdings, nil
 }
 
-func (b backend) Propose(ctx context.Context, p peer.ProposalBatch) (peer.ProposalReply, error) {
-	if err := b.n.knownPeer(ctx); err != nil {
+func (s rpcServer) Propose(ctx context.Context, p peer.ProposalBatch) (peer.ProposalReply, error) {
+	if err := s.n.knownPeer(ctx); err != nil {
 		return peer.ProposalReply{}, err
 	}
-	if leader, term, ok := b.n.relay.forwardTo(ctx, p.Forward); ok {
+	if leader, term, ok := s.n.relay.forwardTo(ctx, p.Forward); ok {
 		p.Forward, p.Term = false, term
-		return b.n.peers.Propose(ctx, leader, p)
+		return s.n.peers.Propose(ctx, leader, p)
 	}
-	index, err := b.n.proposer.Accept(ctx, p)
+	index, err := s.n.proposer.Accept(ctx, p)
 	return peer.ProposalReply{Index: index}, err
 }
 
-func (b backend) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {
-	raft, ok := b.n.raft()
-	if leader, term, ok := b.n.relay.forwardTo(ctx, q.Forward); ok {
-		return b.n.peers.ReadIndex(ctx, leader, peer.ReadIndexRequest{Term: term})
+func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {
+	raft, ok := s.n.raft()
+	if leader, term, ok := s.n.relay.forwardTo(ctx, q.Forward); ok {
+		return s.n.peers.ReadIndex(ctx, leader, peer.ReadIndexRequest{Term: term})
 	}
 	if !ok || !raft.IsLeader() {
 		return peer.ReadIndexReply{}, state.NoLeader("node.ReadIndex", nil)
 	}
 	asker, _ := peer.Caller(ctx)
-	index, err := b.n.reads.readIndexFor(ctx, raft, asker, q.Term)
+	index, err := s.n.reads.readIndexFor(ctx, raft, asker, q.Term)
 	if err == nil {
 		raft.Hurry(asker, index)
 	}
 	return peer.ReadIndexReply{Index: index, Term: raft.Term()}, err
 }
 
-func (b backend) Term(context.Context) (uint64, error) {
-	raft, ok := b.n.raft()
+func (s rpcServer) Term(context.Context) (uint64, error) {
+	raft, ok := s.n.raft()
 	if !ok {
 		return 0, state.NoLeader("node.Term", nil)
 	}
 	return raft.Term(), nil
 }
 
-func (b backend) Hello(ctx context.Context, body []byte) ([]byte, error) {
+func (s rpcServer) Hello(ctx context.Context, body []byte) ([]byte, error) {
 	const op = "node.Hello"
 	var q cluster.HelloRequest
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	response := b.n.addresses.former.Reply(q)
-	b.n.addresses.completeHello(ctx, q, &response)
+	response := s.n.addresses.former.Reply(q)
+	s.n.addresses.completeHello(ctx, q, &response)
 	reply, err := cbor.Marshal(response)
 	return reply, storage.Wrap(op, storage.KindInternal, err)
 }
@@ -125,9 +125,9 @@ func (b backend) Hello(ctx context.Context, body []byte) ([]byte, error) {
 // Join admits a node. It puts the node's address into the replicated member list, and
 // adds the node to the Raft group as a non-voter. The node gets a vote once it has
 // caught up, if another voter is needed.
-func (b backend) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, error) {
+func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, error) {
 	const op = "node.Join"
-	n := b.n
+	n := s.n
 	raft, ok := n.raft()
 	if !ok {
 		return peer.JoinReply{}, state.NoLeader(op, nil)
@@ -146,19 +146,19 @@ func (b backend) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, 
 	return n.manager.addMember(ctx, raft, q)
 }
 
-func (b backend) Remove(ctx context.Context, id storage.NodeID) error {
-	if err := b.n.knownPeer(ctx); err != nil {
+func (s rpcServer) Remove(ctx context.Context, id storage.NodeID) error {
+	if err := s.n.knownPeer(ctx); err != nil {
 		return err
 	}
-	return b.n.manager.removeNode(ctx, id)
+	return s.n.manager.removeNode(ctx, id)
 }
 
 // Status returns the state of this node, and whether the calling peer was removed. A
 // peer that was down when it was removed learns about the removal from this reply.
-func (b backend) Status(ctx context.Context) (peer.Status, error) {
-	st := b.n.reporter.status()
+func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
+	st := s.n.reporter.status()
 	if id, ok := peer.Caller(ctx); ok {
-		gone, err := b.n.fsm.Removed(id)
+		gone, err := s.n.fsm.Removed(id)
 		if err != nil {
 			return st, err
 		}
@@ -169,28 +169,28 @@ func (b backend) Status(ctx context.Context) (peer.Status, error) {
 
 // WasRemoved reports whether the calling node was removed from the cluster. It also
 // responded nodes that are no longer members.
-func (b backend) WasRemoved(ctx context.Context) (bool, error) {
+func (s rpcServer) WasRemoved(ctx context.Context) (bool, error) {
 	id, ok := peer.Caller(ctx)
 	if !ok {
 		return false, storage.E("node.WasRemoved", storage.KindUnauthenticated, nil)
 	}
-	return b.n.fsm.Removed(id)
+	return s.n.fsm.Removed(id)
 }
 
-func (b backend) RequestLogs(ctx context.Context, query []byte) ([]byte, error) {
-	if err := b.n.knownPeer(ctx); err != nil {
+func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error) {
+	if err := s.n.knownPeer(ctx); err != nil {
 		return nil, err
 	}
-	return b.n.service.Requests.Answer(ctx, query)
+	return s.n.service.Requests.Answer(ctx, query)
 }
 
 // CountRequests counts API requests that another node serves, for a limit that applies
 // to the whole cluster.
-func (b backend) CountRequests(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
-	if err := b.n.knownPeer(ctx); err != nil {
+func (s rpcServer) CountRequests(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
+	if err := s.n.knownPeer(ctx); err != nil {
 		return peer.WindowReply{}, err
 	}
-	return b.n.service.Limits.CountWindow(ctx, q)
+	return s.n.service.Limits.CountWindow(ctx, q)
 }
 
 // knownPeer returns KindForbidden (not_a_member) for callers that are not members. This check is

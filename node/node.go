@@ -334,7 +334,7 @@ func (n *Node) buildLoops() {
 // serveRPC starts serving the requests of other nodes. Every part that they call must exist.
 func (n *Node) serveRPC() {
 	n.mux = cluster.NewMux(n.listeners.RPC, n.identity, n.logger)
-	n.server = peer.NewServer(backend{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
+	n.server = peer.NewServer(rpcServer{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
 	n.wg.Go(func() {
 		if err := n.server.Serve(n.mux.Peer()); err != nil && n.ctx.Err() == nil {
 			n.faults.fail("peer RPC can't go on", err)
