@@ -44,7 +44,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// Node is one running member of a cluster.
+// Node is one running member of a cluster. It opens, connects and closes the parts that do the work.
+// No part refers back to the Node, except [Service] and the RPC server.
 type Node struct {
 	*localView
 
@@ -71,27 +72,28 @@ type Node struct {
 
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
 
-	proposer   *propose.Proposer
-	state      *state.State // gives the services access to the replicated metadata
-	leaderLoop *leaderLoop
-
+	// The parts of the node. Each depends only on those above it, except where buildConsensus says otherwise.
 	faults     *faults
-	keys       *keyring
 	addresses  *addressBook
 	relay      *relay
 	reads      *readBarrier
-	follower   *follower
 	clock      *clusterClock
+	proposer   *propose.Proposer
+	state      *state.State // gives the services access to the replicated metadata
+	follower   *follower
+	keys       *keyring
 	membership *membership
 	backups    *scheduledBackups
 	reporter   *statusReporter
 	monitor    *monitor
 	manager    *memberManager
-	registry   *prometheus.Registry
-	service    *Service
-	certs      *httpserver.Certificate // nil without TLS on the public port
-	public     *drain.Server
-	admin      *drain.Server
+	leaderLoop *leaderLoop
+
+	registry *prometheus.Registry
+	service  *Service
+	certs    *httpserver.Certificate // nil without TLS on the public port
+	public   *drain.Server
+	admin    *drain.Server
 
 	ctx          context.Context // the lifetime of the node's own goroutines
 	stop         context.CancelCauseFunc
@@ -116,7 +118,9 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger)}
+	n := &Node{
+		localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger),
+	}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	if err := n.open(ctx, handlers); err != nil {
