@@ -2,12 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -141,16 +139,6 @@ func (ab *addressBook) addressesOf(id storage.NodeID) []string {
 	return []string{confirmed, ab.gossiped(id), reported, m.RPC, saved}
 }
 
-// gossiped returns the address that a node gossips, or "".
-func (v *localView) gossiped(id storage.NodeID) string {
-	g := v.gossipNow.Load()
-	if g == nil {
-		return ""
-	}
-	addr, _ := g.RPC(id)
-	return addr
-}
-
 // dialPeer opens a peer RPC connection to a node. The other side's certificate must
 // contain the node's id.
 func (ab *addressBook) dialPeer(ctx context.Context, id storage.NodeID) (net.Conn, error) {
@@ -166,24 +154,6 @@ func (ab *addressBook) dialPeer(ctx context.Context, id storage.NodeID) (net.Con
 // dialAddr opens a peer RPC connection to an address. It accepts the certificate of any member.
 func (ab *addressBook) dialAddr(ctx context.Context, addr string) (net.Conn, error) {
 	return ab.dialTLS(ctx, addr, "")
-}
-
-// gossipPeers returns the other members with their gossip addresses. If a member has answered at a
-// different host than its replicated record names, the result uses the host that answered.
-func (ab *addressBook) gossipPeers() []cluster.GossipPeer {
-	members := ab.fsm.Nodes()
-	peers := make([]cluster.GossipPeer, 0, len(members))
-	for _, m := range members {
-		if m.ID == ab.self() || m.Gossip == "" {
-			continue
-		}
-		addr := m.Gossip
-		if confirmed, _, _ := ab.hints.of(m.ID); confirmed != "" && hostOf(confirmed) != hostOf(m.RPC) {
-			addr = withHost(m.Gossip, hostOf(confirmed))
-		}
-		peers = append(peers, cluster.GossipPeer{ID: m.ID, Addr: addr})
-	}
-	return peers
 }
 
 // aliveMembers returns the other members for which this node has learned an address since it
@@ -214,127 +184,6 @@ func (ab *addressBook) saveHints() error {
 	return ab.dir.Update(func(r *datadir.Identity) { r.Peers = peers })
 }
 
-// nodesMax is the maximum number of nodes, and of failed addresses, that addressHints stores.
-const nodesMax = 1024
-
-// addressHints holds the RPC addresses of other nodes that this node has learned outside the replicated
-// member list. A wrong address does no harm, because TLS verifies each node's identity.
-type addressHints struct {
-	mu sync.Mutex // protects the fields below
-	// confirmed has the address at which each peer last answered since this process started.
-	confirmed map[storage.NodeID]string
-	// reported are addresses that other nodes have sent since this node started: their
-	// own addresses, or the addresses at which they reach further nodes.
-	reported map[storage.NodeID]string
-	// saved has the peers' addresses that the previous run stored on disk, or that came in the reply to a join request.
-	saved map[storage.NodeID]string
-	// failed is when a dial to a node at an address last failed.
-	failed map[route]time.Time
-}
-
-// route is an address at which a node may answer.
-type route struct {
-	id   storage.NodeID
-	addr string
-}
-
-// newAddressHints returns addressHints without any address.
-func newAddressHints() *addressHints {
-	return &addressHints{
-		confirmed: map[storage.NodeID]string{}, reported: map[storage.NodeID]string{}, saved: map[storage.NodeID]string{}, failed: map[route]time.Time{},
-	}
-}
-
-// save stores an address from the last run or from the reply to a join request.
-func (h *addressHints) save(id storage.NodeID, addr string) { h.put(h.saved, id, addr) }
-
-// report stores an address that a node sent for itself or for another one.
-func (h *addressHints) report(id storage.NodeID, addr string) { h.put(h.reported, id, addr) }
-
-func (h *addressHints) put(into map[storage.NodeID]string, id storage.NodeID, addr string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if _, known := into[id]; addr != "" && (known || len(into) < nodesMax) {
-		into[id] = addr
-	}
-}
-
-// confirm records that a node answered at an address. The address then stops being confirmed for any other node.
-func (h *addressHints) confirm(id storage.NodeID, addr string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	maps.DeleteFunc(h.confirmed, func(_ storage.NodeID, at string) bool { return at == addr })
-	if len(h.confirmed) < nodesMax {
-		h.confirmed[id] = addr
-	}
-	delete(h.failed, route{id, addr})
-}
-
-// unconfirm records that no node answered at an address.
-func (h *addressHints) unconfirm(addr string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	maps.DeleteFunc(h.confirmed, func(_ storage.NodeID, at string) bool { return at == addr })
-}
-
-// recordDial records whether a node was reached at an address. After a failure the next
-// dial tries another address first, if there is one.
-func (h *addressHints) recordDial(id storage.NodeID, addr string, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	switch {
-	case err == nil:
-		delete(h.failed, route{id, addr})
-	case errors.Is(err, context.Canceled): // the caller gave up
-	default:
-		if len(h.failed) >= nodesMax {
-			clear(h.failed)
-		}
-		h.failed[route{id, addr}] = time.Now()
-		if h.reported[id] == addr {
-			delete(h.reported, id) // otherwise two nodes could send the wrong address to each other for ever
-		}
-	}
-}
-
-// best returns the first address that has not failed. If all have failed, it
-// returns the one whose last failure is the oldest.
-func (h *addressHints) best(id storage.NodeID, addrs []string) (string, bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	best := ""
-	var oldest time.Time
-	for _, addr := range addrs {
-		if addr == "" {
-			continue
-		}
-		at := h.failed[route{id, addr}]
-		if at.IsZero() {
-			return addr, true
-		}
-		if best == "" || at.Before(oldest) {
-			best, oldest = addr, at
-		}
-	}
-	return best, best != ""
-}
-
-// of returns three addresses of a node: the one at which it last answered, the one that a peer reported,
-// and the one saved from the previous run or from joining. An unknown address is "".
-func (h *addressHints) of(id storage.NodeID) (confirmed, reported, saved string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.confirmed[id], h.reported[id], h.saved[id]
-}
-
-// allSaved returns a copy of the addresses from the last run and from the reply to a join
-// request.
-func (h *addressHints) allSaved() map[storage.NodeID]string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return maps.Clone(h.saved)
-}
-
 // hostOf returns the host of a host:port, or addr if it has no port.
 func hostOf(addr string) string {
 	host, _, err := net.SplitHostPort(addr)
@@ -351,4 +200,39 @@ func withHost(addr, host string) string {
 		return addr
 	}
 	return net.JoinHostPort(host, port)
+}
+
+// handshakeTimeout is the timeout of the TLS handshake with another node.
+const handshakeTimeout = 3 * time.Second
+
+// dialTLS opens a peer RPC connection. The peer's certificate must name the node `id`. If `id` is
+// "", the certificate of any member is accepted.
+func (ab *addressBook) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
+	raw, err := ab.cfg.Network.DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	conn, err := ab.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
+	if err != nil {
+		return nil, fmt.Errorf("tls with %s: %w", addr, err)
+	}
+	ab.own.recordLocal(conn.LocalAddr())
+	return conn, nil
+}
+
+// ownURL returns the URL of this node's public port. Verification links for new API keys start with it if
+// no base URL is configured. They do not use the request's Host header, because a client can forge it.
+func (ab *addressBook) ownURL() string {
+	if ab.cfg.TLSCert != "" {
+		return "https://" + ab.advertised().HTTP
+	}
+	return "http://" + ab.advertised().HTTP
+}
+
+// savePromise writes to disk the set of founding nodes with which this node agrees to form a cluster.
+// Other nodes may rely on that agreement only after the write has finished.
+func (ab *addressBook) savePromise(ids []storage.NodeID) error {
+	return ab.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
 }

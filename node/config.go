@@ -305,3 +305,12 @@ func isLoopback(addr string) bool {
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.IsLoopback()
 }
+
+// openSecrets returns the configured secret files that every user of this machine can read.
+func (c Config) openSecrets() []health.OpenSecret {
+	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile}
+	if len(c.Secret) == 0 {
+		files = append(files, c.SecretFile)
+	}
+	return health.OpenSecrets(files...)
+}

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
@@ -13,105 +12,8 @@ import (
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
-
-// wrongSecretDelay is how long a node with the wrong cluster secret keeps running before it stops itself. The
-// delay lets the other members notice the wrong secret in their health checks, which run every healthCheckEvery.
-// It is a little shorter than that interval, so that the node stops at its own next check.
-const wrongSecretDelay = healthCheckEvery - time.Second
-
-// checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
-// the other members are dead, and make a second cluster out of this node. `members` are the other members.
-// `responded` is how many of them have the same secret as this node.
-//
-// The reachable members decide by majority which secret is right. This node votes for its own secret if it
-// has ever reached a leader with it. So in a cluster of two, the node whose secret was changed stops. A node
-// that reaches nobody keeps running: it may be alone, or the first to start after the secret was changed on
-// all machines. A node that has reached a leader since its start is never stopped.
-func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, responded int) {
-	var otherSecret []string
-	for _, id := range members {
-		if mon.unreachable.HadOtherSecret(id) {
-			addr, _ := mon.addresses.resolve(id)
-			otherSecret = append(otherSecret, addr)
-		}
-	}
-	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(otherSecret), responded, mon.dir.Identity().SecretMarks, mon.keys.trust.Marks())
-	slices.Sort(otherSecret)
-	mon.mu.Lock()
-	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
-		mon.logger.Warn("members have another cluster secret than this node", "members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
-	}
-	mon.otherSecretAddrs = otherSecret
-	switch {
-	case !wrong:
-		mon.outvoted = time.Time{}
-	case mon.outvoted.IsZero():
-		mon.outvoted = began
-	}
-	stops := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= wrongSecretDelay
-	mon.mu.Unlock()
-	if stops {
-		mon.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", otherSecret))
-	}
-}
-
-// hasWrongSecret reports whether more members use a different cluster secret (`otherSecret`) than use this node's
-// (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
-// that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
-func hasWrongSecret(otherSecret, same int, proven, marks []string) bool {
-	return otherSecret > same+count(!secretReplaced(proven, marks))
-}
-
-// secretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
-// earlier runs (`proven`). A rotation always keeps one. Older versions saved none, which counts as unchanged.
-func secretReplaced(proven, marks []string) bool {
-	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
-}
-
-// unlistedMembers returns the other servers of Raft's configuration that the metadata does not list, until
-// this node has reached a leader. The metadata is not synced to disk, so after a crash it may lack members,
-// and without a leader the node can't apply its log again.
-func (mon *monitor) unlistedMembers() []storage.NodeID {
-	raft, ok := mon.raft()
-	if !ok || mon.keys.secretProven.Load() {
-		return nil
-	}
-	var ids []storage.NodeID
-	for _, s := range raft.Servers() {
-		if _, listed := mon.fsm.Node(s.ID); !listed && s.ID != mon.self() {
-			ids = append(ids, s.ID)
-		}
-	}
-	return ids
-}
-
-// otherSecretReasons returns a health reason if members have another cluster secret than this node.
-func (mon *monitor) otherSecretReasons(down []health.DownMember) []health.Reason {
-	down = slices.Clone(down)
-	for _, id := range mon.unlistedMembers() {
-		addr, _ := mon.addresses.resolve(id)
-		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: mon.unreachable.HadOtherSecret(id)})
-	}
-	return health.OtherSecretReasons(down)
-}
-
-// saveSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
-// It is called once the node has reached a leader with these secrets.
-func (kr *keyring) saveSecretMarks() {
-	kr.secretProven.Store(true)
-	marks := kr.trust.Marks()
-	if slices.Equal(kr.dir.Identity().SecretMarks, marks) {
-		return
-	}
-	if secretReplaced(kr.dir.Identity().SecretMarks, marks) {
-		kr.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
-			"do", "if this was not intended, restore the previous secret file and restart the node")
-	}
-	if err := kr.dir.Update(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
-		kr.logger.Error("marks of the cluster secret not written down", "err", err)
-	}
-}
 
 // keyring derives the keys that encrypt stored secrets from the cluster secret. It also re-encrypts
 // stored secrets after a rotation, and finds those that none of its keys decrypts.
@@ -173,21 +75,45 @@ type sealerName struct {
 	clusters string // the ids of this cluster and of those that it was restored from
 }
 
-// openSecrets returns the configured secret files that every user of this machine can read.
-func (c Config) openSecrets() []health.OpenSecret {
-	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile}
-	if len(c.Secret) == 0 {
-		files = append(files, c.SecretFile)
+// saveSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
+// It is called once the node has reached a leader with these secrets.
+func (kr *keyring) saveSecretMarks() {
+	kr.secretProven.Store(true)
+	marks := kr.trust.Marks()
+	if slices.Equal(kr.dir.Identity().SecretMarks, marks) {
+		return
 	}
-	return health.OpenSecrets(files...)
+	if secretReplaced(kr.dir.Identity().SecretMarks, marks) {
+		kr.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
+			"do", "if this was not intended, restore the previous secret file and restart the node")
+	}
+	if err := kr.dir.Update(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
+		kr.logger.Error("marks of the cluster secret not written down", "err", err)
+	}
 }
 
-// warnOfModes logs a warning for each private file that other users of this machine can read.
-func (n *Node) warnOfModes() {
-	if err := n.dir.Protect(); err != nil {
-		n.logger.Warn("other users may have access to the data directory", "err", err)
+// webhookToken returns the token of a target, or "".
+func (kr *keyring) webhookToken(t meta.Webhook) (string, error) {
+	if len(t.Sealed) == 0 {
+		return "", nil
 	}
-	for _, s := range n.cfg.openSecrets() {
-		n.logger.Warn("every user of this machine can read a secret", "file", s.File, "run", s.Mend)
+	sealer, err := kr.sealer(cluster.SealWebhooks)
+	if err != nil {
+		return "", err
 	}
+	token, _, err := sealer.Open(t.Sealed, []byte(t.Name))
+	return string(token), err
 }
+
+// reporterKey returns the key under which the addresses of people who report abuse
+// are hashed.
+func (kr *keyring) reporterKey() ([]byte, error) {
+	keys, err := kr.trust.SealKeys(kr.clusterID(), reporterAddresses)
+	if err != nil {
+		return nil, err
+	}
+	return keys[0].Key, nil
+}
+
+// reporterAddresses is the label from which [cluster.Trust] derives the key that hashes abuse reporters' addresses.
+const reporterAddresses cluster.SealInfo = "ringbin/abuse/reporters/v1"

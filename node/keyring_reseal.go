@@ -148,3 +148,21 @@ func (kr *keyring) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err err
 	}
 	return old, err
 }
+
+// staleWebhookTokens finds the webhooks whose authorization tokens are encrypted with an old key.
+func (kr *keyring) staleWebhookTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
+	all, err := kr.fsm.Webhooks()
+	for _, t := range all {
+		if len(t.Sealed) == 0 {
+			continue
+		}
+		token, current, err := sealer.Open(t.Sealed, []byte(t.Name))
+		switch {
+		case err != nil:
+			old.unopened++
+		case !current:
+			old.again = append(old.again, meta.SetWebhook{Name: t.Name, URL: t.URL, Sealed: sealer.Seal(token, []byte(t.Name)), Was: t.Sealed})
+		}
+	}
+	return old, err
+}

@@ -50,39 +50,6 @@ type leaderLoop struct {
 
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop { return &leaderLoop{leaderLoopOptions: o} }
 
-// waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
-// given term. From then on this node's FSM has everything that earlier leaders committed.
-func (b *readBarrier) waitTick(ctx context.Context, term uint64) error {
-	for {
-		b.mu.Lock()
-		now, changed := b.tickTerm, b.ticked
-		b.mu.Unlock()
-		if now == term {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-func (b *readBarrier) setTicked(term uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.tickTerm = term
-	close(b.ticked)
-	b.ticked = make(chan struct{})
-}
-
-// hasTicked reports whether this node has applied the Tick with which it began the given term as the leader.
-func (b *readBarrier) hasTicked(term uint64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.tickTerm == term
-}
-
 // run does the tasks until ctx ends, whenever this node is the leader.
 func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	leadership, stopLeadership := raft.Watch()
@@ -220,34 +187,6 @@ func (l *leaderLoop) ringMembers(members []meta.Node) []storage.RingNode {
 	return nodes
 }
 
-// addVoters promotes up-to-date non-voters until the cluster has enough voters. The count excludes members
-// that are leaving, and the member `going`, which is about to be removed. So their replacements are
-// promoted before they are gone. addVoters never demotes a voter.
-func (mm *memberManager) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
-	mm.votes.Lock()
-	defer mm.votes.Unlock()
-	servers := slices.DeleteFunc(raft.Servers(), func(sv cluster.Server) bool { return sv.ID == going || mm.leaves(sv.ID) })
-	target := mm.voterTarget(len(servers))
-	voters := 0
-	for _, sv := range servers {
-		voters += count(sv.Voter)
-	}
-	for _, sv := range servers {
-		if voters >= target {
-			return nil
-		}
-		if sv.Voter || !mm.isMember(sv.ID) || !mm.caughtUp(ctx, raft, sv.ID) {
-			continue // the next call tries again
-		}
-		if err := raft.AddVoter(ctx, sv.ID); err != nil {
-			return err
-		}
-		mm.logger.Info("node votes now", "node", string(sv.ID))
-		voters++
-	}
-	return nil
-}
-
 // fitsRing reports whether the pending hash ring `next` is still valid for the current members `now`. It is
 // not if it includes a removed node, because the rebalancing could never finish. Nor is it valid if it
 // assigns data to a node that is leaving, because copying content there would be wasted.
@@ -274,4 +213,20 @@ func haveAll(members []meta.Node, servers []cluster.Server) bool {
 // sameRing reports whether two lists of hash ring members have the same nodes, with the same capacities.
 func sameRing(ring, now []storage.RingNode) bool {
 	return len(ring) == len(now) && !slices.ContainsFunc(now, func(m storage.RingNode) bool { return !slices.Contains(ring, m) })
+}
+
+// idleTick is the longest time without a log entry. The cluster's replicated clock advances only with log
+// entries, so an idle leader commits an empty command at least this often.
+const idleTick = time.Minute
+
+// advanceTime updates the cluster's replicated clock, which advances only with log entries. It commits an empty
+// command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
+func (l *leaderLoop) advanceTime(ctx context.Context) error {
+	s, now := l.fsm.Settings(), l.clock.times()
+	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
+	idle := now.Running-l.fsm.Times().Running >= pause
+	if !idle && !l.clock.clocksMoved(ctx, now) {
+		return nil
+	}
+	return l.state.Run(ctx, meta.Tick{})
 }

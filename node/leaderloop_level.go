@@ -9,7 +9,6 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/datadir"
 	"ringbin/node/internal/propose"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -89,21 +88,6 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 	return nil
 }
 
-// everyMember returns the ids of all nodes in the replicated member list, sorted. It returns nil
-// while Raft's configuration has a server that is not in that list.
-func (v *localView) everyMember(raft *cluster.Raft) []storage.NodeID {
-	members := v.fsm.Nodes()
-	if !haveAll(members, raft.Servers()) {
-		return nil
-	}
-	ids := make([]storage.NodeID, 0, len(members))
-	for _, m := range members {
-		ids = append(ids, m.ID)
-	}
-	slices.Sort(ids)
-	return ids
-}
-
 // commonLevel asks the given members for their feature levels, and returns the highest level that all of
 // them support. If a member does not answer, it returns the lowest level, [meta.LevelReleased].
 func (mm *memberManager) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
@@ -137,51 +121,6 @@ func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) e
 		Op: "node.checkVersion", Kind: storage.KindForbidden, Code: "old_version",
 		Text: fmt.Sprintf("this cluster needs ringbin %s or a later version (cluster level %d), and the node runs version %s (level %d): install the cluster's version on it and start it again",
 			cmp.Or(mm.cfg.Version, "unnamed"), level, cmp.Or(q.Version, "unnamed"), q.Level),
-	}
-}
-
-// levelToRecord returns the feature level to store in a member's replicated record. Normally that is `knows`, the highest
-// level that the member supports. It returns 0 while some member may run a version whose records lack this field.
-func (v *localView) levelToRecord(knows meta.Level) meta.Level {
-	if v.fsm.Level() >= meta.LevelMembers {
-		return knows
-	}
-	return 0
-}
-
-// behind returns the names of the members that did not report support for the given feature level
-// in the last health check.
-func (mon *monitor) behind(level meta.Level) []string {
-	if !mon.member.Load() {
-		return nil // this node has not asked yet
-	}
-	statuses := mon.lastStatuses()
-	return behindLevel(mon.fsm.Nodes(), statuses, level)
-}
-
-// upgradeLate reports whether, for upgradeMax or longer, the cluster has been at a
-// lower feature level than this node supports.
-func (mon *monitor) upgradeLate() bool {
-	mon.mu.Lock()
-	defer mon.mu.Unlock()
-	switch {
-	case mon.fsm.Level() >= mon.fsm.KnownLevel():
-		mon.upgrade = time.Time{}
-	case mon.upgrade.IsZero():
-		mon.upgrade = time.Now()
-	}
-	return !mon.upgrade.IsZero() && time.Since(mon.upgrade) >= upgradeMax
-}
-
-// raiseFormat raises the data directory's format number in node.json to match the cluster's feature level.
-// This makes ringbin's first release refuse to open the directory, whose data it could not understand.
-func (ms *membership) raiseFormat() {
-	format := datadir.FormatOf(ms.fsm.Level())
-	if ms.dir.Identity().Format >= format {
-		return
-	}
-	if err := ms.dir.Update(func(id *datadir.Identity) { id.Format = format }); err != nil {
-		ms.logger.Error("format of the data directory not written down", "err", err)
 	}
 }
 

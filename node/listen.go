@@ -4,19 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
-	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/drain"
 	"ringbin/node/httpserver"
-	"ringbin/storage"
 )
-
-// handshakeTimeout is the timeout of the TLS handshake with another node.
-const handshakeTimeout = 3 * time.Second
 
 // GossipTransport carries the messages of memberlist.
 type GossipTransport = cluster.GossipTransport
@@ -41,23 +35,6 @@ type Addresses = httpserver.Addresses
 // Addresses returns the addresses that the node listens on. Admin is "" when it is
 // off.
 func (n *Node) Addresses() Addresses { return n.listeners.Addresses() }
-
-// dialTLS opens a peer RPC connection. The peer's certificate must name the node `id`. If `id` is
-// "", the certificate of any member is accepted.
-func (ab *addressBook) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
-	raw, err := ab.cfg.Network.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	conn, err := ab.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
-	if err != nil {
-		return nil, fmt.Errorf("tls with %s: %w", addr, err)
-	}
-	ab.own.recordLocal(conn.LocalAddr())
-	return conn, nil
-}
 
 // openCertificate reads the public port's certificate before anything is started,
 // so that a bad one is reported at once.
@@ -122,40 +99,4 @@ func shutdownHTTP(ctx context.Context, s *drain.Server) error {
 		return nil
 	}
 	return s.Shutdown(ctx)
-}
-
-// openGossip starts gossip with the currently advertised addresses. If ctx, the node's lifetime, has
-// ended, it stops gossip again, since Node.close may already be past the step that stops gossip.
-func (ab *addressBook) openGossip(ctx context.Context) error {
-	at := ab.advertised()
-	g, err := cluster.OpenGossip(cluster.GossipOptions{
-		ID: ab.self(), Incarnation: ab.dir.Identity().Incarnation, ClusterID: ab.clusterID(), Trust: ab.trust,
-		BindAddr: ab.listeners.GossipBind, Advertise: withHost(at.Gossip, at.GossipIP), Known: ab.gossipPeers, Lookup: ab.lookupHost,
-		Transport: ab.listeners.Gossip, Hosts: ab.identity.Hosts(),
-		Meta:   cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: ab.cfg.Version},
-		Logger: ab.logger,
-	})
-	if err != nil {
-		return err
-	}
-	ab.listeners.GossipHandedOver = true
-	ab.gossipNow.Store(g)
-	if ctx.Err() != nil {
-		return g.Close()
-	}
-	return nil
-}
-
-// reopenGossip restarts gossip with new addresses, since a running memberlist can't
-// change its addresses. Only the goroutine of runDiscovery calls it.
-func (ab *addressBook) reopenGossip(ctx context.Context) error {
-	if err := ab.gossipNow.Load().Close(); err != nil {
-		return err
-	}
-	transport, _, err := ab.cfg.Network.ListenGossip(ctx, ab.listeners.GossipBind)
-	if err != nil {
-		return err
-	}
-	ab.listeners.Gossip, ab.listeners.GossipHandedOver = transport, false
-	return ab.openGossip(ctx)
 }

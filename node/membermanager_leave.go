@@ -2,16 +2,12 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/cluster/layout"
-	"ringbin/cluster/peer"
-	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -24,10 +20,6 @@ const (
 	// the others whether it was removed.
 	outsideAfter = 3 * time.Second
 )
-
-// ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
-// failure: the node has nothing more to do.
-var ErrLeft = errors.New("this node has left the cluster: its id is not used again, and its data directory can be wiped")
 
 // Leaving is the result of [Service.Leave].
 type Leaving struct {
@@ -112,40 +104,6 @@ func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) e
 	return s.n.state.Run(ctx, meta.HoldRing{Hold: hold})
 }
 
-// voterTarget returns how many voters a cluster with this many members should have.
-func (v *localView) voterTarget(members int) int {
-	if t := v.fsm.Settings().VoterTarget; t != 0 {
-		return min(t, members)
-	}
-	return layout.VoterTarget(members)
-}
-
-// leaves reports whether a member is about to be removed: it was asked to leave, or it is dead and being
-// replaced. Such a member is not promoted to voter and is assigned no data.
-func (v *localView) leaves(id storage.NodeID) bool {
-	if _, draining := v.fsm.Draining()[id]; draining {
-		return true
-	}
-	_, replaced := v.fsm.Replaced()[id]
-	return replaced
-}
-
-// responds reports whether a member answers a request within a second.
-func (mm *memberManager) responds(ctx context.Context, id storage.NodeID) bool {
-	_, err := mm.statusOf(ctx, id)
-	return err == nil
-}
-
-// statusOf returns the status of a member, which may be this node, within a second.
-func (mm *memberManager) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, error) {
-	if id == mm.self() {
-		return mm.reporter.status(), nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	return mm.peers.Status(ctx, id)
-}
-
 // removeLeaving removes the members that were asked to leave, once they are no longer needed. A member is
 // still needed while it owns partitions or is the leader, while other nodes lack copies that it may have, or
 // while its replacement as voter is pending. Every call checks all conditions again, so a new leader
@@ -217,114 +175,4 @@ func (mm *memberManager) voteReplacementPending(ctx context.Context, raft *clust
 		}
 	}
 	return false
-}
-
-func (mm *memberManager) caughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
-	st, err := mm.statusOf(ctx, id)
-	return err == nil && st.Applied+caughtUpWithin >= raft.CommitIndex()
-}
-
-// quorumWithout returns an error if removing a voter would leave no majority of
-// voters that answer. The removal itself could then not be committed, and the
-// cluster would stop writing.
-func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.NodeID, id storage.NodeID) error {
-	if !slices.Contains(voters, id) {
-		return nil
-	}
-	left, there := len(voters)-1, 0
-	for _, v := range voters {
-		if v != id && mm.responds(ctx, v) {
-			there++
-		}
-	}
-	if there >= left/2+1 {
-		return nil
-	}
-	return &storage.Error{
-		Op: "node.quorumWithout", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("only %d of the other %d voters answer: without a majority of them nothing could be written", there, left),
-	}
-}
-
-// detectRemoval checks whether this node was removed from the cluster. A removed
-// node gets no more log entries, so it has to ask the others.
-func (ms *membership) detectRemoval(ctx context.Context) {
-	raft, ok := ms.raft()
-	if !ok || ms.removed || ms.inConfiguration(ms.self()) && time.Since(raft.LastContact()) < outsideAfter {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	others := ms.knownMembers(raft)
-	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.WasRemoved) {
-		if a.Err == nil && a.Value { // one answer is enough: a removal is committed and final
-			ms.removed = true
-			ms.stopRemoved()
-			return
-		}
-	}
-}
-
-// knownMembers returns the other members, from both the replicated member list and Raft's configuration.
-// The member list alone is not enough: it may be empty on a node that was killed soon after joining.
-func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
-	var ids []storage.NodeID
-	for _, m := range v.fsm.Nodes() {
-		ids = append(ids, m.ID)
-	}
-	for _, sv := range raft.Servers() {
-		ids = append(ids, sv.ID)
-	}
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == v.self() })
-}
-
-// recordLeaving copies this node's draining flag from the metadata into n.membership.leaving. The metadata
-// deletes that flag together with the node's record, possibly before the node learns of its
-// removal. The copy lets the node still distinguish a requested leave from a forced removal.
-func (ms *membership) recordLeaving() {
-	if _, member := ms.fsm.Node(ms.self()); member {
-		_, draining := ms.fsm.Draining()[ms.self()]
-		ms.leaving.Store(draining)
-	}
-}
-
-// stopRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
-// if the node was asked to leave, and wraps [ErrRemoved] otherwise.
-func (ms *membership) stopRemoved() {
-	if _, draining := ms.fsm.Draining()[ms.self()]; draining || ms.leaving.Load() {
-		ms.logger.Info("this node has left the cluster")
-		ms.faults.report(ErrLeft)
-		return
-	}
-	if err := recordRemoval(ms.dir, true); err != nil {
-		ms.logger.Warn("removal not written down", "err", err)
-	}
-	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
-		ErrRemoved, ms.clusterID(), datadir.RejoinSteps(ms.cfg.DataDir))
-	ms.logger.Error("removed from the cluster", "err", err)
-	ms.faults.report(err)
-}
-
-// recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
-// the mark while no node runs. A starting node clears it, because only the other members know for certain.
-func recordRemoval(dir *datadir.Dir, removed bool) error {
-	id := dir.Identity()
-	if slices.Contains(id.Removed, id.Node) == removed {
-		return nil
-	}
-	return dir.Update(func(r *datadir.Identity) {
-		others := slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
-		if r.Removed = others; removed {
-			r.Removed = append(others, r.Node)
-		}
-	})
-}
-
-// report sends an error on [Node.Failed], unless an earlier one is still unread.
-func (f *faults) report(why error) {
-	select {
-	case f.failed <- why:
-	default:
-	}
 }

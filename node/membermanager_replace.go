@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
-	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -33,74 +31,6 @@ const (
 	codeNotReplaced = "not_replaced"
 	codeNameWaits   = "name_waits"
 )
-
-// memberManagerOptions are the dependencies of a memberManager.
-type memberManagerOptions struct {
-	*localView
-
-	cfg         Config
-	peers       *peer.Client
-	state       *state.State
-	proposer    *propose.Proposer
-	reads       *readBarrier
-	reporter    *statusReporter
-	unreachable *health.Unreachable // the monitor records it
-}
-
-// memberManager changes the cluster's membership on the leader: it admits, promotes, replaces and
-// removes members. It serves both the leader's loop and the requests of operators and joining nodes.
-type memberManager struct {
-	memberManagerOptions
-
-	joinLock chan struct{} // held while a node joins, or while the cluster's feature level is raised
-	votes    sync.Mutex    // held while votes are given: two calls at once could give one too many
-
-	mu sync.Mutex // protects orders
-	// orders maps dead members to the nodes that replace them. It has only the
-	// replacements that an operator requested from this leader.
-	orders map[storage.NodeID]storage.NodeID
-}
-
-func newMemberManager(o memberManagerOptions) *memberManager {
-	return &memberManager{memberManagerOptions: o, joinLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{}}
-}
-
-// addMember admits a node on the leader, adds it to the member list, and makes it a non-voter.
-func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q peer.JoinRequest) (peer.JoinReply, error) {
-	const op = "node.Join"
-	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
-	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
-	select {
-	case mm.joinLock <- struct{}{}:
-		defer func() { <-mm.joinLock }()
-	case <-ctx.Done():
-		return peer.JoinReply{}, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
-	}
-	if err := mm.checkVersion(ctx, q); err != nil {
-		return peer.JoinReply{}, err
-	}
-	name, err := mm.admit(ctx, q)
-	if err != nil {
-		return peer.JoinReply{}, err
-	}
-	record := meta.Node{
-		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
-		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelToRecord(meta.Level(q.Level)),
-	}
-	if err := mm.state.Run(ctx, meta.PutNode{Node: record}); err != nil {
-		return peer.JoinReply{}, err
-	}
-	if !mm.inConfiguration(q.ID) {
-		if err := raft.AddNonvoter(ctx, q.ID); err != nil {
-			return peer.JoinReply{}, err
-		}
-	}
-	reply := peer.JoinReply{ClusterID: mm.clusterID(), Leader: mm.self(), CommitIndex: raft.CommitIndex(), Name: name}
-	for _, m := range mm.fsm.Nodes() {
-		reply.Nodes = append(reply.Nodes, peer.NodeAddr{ID: m.ID, RPC: m.RPC})
-	}
-	return reply, nil
-}
 
 // admit decides, on the leader, which name a joining node gets. It also records in the
 // metadata which dead members the node replaces.
@@ -255,26 +185,6 @@ func (mm *memberManager) recordOrder(q peer.JoinRequest) {
 	}
 }
 
-// gossips reports whether the gossip protocol considers a member alive. A member is replaced only
-// if gossips is false and the member also does not answer requests.
-func (v *localView) gossips(id storage.NodeID) bool {
-	g := v.gossipNow.Load()
-	return g != nil && g.Alive(id)
-}
-
-// leads reports whether this node is the leader, and in which term.
-func (v *localView) leads() (leads bool, term uint64) {
-	raft, ok := v.raft()
-	if !ok {
-		return false, 0
-	}
-	leader, term, led := raft.Leader()
-	if !led || leader != v.self() {
-		return false, 0
-	}
-	return true, term
-}
-
 // replace removes dead members that have a replacement. It waits until the new node has caught up, and until there are
 // enough voters without the dead one. If the old member answers after all, the replacement is canceled instead.
 func (mm *memberManager) replace(ctx context.Context, raft *cluster.Raft) error {
@@ -329,62 +239,4 @@ func (mm *memberManager) mayReplace(old, successor storage.NodeID) bool {
 	}
 	_, term := mm.leads()
 	return mm.unreachable.DeadFor(old, term) >= replaceAfter
-}
-
-// joinRequest returns the request with which this node joins a cluster.
-func (ms *membership) joinRequest() peer.JoinRequest {
-	self := ms.record()
-	return peer.JoinRequest{
-		ID: self.ID, Name: string(self.ID), Incarnation: self.Incarnation, RPC: self.RPC, Gossip: self.Gossip,
-		HTTP: self.HTTP, Zone: self.Zone, Capacity: self.Capacity, Version: self.Version,
-		Level: uint64(ms.fsm.KnownLevel()), WantedName: self.Name, NameGiven: ms.cfg.Name != "", Replace: ms.cfg.Replace,
-	}
-}
-
-// refusal returns the leader's error if it has refused a join for good. It returns nil if a retry may succeed.
-func refusal(err error) error {
-	e, ok := errors.AsType[*storage.Error](err)
-	if !ok || e.Code != codeNameTaken && e.Code != codeNotReplaced {
-		return nil
-	}
-	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Field: e.Field, Text: e.Text} // without the errors of the nodes in between
-}
-
-// reportWaiting stores why this node has not joined yet, for the health report. It logs the reason when it has changed.
-func (ms *membership) reportWaiting(via string, err error) {
-	text := err.Error()
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
-		text = e.Text
-	}
-	if was := ms.joinProblem.Swap(&text); was == nil || *was != text {
-		ms.logger.Warn("joining is not done yet", "via", via, "why", text, "err", err)
-	}
-}
-
-// takeName adopts the name that the leader chose for this node.
-func (ms *membership) takeName(reply peer.JoinReply) {
-	switch {
-	case reply.Name != "" && ms.cfg.Name == "":
-		ms.setName(reply.Name)
-	case reply.Name == "" && ms.cfg.Replace != "":
-		ms.logger.Warn("the cluster has nodes of an older version, which do not know --replace: take the dead member out with \"ringbin cluster remove\"", "replace", ms.cfg.Replace)
-	}
-}
-
-// repeatOrder resends the operator's --replace request to each new leader, because leaders keep it only in
-// memory. It does nothing once this node has replaced the dead member.
-func (ms *membership) repeatOrder(ctx context.Context, leader storage.NodeID, term uint64) {
-	if ms.cfg.Replace == "" || ms.orderTerm == term || leader == ms.self() {
-		return
-	}
-	for old, successor := range ms.fsm.Replaced() {
-		if m, _ := ms.fsm.Node(old); successor != ms.self() || !isNamed(ms.cfg.Replace, m) {
-			continue
-		}
-		if _, err := ms.peers.Join(ctx, leader, ms.joinRequest()); err != nil {
-			ms.logger.Debug("the leader does not know yet whom this node replaces", "err", err)
-			return
-		}
-		ms.orderTerm = term
-	}
 }

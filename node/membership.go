@@ -123,12 +123,6 @@ func (ms *membership) setCluster(id string) error {
 	return ms.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
-// savePromise writes to disk the set of founding nodes with which this node agrees to form a cluster.
-// Other nodes may rely on that agreement only after the write has finished.
-func (ab *addressBook) savePromise(ids []storage.NodeID) error {
-	return ab.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
-}
-
 func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.Watch()
 	defer stop()
@@ -243,4 +237,86 @@ func (s *Service) ClusterHosts() []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(seen))
+}
+
+// joinRequest returns the request with which this node joins a cluster.
+func (ms *membership) joinRequest() peer.JoinRequest {
+	self := ms.record()
+	return peer.JoinRequest{
+		ID: self.ID, Name: string(self.ID), Incarnation: self.Incarnation, RPC: self.RPC, Gossip: self.Gossip,
+		HTTP: self.HTTP, Zone: self.Zone, Capacity: self.Capacity, Version: self.Version,
+		Level: uint64(ms.fsm.KnownLevel()), WantedName: self.Name, NameGiven: ms.cfg.Name != "", Replace: ms.cfg.Replace,
+	}
+}
+
+// refusal returns the leader's error if it has refused a join for good. It returns nil if a retry may succeed.
+func refusal(err error) error {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok || e.Code != codeNameTaken && e.Code != codeNotReplaced {
+		return nil
+	}
+	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Field: e.Field, Text: e.Text} // without the errors of the nodes in between
+}
+
+// reportWaiting stores why this node has not joined yet, for the health report. It logs the reason when it has changed.
+func (ms *membership) reportWaiting(via string, err error) {
+	text := err.Error()
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
+		text = e.Text
+	}
+	if was := ms.joinProblem.Swap(&text); was == nil || *was != text {
+		ms.logger.Warn("joining is not done yet", "via", via, "why", text, "err", err)
+	}
+}
+
+// takeName adopts the name that the leader chose for this node.
+func (ms *membership) takeName(reply peer.JoinReply) {
+	switch {
+	case reply.Name != "" && ms.cfg.Name == "":
+		ms.setName(reply.Name)
+	case reply.Name == "" && ms.cfg.Replace != "":
+		ms.logger.Warn("the cluster has nodes of an older version, which do not know --replace: take the dead member out with \"ringbin cluster remove\"", "replace", ms.cfg.Replace)
+	}
+}
+
+// repeatOrder resends the operator's --replace request to each new leader, because leaders keep it only in
+// memory. It does nothing once this node has replaced the dead member.
+func (ms *membership) repeatOrder(ctx context.Context, leader storage.NodeID, term uint64) {
+	if ms.cfg.Replace == "" || ms.orderTerm == term || leader == ms.self() {
+		return
+	}
+	for old, successor := range ms.fsm.Replaced() {
+		if m, _ := ms.fsm.Node(old); successor != ms.self() || !isNamed(ms.cfg.Replace, m) {
+			continue
+		}
+		if _, err := ms.peers.Join(ctx, leader, ms.joinRequest()); err != nil {
+			ms.logger.Debug("the leader does not know yet whom this node replaces", "err", err)
+			return
+		}
+		ms.orderTerm = term
+	}
+}
+
+// raiseFormat raises the data directory's format number in node.json to match the cluster's feature level.
+// This makes ringbin's first release refuse to open the directory, whose data it could not understand.
+func (ms *membership) raiseFormat() {
+	format := datadir.FormatOf(ms.fsm.Level())
+	if ms.dir.Identity().Format >= format {
+		return
+	}
+	if err := ms.dir.Update(func(id *datadir.Identity) { id.Format = format }); err != nil {
+		ms.logger.Error("format of the data directory not written down", "err", err)
+	}
+}
+
+// notifyRingChange notifies the replicator when the current or the next hash ring has a new version. It ignores the
+// progress of single partitions during rebalancing, so that the replicator does not rescan all blobs each time.
+func (ms *membership) notifyRingChange() {
+	cur, next := ms.fsm.Ring()
+	if cur != nil && ms.reconciledRing.Swap(cur.Version) != cur.Version {
+		ms.replicas.ScheduleReconcile()
+	}
+	if next != nil && ms.notifiedNextRing.Swap(next.Version) != next.Version {
+		ms.replicas.OnRingChange()
+	}
 }

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
@@ -349,21 +347,6 @@ func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownM
 	return down
 }
 
-// respondingVoters returns the number of voters, and how many of them answered the last health
-// check.
-func (v *localView) respondingVoters(statuses map[storage.NodeID]peer.Status) (voters, responding int) {
-	raft, ok := v.raft()
-	if !ok {
-		return 0, 0
-	}
-	all := raft.Voters()
-	for _, id := range all {
-		_, responded := statuses[id]
-		responding += count(responded)
-	}
-	return len(all), responding
-}
-
 // compareStates compares the hash of this node's replicated state with the hashes of other nodes at
 // the same index of the Raft log (invariant I10). If a majority has another state, this node stops,
 // since its disk or its program is at fault. If no state has a majority, this node refuses all
@@ -390,23 +373,6 @@ func (mon *monitor) compareStates(statuses map[storage.NodeID]peer.Status) {
 	case differ > 0:
 		mon.proposer.Freeze(true)
 	}
-}
-
-// Full returns a message that explains why this node's disk has no room for content, and names
-// the option that sets the limit. It returns "" if there is room.
-func (n *Node) Full() string {
-	if n.store.CheckFreeSpace() == nil {
-		return ""
-	}
-	free, _, err := n.store.FreeBytes()
-	if err != nil {
-		return fmt.Sprintf("the free space is not known: takes no content: %v", err)
-	}
-	kept, option := n.store.FloorBytes(), "free-floor-bytes"
-	if free >= kept {
-		kept, option = n.ballast.FreeSpaceNeeded(kept), "ballast-bytes"
-	}
-	return fmt.Sprintf("%s free, %s are kept free: takes no content (--%s)", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(kept)), option)
 }
 
 // count converts true to 1 and false to 0.
@@ -455,3 +421,27 @@ func (mon *monitor) unready() []health.Reason {
 // Ready reports whether the node should get requests now: it has all committed
 // entries and can take a write, unless its disk is full.
 func (s *Service) Ready() bool { return len(s.n.monitor.unready()) == 0 }
+
+// behind returns the names of the members that did not report support for the given feature level
+// in the last health check.
+func (mon *monitor) behind(level meta.Level) []string {
+	if !mon.member.Load() {
+		return nil // this node has not asked yet
+	}
+	statuses := mon.lastStatuses()
+	return behindLevel(mon.fsm.Nodes(), statuses, level)
+}
+
+// upgradeLate reports whether, for upgradeMax or longer, the cluster has been at a
+// lower feature level than this node supports.
+func (mon *monitor) upgradeLate() bool {
+	mon.mu.Lock()
+	defer mon.mu.Unlock()
+	switch {
+	case mon.fsm.Level() >= mon.fsm.KnownLevel():
+		mon.upgrade = time.Time{}
+	case mon.upgrade.IsZero():
+		mon.upgrade = time.Now()
+	}
+	return !mon.upgrade.IsZero() && time.Since(mon.upgrade) >= upgradeMax
+}

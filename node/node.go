@@ -15,12 +15,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/dustin/go-humanize"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
@@ -103,9 +103,6 @@ type Node struct {
 	closeOnce    sync.Once
 	closeErr     error
 }
-
-// failedMax is how many fatal faults are kept: the first is enough.
-const failedMax = 1
 
 // Open starts a node. It returns once the node listens and has opened its
 // databases. A node that is not a member yet joins in the background, and
@@ -365,9 +362,6 @@ func (n *Node) openRaft() error {
 	return nil
 }
 
-// ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
-var ErrRemoved = errors.New("this node was removed")
-
 func stuck(err error) error {
 	return &storage.Error{
 		Op: "node.raft", Kind: storage.KindInternal, Err: err,
@@ -441,27 +435,6 @@ func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
-// faults keeps the first error after which a node must stop. Any part of the node may report one.
-type faults struct {
-	logger *slog.Logger
-	failed chan error
-}
-
-func newFaults(logger *slog.Logger) *faults {
-	return &faults{logger: logger, failed: make(chan error, failedMax)}
-}
-
-// fail records the first fault after which this node must stop. The caller of
-// [Open] receives it from [Node.Failed] and closes the node.
-func (f *faults) fail(what string, err error) {
-	f.logger.Error("node can't go on", "what", what, "err", err)
-	fault := storage.E("node: "+what, storage.KindInternal, err)
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
-		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once
-	}
-	f.report(fault)
-}
-
 // handlePanic handles a panic that a server of this node has recovered. After a panic
 // inside a database the node must stop: the database's locks may never be released.
 func (n *Node) handlePanic(value any, stack []byte) {
@@ -474,29 +447,6 @@ func (n *Node) handlePanic(value any, stack []byte) {
 // (invariant I16), an error that wraps [ErrRemoved], or [ErrLeft]. If the error wraps [ErrReopen], the
 // caller closes the node and opens it again with the same configuration.
 func (n *Node) Failed() <-chan error { return n.faults.failed }
-
-// localView answers questions about the cluster from this node's own data: its data directory, its
-// metadata, Raft's configuration and gossip. It sends no requests, so its results may be outdated.
-// All parts of a node share one localView. [Open] fills it in as it opens each source.
-type localView struct {
-	logger *slog.Logger
-	opened time.Time // when the node started
-	dir    *datadir.Dir
-	fsm    *meta.FSM // nil until the databases are open
-
-	raftNow   atomic.Pointer[cluster.Raft]   // nil until it is open
-	gossipNow atomic.Pointer[cluster.Gossip] // nil until the cluster's id is known
-	member    atomic.Bool                    // set once this node is a member
-}
-
-func (v *localView) raft() (*cluster.Raft, bool) {
-	r := v.raftNow.Load()
-	return r, r != nil
-}
-
-func (v *localView) self() storage.NodeID { return v.dir.Identity().Node }
-
-func (v *localView) clusterID() string { return v.dir.Identity().Cluster }
 
 // ID returns the node's id.
 func (n *Node) ID() storage.NodeID { return n.self() }
@@ -640,44 +590,6 @@ func handOver(ctx context.Context, raft *cluster.Raft, to ...storage.NodeID) err
 	return raft.TransferLeadership(ctx, to...)
 }
 
-// placement lets the replicator look up the hash rings, and which members seem alive.
-type placement struct{ view *localView }
-
-func (p placement) Rings() (cur, next *storage.Ring) { return p.view.fsm.Ring() }
-
-func (p placement) Alive(id storage.NodeID) bool {
-	g := p.view.gossipNow.Load()
-	return g == nil || g.Alive(id)
-}
-
-// Order puts members that seem alive first. It drops none, since gossip can be
-// wrong.
-func (p placement) Order(ids []storage.NodeID) []storage.NodeID {
-	ordered := make([]storage.NodeID, 0, len(ids))
-	for _, id := range ids {
-		if p.Alive(id) {
-			ordered = append(ordered, id)
-		}
-	}
-	for _, id := range ids {
-		if !p.Alive(id) {
-			ordered = append(ordered, id)
-		}
-	}
-	return ordered
-}
-
-// otherMembers returns the other members, those that seem alive first.
-func (v *localView) otherMembers() []storage.NodeID {
-	var others []storage.NodeID
-	for _, m := range v.fsm.Nodes() {
-		if m.ID != v.self() {
-			others = append(others, m.ID)
-		}
-	}
-	return placement{v}.Order(others)
-}
-
 // holderState returns the part of this node's state that goes into a receipt, the confirmation
 // that this node stores a blob.
 func (n *Node) holderState() replica.HolderState {
@@ -708,4 +620,31 @@ func (n *Node) catalogue(after *storage.CID, limit int) ([]storage.CID, error) {
 		cids[i] = blobs[i].CID
 	}
 	return cids, nil
+}
+
+// warnOfModes logs a warning for each private file that other users of this machine can read.
+func (n *Node) warnOfModes() {
+	if err := n.dir.Protect(); err != nil {
+		n.logger.Warn("other users may have access to the data directory", "err", err)
+	}
+	for _, s := range n.cfg.openSecrets() {
+		n.logger.Warn("every user of this machine can read a secret", "file", s.File, "run", s.Mend)
+	}
+}
+
+// Full returns a message that explains why this node's disk has no room for content, and names
+// the option that sets the limit. It returns "" if there is room.
+func (n *Node) Full() string {
+	if n.store.CheckFreeSpace() == nil {
+		return ""
+	}
+	free, _, err := n.store.FreeBytes()
+	if err != nil {
+		return fmt.Sprintf("the free space is not known: takes no content: %v", err)
+	}
+	kept, option := n.store.FloorBytes(), "free-floor-bytes"
+	if free >= kept {
+		kept, option = n.ballast.FreeSpaceNeeded(kept), "ballast-bytes"
+	}
+	return fmt.Sprintf("%s free, %s are kept free: takes no content (--%s)", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(kept)), option)
 }

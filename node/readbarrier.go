@@ -12,7 +12,6 @@ import (
 	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // readIndexTimeout is the timeout of one request for the read index: the index of the
@@ -197,80 +196,6 @@ func (b *readBarrier) leaderless() bool {
 	return b.relay.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(b.opened) > propose.Timeout
 }
 
-// logFails reports whether writes to this node's Raft log fail. The node then applies no
-// commands, even if others commit them.
-func (v *localView) logFails() bool {
-	raft, ok := v.raft()
-	return ok && raft.LogFails()
-}
-
-// readsWithoutLeader reports whether this node is the only voter and can't write its Raft log. Raft then
-// has no leader, but this node's own log is enough for linearizable reads.
-func (v *localView) readsWithoutLeader() bool {
-	raft, ok := v.raft()
-	return ok && raft.LogFails() && raft.IsSoleVoter()
-}
-
-// Timing of the readiness check that tests whether this node keeps up with the Raft log.
-const (
-	followEvery  = time.Second     // between two checks that this node receives new log entries
-	followWithin = 2 * time.Second // timeout of one check
-	// behindMax is how long a node may lag behind the Raft log before it reports that it is not ready.
-	// High load alone does not cause such a long lag.
-	behindMax = 5 * time.Second
-)
-
-// follower checks that this node has all committed Raft log entries and receives new
-// ones. Contact with a leader is no proof: heartbeats reach a node long before entries
-// do.
-type follower struct {
-	*localView
-
-	reads *readBarrier
-	state *state.State
-
-	// proven is set once a log entry that this node proposed has been committed and applied here.
-	// It is reset when the node lacks committed entries for longer than behindMax.
-	proven atomic.Bool
-}
-
-func newFollower(view *localView, reads *readBarrier, st *state.State) *follower {
-	return &follower{localView: view, reads: reads, state: st}
-}
-
-// check checks whether this node keeps up with the Raft log, and updates f.proven.
-func (f *follower) check(ctx context.Context, raft *cluster.Raft) {
-	if f.proven.Load() {
-		if f.reads.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
-			ctx, cancel := context.WithTimeout(ctx, followWithin)
-			_ = f.reads.catchUp(ctx) // behindFor below gives the result
-			cancel()
-		}
-		if f.reads.behindFor() <= behindMax {
-			return
-		}
-		f.proven.Store(false)
-		f.logger.Warn("not ready: this node does not keep up with the log", "applied", f.fsm.AppliedIndex())
-	}
-	if f.readsWithoutLeader() {
-		f.proven.Store(f.reads.catchUp(ctx) == nil)
-		return
-	}
-	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
-	// it, and this node receives it with all entries before it.
-	asked := time.Now()
-	if err := f.state.Run(ctx, meta.Tick{}); err != nil {
-		f.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
-		return
-	}
-	f.reads.recordCaughtUp(asked)
-	if f.awaitsVote(raft) {
-		return
-	}
-	f.proven.Store(true)
-	f.logger.Info("this node follows the log", "applied", f.fsm.AppliedIndex())
-}
-
 // behindFor returns the time since this node last had all committed entries.
 func (b *readBarrier) behindFor() time.Duration {
 	at := b.caughtUp.Load()
@@ -280,14 +205,35 @@ func (b *readBarrier) behindFor() time.Duration {
 	return time.Since(*at)
 }
 
-// awaitsVote reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
-// not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
-func (v *localView) awaitsVote(raft *cluster.Raft) bool {
-	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return v.leaves(s.ID) })
-	voters, waits := 0, false
-	for _, s := range servers {
-		voters += count(s.Voter)
-		waits = waits || s.ID == v.self() && !s.Voter
+// waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
+// given term. From then on this node's FSM has everything that earlier leaders committed.
+func (b *readBarrier) waitTick(ctx context.Context, term uint64) error {
+	for {
+		b.mu.Lock()
+		now, changed := b.tickTerm, b.ticked
+		b.mu.Unlock()
+		if now == term {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	return waits && voters < v.voterTarget(len(servers))
+}
+
+func (b *readBarrier) setTicked(term uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.tickTerm = term
+	close(b.ticked)
+	b.ticked = make(chan struct{})
+}
+
+// hasTicked reports whether this node has applied the Tick with which it began the given term as the leader.
+func (b *readBarrier) hasTicked(term uint64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.tickTerm == term
 }

@@ -31,18 +31,6 @@ func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partiti
 	})
 }
 
-// notifyRingChange notifies the replicator when the current or the next hash ring has a new version. It ignores the
-// progress of single partitions during rebalancing, so that the replicator does not rescan all blobs each time.
-func (ms *membership) notifyRingChange() {
-	cur, next := ms.fsm.Ring()
-	if cur != nil && ms.reconciledRing.Swap(cur.Version) != cur.Version {
-		ms.replicas.ScheduleReconcile()
-	}
-	if next != nil && ms.notifiedNextRing.Swap(next.Version) != next.Version {
-		ms.replicas.OnRingChange()
-	}
-}
-
 func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStatus {
 	cur, next := n.fsm.Ring()
 	c := n.fsm.RingChange()

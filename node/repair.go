@@ -2,8 +2,6 @@ package node
 
 import (
 	"errors"
-	"slices"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -67,25 +65,6 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 		OnFatal:   func(err error) { n.faults.fail("blob store can't go on", err) },
 		OnDamaged: func() { n.faults.fail("a database of blobs is damaged", ErrReopen) },
 	})
-}
-
-// hasPeers reports whether this node's cluster has other members. It skips removed members, because
-// node.json still has their addresses at the first start after a cluster recovery.
-func (v *localView) hasPeers() bool {
-	id := v.dir.Identity()
-	for other := range id.Peers {
-		if other != id.Node && !slices.Contains(id.Removed, other) {
-			return id.Cluster != ""
-		}
-	}
-	return false
-}
-
-// scrubLate reports whether the scrub, which reads and checks all copies, takes more
-// than scrubLatePercent longer than configured.
-func (sr *statusReporter) scrubLate() bool {
-	every := sr.replicas.ScrubEvery()
-	return every > 0 && sr.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
 }
 
 // lost returns the CIDs of blobs for which this node's last repair pass found no good copy on any node.

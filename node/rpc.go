@@ -3,19 +3,13 @@ package node
 import (
 	"context"
 	"io"
-	"slices"
-	"sync/atomic"
 
 	"github.com/fxamacker/cbor/v2"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/httpserver"
-	"ringbin/node/internal/disk"
 	"ringbin/node/service/state"
 	"ringbin/storage"
-	"ringbin/storage/blob"
-	"ringbin/storage/replica"
 )
 
 // rpcServer handles the RPCs that this node receives from other nodes.
@@ -204,78 +198,4 @@ func (n *Node) knownPeer(ctx context.Context) error {
 		return nil
 	}
 	return &storage.Error{Op: "node.knownPeer", Kind: storage.KindForbidden, Code: "not_a_member"}
-}
-
-// wasRemoved reports whether a node was removed. Raft uses it to ignore removed nodes. If the metadata can't
-// be read, wasRemoved uses only the list in node.json; the read error halts this node anyway.
-func (v *localView) wasRemoved(id storage.NodeID) bool {
-	gone, err := v.fsm.Removed(id)
-	return err == nil && gone || slices.Contains(v.dir.Identity().Removed, id)
-}
-
-func (v *localView) isMember(id storage.NodeID) bool {
-	_, ok := v.fsm.Node(id)
-	return ok
-}
-
-func (v *localView) inConfiguration(id storage.NodeID) bool {
-	raft, ok := v.raft()
-	return ok && slices.ContainsFunc(raft.Servers(), func(s cluster.Server) bool { return s.ID == id })
-}
-
-// statusReporter collects the status that this node reports to its peers. Its fields, except
-// backupRead, are the sources of that status.
-type statusReporter struct {
-	*localView
-
-	version         string
-	membership      *membership
-	clock           *clusterClock
-	store           *blob.Store
-	replicas        *replica.Replicator
-	ballast         *disk.Ballast
-	slow            *disk.Slow
-	logWrites       *disk.Writes
-	certs           *httpserver.Certificate // nil without TLS on the public port
-	requestLogFails func() bool
-
-	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
-}
-
-// status returns what this node reports to its peers.
-func (sr *statusReporter) status() peer.Status {
-	st := peer.Status{
-		ID: sr.self(), Name: sr.membership.nodeName(), Version: sr.version, Incarnation: sr.dir.Identity().Incarnation,
-		Applied: sr.fsm.AppliedIndex(), Clock: sr.clock.wall(), Level: uint64(sr.fsm.KnownLevel()),
-	}
-	if raft, ok := sr.raft(); ok {
-		st.Term, st.Commit = raft.Term(), raft.CommitIndex()
-		st.Leader, _, _ = raft.Leader()
-	}
-	stats := sr.store.Stats()
-	st.Blobs, st.BlobBytes = stats.Blobs, stats.Bytes
-	if free, total, err := sr.store.FreeBytes(); err == nil {
-		st.FreeBytes, st.TotalBytes = free, total
-	}
-	if index, hash, err := sr.fsm.StateHash(); err == nil {
-		st.StateIndex, st.StateHash = index, hash
-	}
-	st.BackupRead = sr.backupRead.Load()
-	if sr.certs != nil {
-		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.Fault()
-	}
-	st.BallastOut, st.DiskSlow = sr.ballast.IsOut(), sr.slow.Recent()+sr.logWrites.Slow()
-	st.LogWrite = sr.logWrites.Usual().Microseconds()
-	if raft, ok := sr.raft(); ok {
-		st.LogEntries = raft.LogEntries()
-	}
-	st.LogFailing = sr.requestLogFails()
-	check := sr.fsm.Checkpoint()
-	st.CheckIndex, st.CheckHash = check.Index, check.Hash
-	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.Pulled()
-	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
-	rs := sr.replicas.Status()
-	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedFor()
-	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.scrubLate()
-	return st
 }

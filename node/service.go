@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/openid"
@@ -73,28 +72,6 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterKey, S3Domain: n.cfg.S3Domain})
 	return s
 }
-
-// ownURL returns the URL of this node's public port. Verification links for new API keys start with it if
-// no base URL is configured. They do not use the request's Host header, because a client can forge it.
-func (ab *addressBook) ownURL() string {
-	if ab.cfg.TLSCert != "" {
-		return "https://" + ab.advertised().HTTP
-	}
-	return "http://" + ab.advertised().HTTP
-}
-
-// reporterKey returns the key under which the addresses of people who report abuse
-// are hashed.
-func (kr *keyring) reporterKey() ([]byte, error) {
-	keys, err := kr.trust.SealKeys(kr.clusterID(), reporterAddresses)
-	if err != nil {
-		return nil, err
-	}
-	return keys[0].Key, nil
-}
-
-// reporterAddresses is the label from which [cluster.Trust] derives the key that hashes abuse reporters' addresses.
-const reporterAddresses cluster.SealInfo = "ringbin/abuse/reporters/v1"
 
 // Settings returns the cluster's settings that this node has applied.
 func (s *Service) Settings() meta.Settings { return s.state.Settings() }

@@ -11,7 +11,6 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // ClusterStatus is the cluster as one node sees it.
@@ -187,38 +186,4 @@ func (s *Service) operatorAtMember(ctx context.Context, op string, c accounts.Ca
 		return state.NotFound(op)
 	}
 	return nil
-}
-
-func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) error {
-	const op = "node.removeNode"
-	raft, ok := mm.raft()
-	if !ok {
-		return state.NoLeader(op, nil)
-	}
-	leader, _, ok := raft.Leader()
-	switch {
-	case !ok:
-		return state.NoLeader(op, nil)
-	case leader != mm.self():
-		return mm.peers.Remove(ctx, leader, id)
-	case id == mm.self():
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
-	}
-	if len(raft.Voters()) <= 1 && slices.Contains(raft.Voters(), id) {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last voter can't be removed"}
-	}
-	if err := mm.quorumWithout(ctx, raft.Voters(), id); err != nil {
-		return err
-	}
-	if err := mm.addVoters(ctx, raft, id); err != nil {
-		return err
-	}
-	if voters := raft.Voters(); slices.Contains(voters, id) {
-		mm.logger.Info("a voter is taken out", "node", string(id), "voters_left", len(voters)-1)
-	}
-	if err := raft.RemoveServer(ctx, id); err != nil {
-		return err
-	}
-	mm.peers.CloseIdleByID(id)
-	return mm.state.Run(ctx, meta.RemoveNode{ID: id})
 }

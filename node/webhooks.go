@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"ringbin/cluster"
-	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -71,46 +70,4 @@ func (s *Service) ResumeEvents(ctx context.Context, c accounts.Caller) ([]string
 		return nil, err
 	}
 	return state.Submit[[]string](ctx, s.state, c, meta.ResumeEvents{})
-}
-
-// pausedWebhooks returns the names of the targets that a restore has paused.
-func (v *localView) pausedWebhooks() (names []string) {
-	all, _ := v.fsm.Webhooks() // after an error the node halts
-	for _, t := range all {
-		if t.Paused {
-			names = append(names, t.Name)
-		}
-	}
-	return names
-}
-
-// webhookToken returns the token of a target, or "".
-func (kr *keyring) webhookToken(t meta.Webhook) (string, error) {
-	if len(t.Sealed) == 0 {
-		return "", nil
-	}
-	sealer, err := kr.sealer(cluster.SealWebhooks)
-	if err != nil {
-		return "", err
-	}
-	token, _, err := sealer.Open(t.Sealed, []byte(t.Name))
-	return string(token), err
-}
-
-// staleWebhookTokens finds the webhooks whose authorization tokens are encrypted with an old key.
-func (kr *keyring) staleWebhookTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
-	all, err := kr.fsm.Webhooks()
-	for _, t := range all {
-		if len(t.Sealed) == 0 {
-			continue
-		}
-		token, current, err := sealer.Open(t.Sealed, []byte(t.Name))
-		switch {
-		case err != nil:
-			old.unopened++
-		case !current:
-			old.again = append(old.again, meta.SetWebhook{Name: t.Name, URL: t.URL, Sealed: sealer.Seal(token, []byte(t.Name)), Was: t.Sealed})
-		}
-	}
-	return old, err
 }

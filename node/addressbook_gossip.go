@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+
+	"ringbin/cluster"
+)
+
+// openGossip starts gossip with the currently advertised addresses. If ctx, the node's lifetime, has
+// ended, it stops gossip again, since Node.close may already be past the step that stops gossip.
+func (ab *addressBook) openGossip(ctx context.Context) error {
+	at := ab.advertised()
+	g, err := cluster.OpenGossip(cluster.GossipOptions{
+		ID: ab.self(), Incarnation: ab.dir.Identity().Incarnation, ClusterID: ab.clusterID(), Trust: ab.trust,
+		BindAddr: ab.listeners.GossipBind, Advertise: withHost(at.Gossip, at.GossipIP), Known: ab.gossipPeers, Lookup: ab.lookupHost,
+		Transport: ab.listeners.Gossip, Hosts: ab.identity.Hosts(),
+		Meta:   cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: ab.cfg.Version},
+		Logger: ab.logger,
+	})
+	if err != nil {
+		return err
+	}
+	ab.listeners.GossipHandedOver = true
+	ab.gossipNow.Store(g)
+	if ctx.Err() != nil {
+		return g.Close()
+	}
+	return nil
+}
+
+// reopenGossip restarts gossip with new addresses, since a running memberlist can't
+// change its addresses. Only the goroutine of runDiscovery calls it.
+func (ab *addressBook) reopenGossip(ctx context.Context) error {
+	if err := ab.gossipNow.Load().Close(); err != nil {
+		return err
+	}
+	transport, _, err := ab.cfg.Network.ListenGossip(ctx, ab.listeners.GossipBind)
+	if err != nil {
+		return err
+	}
+	ab.listeners.Gossip, ab.listeners.GossipHandedOver = transport, false
+	return ab.openGossip(ctx)
+}
+
+// gossipPeers returns the other members with their gossip addresses. If a member has answered at a
+// different host than its replicated record names, the result uses the host that answered.
+func (ab *addressBook) gossipPeers() []cluster.GossipPeer {
+	members := ab.fsm.Nodes()
+	peers := make([]cluster.GossipPeer, 0, len(members))
+	for _, m := range members {
+		if m.ID == ab.self() || m.Gossip == "" {
+			continue
+		}
+		addr := m.Gossip
+		if confirmed, _, _ := ab.hints.of(m.ID); confirmed != "" && hostOf(confirmed) != hostOf(m.RPC) {
+			addr = withHost(m.Gossip, hostOf(confirmed))
+		}
+		peers = append(peers, cluster.GossipPeer{ID: m.ID, Addr: addr})
+	}
+	return peers
+}

@@ -1,0 +1,71 @@
+package node
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/service/state"
+	"ringbin/storage/meta"
+)
+
+// Timing of the readiness check that tests whether this node keeps up with the Raft log.
+const (
+	followEvery  = time.Second     // between two checks that this node receives new log entries
+	followWithin = 2 * time.Second // timeout of one check
+	// behindMax is how long a node may lag behind the Raft log before it reports that it is not ready.
+	// High load alone does not cause such a long lag.
+	behindMax = 5 * time.Second
+)
+
+// follower checks that this node has all committed Raft log entries and receives new
+// ones. Contact with a leader is no proof: heartbeats reach a node long before entries
+// do.
+type follower struct {
+	*localView
+
+	reads *readBarrier
+	state *state.State
+
+	// proven is set once a log entry that this node proposed has been committed and applied here.
+	// It is reset when the node lacks committed entries for longer than behindMax.
+	proven atomic.Bool
+}
+
+func newFollower(view *localView, reads *readBarrier, st *state.State) *follower {
+	return &follower{localView: view, reads: reads, state: st}
+}
+
+// check checks whether this node keeps up with the Raft log, and updates f.proven.
+func (f *follower) check(ctx context.Context, raft *cluster.Raft) {
+	if f.proven.Load() {
+		if f.reads.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
+			ctx, cancel := context.WithTimeout(ctx, followWithin)
+			_ = f.reads.catchUp(ctx) // behindFor below gives the result
+			cancel()
+		}
+		if f.reads.behindFor() <= behindMax {
+			return
+		}
+		f.proven.Store(false)
+		f.logger.Warn("not ready: this node does not keep up with the log", "applied", f.fsm.AppliedIndex())
+	}
+	if f.readsWithoutLeader() {
+		f.proven.Store(f.reads.catchUp(ctx) == nil)
+		return
+	}
+	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
+	// it, and this node receives it with all entries before it.
+	asked := time.Now()
+	if err := f.state.Run(ctx, meta.Tick{}); err != nil {
+		f.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
+		return
+	}
+	f.reads.recordCaughtUp(asked)
+	if f.awaitsVote(raft) {
+		return
+	}
+	f.proven.Store(true)
+	f.logger.Info("this node follows the log", "applied", f.fsm.AppliedIndex())
+}

@@ -1,0 +1,189 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"ringbin/cluster"
+	"ringbin/cluster/peer"
+	"ringbin/node/health"
+	"ringbin/node/internal/propose"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// memberManagerOptions are the dependencies of a memberManager.
+type memberManagerOptions struct {
+	*localView
+
+	cfg         Config
+	peers       *peer.Client
+	state       *state.State
+	proposer    *propose.Proposer
+	reads       *readBarrier
+	reporter    *statusReporter
+	unreachable *health.Unreachable // the monitor records it
+}
+
+// memberManager changes the cluster's membership on the leader: it admits, promotes, replaces and
+// removes members. It serves both the leader's loop and the requests of operators and joining nodes.
+type memberManager struct {
+	memberManagerOptions
+
+	joinLock chan struct{} // held while a node joins, or while the cluster's feature level is raised
+	votes    sync.Mutex    // held while votes are given: two calls at once could give one too many
+
+	mu sync.Mutex // protects orders
+	// orders maps dead members to the nodes that replace them. It has only the
+	// replacements that an operator requested from this leader.
+	orders map[storage.NodeID]storage.NodeID
+}
+
+func newMemberManager(o memberManagerOptions) *memberManager {
+	return &memberManager{memberManagerOptions: o, joinLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{}}
+}
+
+// addMember admits a node on the leader, adds it to the member list, and makes it a non-voter.
+func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q peer.JoinRequest) (peer.JoinReply, error) {
+	const op = "node.Join"
+	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
+	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
+	select {
+	case mm.joinLock <- struct{}{}:
+		defer func() { <-mm.joinLock }()
+	case <-ctx.Done():
+		return peer.JoinReply{}, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
+	}
+	if err := mm.checkVersion(ctx, q); err != nil {
+		return peer.JoinReply{}, err
+	}
+	name, err := mm.admit(ctx, q)
+	if err != nil {
+		return peer.JoinReply{}, err
+	}
+	record := meta.Node{
+		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
+		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelToRecord(meta.Level(q.Level)),
+	}
+	if err := mm.state.Run(ctx, meta.PutNode{Node: record}); err != nil {
+		return peer.JoinReply{}, err
+	}
+	if !mm.inConfiguration(q.ID) {
+		if err := raft.AddNonvoter(ctx, q.ID); err != nil {
+			return peer.JoinReply{}, err
+		}
+	}
+	reply := peer.JoinReply{ClusterID: mm.clusterID(), Leader: mm.self(), CommitIndex: raft.CommitIndex(), Name: name}
+	for _, m := range mm.fsm.Nodes() {
+		reply.Nodes = append(reply.Nodes, peer.NodeAddr{ID: m.ID, RPC: m.RPC})
+	}
+	return reply, nil
+}
+
+// addVoters promotes up-to-date non-voters until the cluster has enough voters. The count excludes members
+// that are leaving, and the member `going`, which is about to be removed. So their replacements are
+// promoted before they are gone. addVoters never demotes a voter.
+func (mm *memberManager) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
+	mm.votes.Lock()
+	defer mm.votes.Unlock()
+	servers := slices.DeleteFunc(raft.Servers(), func(sv cluster.Server) bool { return sv.ID == going || mm.leaves(sv.ID) })
+	target := mm.voterTarget(len(servers))
+	voters := 0
+	for _, sv := range servers {
+		voters += count(sv.Voter)
+	}
+	for _, sv := range servers {
+		if voters >= target {
+			return nil
+		}
+		if sv.Voter || !mm.isMember(sv.ID) || !mm.caughtUp(ctx, raft, sv.ID) {
+			continue // the next call tries again
+		}
+		if err := raft.AddVoter(ctx, sv.ID); err != nil {
+			return err
+		}
+		mm.logger.Info("node votes now", "node", string(sv.ID))
+		voters++
+	}
+	return nil
+}
+
+func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) error {
+	const op = "node.removeNode"
+	raft, ok := mm.raft()
+	if !ok {
+		return state.NoLeader(op, nil)
+	}
+	leader, _, ok := raft.Leader()
+	switch {
+	case !ok:
+		return state.NoLeader(op, nil)
+	case leader != mm.self():
+		return mm.peers.Remove(ctx, leader, id)
+	case id == mm.self():
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
+	}
+	if len(raft.Voters()) <= 1 && slices.Contains(raft.Voters(), id) {
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last voter can't be removed"}
+	}
+	if err := mm.quorumWithout(ctx, raft.Voters(), id); err != nil {
+		return err
+	}
+	if err := mm.addVoters(ctx, raft, id); err != nil {
+		return err
+	}
+	if voters := raft.Voters(); slices.Contains(voters, id) {
+		mm.logger.Info("a voter is taken out", "node", string(id), "voters_left", len(voters)-1)
+	}
+	if err := raft.RemoveServer(ctx, id); err != nil {
+		return err
+	}
+	mm.peers.CloseIdleByID(id)
+	return mm.state.Run(ctx, meta.RemoveNode{ID: id})
+}
+
+// quorumWithout returns an error if removing a voter would leave no majority of
+// voters that answer. The removal itself could then not be committed, and the
+// cluster would stop writing.
+func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.NodeID, id storage.NodeID) error {
+	if !slices.Contains(voters, id) {
+		return nil
+	}
+	left, there := len(voters)-1, 0
+	for _, v := range voters {
+		if v != id && mm.responds(ctx, v) {
+			there++
+		}
+	}
+	if there >= left/2+1 {
+		return nil
+	}
+	return &storage.Error{
+		Op: "node.quorumWithout", Kind: storage.KindConflict,
+		Text: fmt.Sprintf("only %d of the other %d voters answer: without a majority of them nothing could be written", there, left),
+	}
+}
+
+// responds reports whether a member answers a request within a second.
+func (mm *memberManager) responds(ctx context.Context, id storage.NodeID) bool {
+	_, err := mm.statusOf(ctx, id)
+	return err == nil
+}
+
+// statusOf returns the status of a member, which may be this node, within a second.
+func (mm *memberManager) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, error) {
+	if id == mm.self() {
+		return mm.reporter.status(), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	return mm.peers.Status(ctx, id)
+}
+
+func (mm *memberManager) caughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
+	st, err := mm.statusOf(ctx, id)
+	return err == nil && st.Applied+caughtUpWithin >= raft.CommitIndex()
+}

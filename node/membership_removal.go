@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/datadir"
+	"ringbin/storage"
+)
+
+// ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
+// failure: the node has nothing more to do.
+var ErrLeft = errors.New("this node has left the cluster: its id is not used again, and its data directory can be wiped")
+
+// ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
+var ErrRemoved = errors.New("this node was removed")
+
+// detectRemoval checks whether this node was removed from the cluster. A removed
+// node gets no more log entries, so it has to ask the others.
+func (ms *membership) detectRemoval(ctx context.Context) {
+	raft, ok := ms.raft()
+	if !ok || ms.removed || ms.inConfiguration(ms.self()) && time.Since(raft.LastContact()) < outsideAfter {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	others := ms.knownMembers(raft)
+	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.WasRemoved) {
+		if a.Err == nil && a.Value { // one answer is enough: a removal is committed and final
+			ms.removed = true
+			ms.stopRemoved()
+			return
+		}
+	}
+}
+
+// recordLeaving copies this node's draining flag from the metadata into n.membership.leaving. The metadata
+// deletes that flag together with the node's record, possibly before the node learns of its
+// removal. The copy lets the node still distinguish a requested leave from a forced removal.
+func (ms *membership) recordLeaving() {
+	if _, member := ms.fsm.Node(ms.self()); member {
+		_, draining := ms.fsm.Draining()[ms.self()]
+		ms.leaving.Store(draining)
+	}
+}
+
+// stopRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
+// if the node was asked to leave, and wraps [ErrRemoved] otherwise.
+func (ms *membership) stopRemoved() {
+	if _, draining := ms.fsm.Draining()[ms.self()]; draining || ms.leaving.Load() {
+		ms.logger.Info("this node has left the cluster")
+		ms.faults.report(ErrLeft)
+		return
+	}
+	if err := recordRemoval(ms.dir, true); err != nil {
+		ms.logger.Warn("removal not written down", "err", err)
+	}
+	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
+		ErrRemoved, ms.clusterID(), datadir.RejoinSteps(ms.cfg.DataDir))
+	ms.logger.Error("removed from the cluster", "err", err)
+	ms.faults.report(err)
+}
+
+// recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
+// the mark while no node runs. A starting node clears it, because only the other members know for certain.
+func recordRemoval(dir *datadir.Dir, removed bool) error {
+	id := dir.Identity()
+	if slices.Contains(id.Removed, id.Node) == removed {
+		return nil
+	}
+	return dir.Update(func(r *datadir.Identity) {
+		others := slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
+		if r.Removed = others; removed {
+			r.Removed = append(others, r.Node)
+		}
+	})
+}

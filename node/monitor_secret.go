@@ -1,0 +1,92 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/health"
+	"ringbin/storage"
+)
+
+// wrongSecretDelay is how long a node with the wrong cluster secret keeps running before it stops itself. The
+// delay lets the other members notice the wrong secret in their health checks, which run every healthCheckEvery.
+// It is a little shorter than that interval, so that the node stops at its own next check.
+const wrongSecretDelay = healthCheckEvery - time.Second
+
+// checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
+// the other members are dead, and make a second cluster out of this node. `members` are the other members.
+// `responded` is how many of them have the same secret as this node.
+//
+// The reachable members decide by majority which secret is right. This node votes for its own secret if it
+// has ever reached a leader with it. So in a cluster of two, the node whose secret was changed stops. A node
+// that reaches nobody keeps running: it may be alone, or the first to start after the secret was changed on
+// all machines. A node that has reached a leader since its start is never stopped.
+func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, responded int) {
+	var otherSecret []string
+	for _, id := range members {
+		if mon.unreachable.HadOtherSecret(id) {
+			addr, _ := mon.addresses.resolve(id)
+			otherSecret = append(otherSecret, addr)
+		}
+	}
+	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(otherSecret), responded, mon.dir.Identity().SecretMarks, mon.keys.trust.Marks())
+	slices.Sort(otherSecret)
+	mon.mu.Lock()
+	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
+		mon.logger.Warn("members have another cluster secret than this node", "members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
+	}
+	mon.otherSecretAddrs = otherSecret
+	switch {
+	case !wrong:
+		mon.outvoted = time.Time{}
+	case mon.outvoted.IsZero():
+		mon.outvoted = began
+	}
+	stops := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= wrongSecretDelay
+	mon.mu.Unlock()
+	if stops {
+		mon.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", otherSecret))
+	}
+}
+
+// hasWrongSecret reports whether more members use a different cluster secret (`otherSecret`) than use this node's
+// (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
+// that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
+func hasWrongSecret(otherSecret, same int, proven, marks []string) bool {
+	return otherSecret > same+count(!secretReplaced(proven, marks))
+}
+
+// secretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
+// earlier runs (`proven`). A rotation always keeps one. Older versions saved none, which counts as unchanged.
+func secretReplaced(proven, marks []string) bool {
+	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
+}
+
+// unlistedMembers returns the other servers of Raft's configuration that the metadata does not list, until
+// this node has reached a leader. The metadata is not synced to disk, so after a crash it may lack members,
+// and without a leader the node can't apply its log again.
+func (mon *monitor) unlistedMembers() []storage.NodeID {
+	raft, ok := mon.raft()
+	if !ok || mon.keys.secretProven.Load() {
+		return nil
+	}
+	var ids []storage.NodeID
+	for _, s := range raft.Servers() {
+		if _, listed := mon.fsm.Node(s.ID); !listed && s.ID != mon.self() {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
+// otherSecretReasons returns a health reason if members have another cluster secret than this node.
+func (mon *monitor) otherSecretReasons(down []health.DownMember) []health.Reason {
+	down = slices.Clone(down)
+	for _, id := range mon.unlistedMembers() {
+		addr, _ := mon.addresses.resolve(id)
+		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: mon.unreachable.HadOtherSecret(id)})
+	}
+	return health.OtherSecretReasons(down)
+}

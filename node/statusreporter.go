@@ -1,0 +1,76 @@
+package node
+
+import (
+	"sync/atomic"
+	"time"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/disk"
+	"ringbin/storage/blob"
+	"ringbin/storage/replica"
+)
+
+// statusReporter collects the status that this node reports to its peers. Its fields, except
+// backupRead, are the sources of that status.
+type statusReporter struct {
+	*localView
+
+	version         string
+	membership      *membership
+	clock           *clusterClock
+	store           *blob.Store
+	replicas        *replica.Replicator
+	ballast         *disk.Ballast
+	slow            *disk.Slow
+	logWrites       *disk.Writes
+	certs           *httpserver.Certificate // nil without TLS on the public port
+	requestLogFails func() bool
+
+	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
+}
+
+// status returns what this node reports to its peers.
+func (sr *statusReporter) status() peer.Status {
+	st := peer.Status{
+		ID: sr.self(), Name: sr.membership.nodeName(), Version: sr.version, Incarnation: sr.dir.Identity().Incarnation,
+		Applied: sr.fsm.AppliedIndex(), Clock: sr.clock.wall(), Level: uint64(sr.fsm.KnownLevel()),
+	}
+	if raft, ok := sr.raft(); ok {
+		st.Term, st.Commit = raft.Term(), raft.CommitIndex()
+		st.Leader, _, _ = raft.Leader()
+	}
+	stats := sr.store.Stats()
+	st.Blobs, st.BlobBytes = stats.Blobs, stats.Bytes
+	if free, total, err := sr.store.FreeBytes(); err == nil {
+		st.FreeBytes, st.TotalBytes = free, total
+	}
+	if index, hash, err := sr.fsm.StateHash(); err == nil {
+		st.StateIndex, st.StateHash = index, hash
+	}
+	st.BackupRead = sr.backupRead.Load()
+	if sr.certs != nil {
+		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.Fault()
+	}
+	st.BallastOut, st.DiskSlow = sr.ballast.IsOut(), sr.slow.Recent()+sr.logWrites.Slow()
+	st.LogWrite = sr.logWrites.Usual().Microseconds()
+	if raft, ok := sr.raft(); ok {
+		st.LogEntries = raft.LogEntries()
+	}
+	st.LogFailing = sr.requestLogFails()
+	check := sr.fsm.Checkpoint()
+	st.CheckIndex, st.CheckHash = check.Index, check.Hash
+	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.Pulled()
+	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
+	rs := sr.replicas.Status()
+	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedFor()
+	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.scrubLate()
+	return st
+}
+
+// scrubLate reports whether the scrub, which reads and checks all copies, takes more
+// than scrubLatePercent longer than configured.
+func (sr *statusReporter) scrubLate() bool {
+	every := sr.replicas.ScrubEvery()
+	return every > 0 && sr.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
+}
