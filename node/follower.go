@@ -37,8 +37,8 @@ func newFollower(view *localView, reads *readBarrier, st *state.State) *follower
 	return &follower{localView: view, reads: reads, state: st}
 }
 
-// check checks whether this node keeps up with the Raft log, and updates f.proven.
-func (f *follower) check(ctx context.Context, raft *cluster.Raft) {
+// mustSucceed tests whether this node keeps up with the Raft log, and updates f.proven.
+func (f *follower) mustSucceed(ctx context.Context, raft *cluster.Raft) {
 	if f.proven.Load() {
 		if f.reads.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, followWithin)

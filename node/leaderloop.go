@@ -45,7 +45,6 @@ type leaderLoop struct {
 	levels   time.Time // when the members were last asked which feature level they support; used only by run
 	founding time.Time // when this leader first wanted to store a new cluster's settings; used only by run
 	observed time.Time // when this node last reported what it sees of the cluster; used only by run
-
 }
 
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop { return &leaderLoop{leaderLoopOptions: o} }

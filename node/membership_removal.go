@@ -38,7 +38,7 @@ func (ms *membership) detectRemoval(ctx context.Context) {
 	}
 }
 
-// recordLeaving copies this node's draining flag from the metadata into n.membership.leaving. The metadata
+// recordLeaving copies this node's draining flag from the metadata into ms.leaving. The metadata
 // deletes that flag together with the node's record, possibly before the node learns of its
 // removal. The copy lets the node still distinguish a requested leave from a forced removal.
 func (ms *membership) recordLeaving() {

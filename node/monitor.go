@@ -75,8 +75,8 @@ func newMonitor(o monitorOptions) *monitor {
 	return &monitor{monitorOptions: o, since: map[string]time.Time{}}
 }
 
-// check asks every member for its status and updates this node's health.
-func (mon *monitor) check(ctx context.Context) {
+// mustSucceed asks every member for its status and updates this node's health.
+func (mon *monitor) mustSucceed(ctx context.Context) {
 	began := time.Now()
 	unlisted := mon.unlistedMembers()
 	ids := append(mon.otherMembers(), unlisted...)

@@ -390,7 +390,7 @@ func (n *Node) start() {
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.self()))
 		n.wg.Go(func() { n.leaderLoop.run(n.ctx, raft) })
 		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.check(ctx, raft) })
+			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.mustSucceed(ctx, raft) })
 		})
 		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.membership.run(n.ctx) })
@@ -411,7 +411,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.check) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.mustSucceed) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 
@@ -463,7 +463,7 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
 		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.reads.catchUp(ctx) == nil {
-			n.monitor.check(ctx)
+			n.monitor.mustSucceed(ctx)
 			return nil
 		}
 		select {

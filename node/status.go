@@ -95,7 +95,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		return ClusterStatus{}, err
 	}
 	n := s.n
-	n.monitor.check(ctx)
+	n.monitor.mustSucceed(ctx)
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.self()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	_, last, err := n.fsm.Observed()

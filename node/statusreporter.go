@@ -58,8 +58,8 @@ func (sr *statusReporter) status() peer.Status {
 		st.LogEntries = raft.LogEntries()
 	}
 	st.LogFailing = sr.requestLogFails()
-	check := sr.fsm.Checkpoint()
-	st.CheckIndex, st.CheckHash = check.Index, check.Hash
+	mustSucceed := sr.fsm.Checkpoint()
+	st.CheckIndex, st.CheckHash = mustSucceed.Index, mustSucceed.Hash
 	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.Pulled()
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
 	rs := sr.replicas.Status()

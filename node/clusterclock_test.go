@@ -1,0 +1,25 @@
+package node
+
+import (
+	"testing"
+	"time"
+)
+
+// TestClusterClockIgnoresWallClockJump checks that setting one node's clock neither expires anything nor
+// shortens a duration.
+func TestClusterClockIgnoresWallClockJump(t *testing.T) {
+	t.Parallel()
+	p := newFoundedParts(t)
+	mustSucceed(t, p.reads.catchUp(t.Context()))
+	const jump = 24 * time.Hour
+	date, running := p.clock.date(), p.clock.running()
+
+	p.wallAhead.Store(int64(jump))
+	if d, r := p.clock.date()-date, p.clock.running()-running; max(d, r) >= jump.Milliseconds() {
+		t.Errorf("after a jump of the wall clock, the date advanced by %d ms and the running time by %d ms", d, r)
+	}
+	p.monotonicAhead.Store(int64(jump))
+	if d, r := p.clock.date()-date, p.clock.running()-running; min(d, r) < (jump - time.Minute).Milliseconds() {
+		t.Errorf("after a day has passed, the date advanced by %d ms and the running time by %d ms", d, r)
+	}
+}

@@ -1,0 +1,34 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"ringbin/cluster"
+	"ringbin/storage/meta"
+)
+
+// TestKeyringFollowsRotation checks that a stored secret is readable with only the new cluster secret
+// after, and not before, it has been re-encrypted.
+func TestKeyringFollowsRotation(t *testing.T) {
+	t.Parallel()
+	p := newFoundedParts(t)
+	first, second := cluster.NewSecret(), "2"+strings.TrimPrefix(cluster.NewSecret(), "1")
+	sealer, err := newKeyring(p.localView, parseTrust(t, first), p.state).sealer(cluster.SealWebhooks)
+	mustSucceed(t, err)
+	mustSucceed(t, p.state.Run(t.Context(), meta.SetWebhook{Name: "hook", URL: "http://localhost/", Sealed: sealer.Seal([]byte("token"), []byte("hook"))}))
+
+	rotated := newKeyring(p.localView, parseTrust(t, second), p.state)
+	if reason, err := rotated.findUnreadable(t.Context()); err != nil || reason.Count != 1 {
+		t.Errorf("before re-encryption: %+v, %v; want one unreadable secret", reason, err)
+	}
+	mustSucceed(t, newKeyring(p.localView, parseTrust(t, second, first), p.state).reseal(t.Context()))
+	if reason, err := rotated.findUnreadable(t.Context()); err != nil || reason.Count != 0 {
+		t.Errorf("after re-encryption: %+v, %v; want no unreadable secret", reason, err)
+	}
+	hook, _, err := p.fsm.Webhook("hook", 0)
+	mustSucceed(t, err)
+	if token, err := rotated.webhookToken(hook); err != nil || token != "token" {
+		t.Errorf("token %q, %v", token, err)
+	}
+}

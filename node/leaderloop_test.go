@@ -1,0 +1,24 @@
+package node
+
+import (
+	"testing"
+
+	"ringbin/storage/meta"
+)
+
+// TestLeaderLoopFoundsCluster checks that the level, the settings and the first ring wait until every
+// founder is in the member list.
+func TestLeaderLoopFoundsCluster(t *testing.T) {
+	t.Parallel()
+	p := newTestParts(t)
+	p.elect(t)
+	p.loop.tick(t.Context(), p.group)
+	if ring, _ := p.fsm.Ring(); ring != nil || p.fsm.SettingsStored() || !p.reads.hasTicked(p.group.Term()) {
+		t.Fatalf("without members: ring %v, settings stored %t, term begun %t", ring, p.fsm.SettingsStored(), p.reads.hasTicked(p.group.Term()))
+	}
+	mustSucceed(t, p.state.Run(t.Context(), meta.PutNode{Node: p.membership.record()}))
+	p.loop.tick(t.Context(), p.group)
+	if ring, _ := p.fsm.Ring(); ring == nil || ring.R != 1 || !p.fsm.SettingsStored() || p.fsm.Level() != p.fsm.KnownLevel() {
+		t.Errorf("with its founder: ring %v, settings stored %t, level %d", ring, p.fsm.SettingsStored(), p.fsm.Level())
+	}
+}

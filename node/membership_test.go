@@ -1,0 +1,42 @@
+package node
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"ringbin/cluster"
+	"ringbin/storage"
+	"ringbin/testcluster/wait"
+)
+
+// TestMembershipRegistersNode checks that a founder saves its cluster and enters the member list.
+func TestMembershipRegistersNode(t *testing.T) {
+	t.Parallel()
+	p := newTestParts(t)
+	p.elect(t)
+	if got, want := p.clusterID(), cluster.IDOf([]storage.NodeID{p.self()}); got != want {
+		t.Errorf("cluster %q, want %q", got, want)
+	}
+	wait.For(t, partsTimeout, "the node's record", func() bool {
+		p.membership.tick(t.Context())
+		return p.isMember(p.self())
+	})
+	if m, _ := p.fsm.Node(p.self()); m.Name != "first" || m.RPC != p.addresses.advertised().RPC || p.dir.Identity().Peers[m.ID] != m.RPC {
+		t.Errorf("record %+v, saved addresses %v", m, p.dir.Identity().Peers)
+	}
+}
+
+// TestMembershipStopsRemovedNode checks that only a removal that the node did not request is a fault.
+func TestMembershipStopsRemovedNode(t *testing.T) {
+	t.Parallel()
+	for leaving, want := range map[bool]error{true: ErrLeft, false: ErrRemoved} {
+		p := newTestParts(t)
+		p.membership.leaving.Store(leaving)
+		p.membership.stopRemoved()
+		marked := slices.Contains(p.dir.Identity().Removed, p.self())
+		if err := p.fault(); !errors.Is(err, want) || marked == leaving {
+			t.Errorf("leaving %t: %v, marked as removed %t; want %v", leaving, err, marked, want)
+		}
+	}
+}
