@@ -191,7 +191,7 @@ func (n *Node) Holdings(ctx context.Context) (Holdings, error) {
 			return all, nil
 		}
 		if err := ctx.Err(); err != nil {
-			return all, storage.E("garbage.Count", storage.KindUnavailable, err)
+			return all, storage.E("node.Holdings", storage.KindUnavailable, err)
 		}
 		after = &cids[len(cids)-1]
 	}
