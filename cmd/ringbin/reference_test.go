@@ -255,7 +255,7 @@ func errorsPage(t *testing.T) string {
 	}
 	texts := hashbin.ErrorTexts()
 	var b strings.Builder
-	b.WriteString("# Error codes\n\nThis page comes from the program. An error of HashBin, and of the operator's API, is a JSON object with `error`, a sentence that may change, `code`, which stays, and `details`. The other APIs have the answers that their clients know. [Errors](../errors.md) says what to retry.\n\n| status | code | meaning |\n|---|---|---|\n")
+	b.WriteString("# Error codes\n\nThis page comes from the program. An error of HashBin, and of the operator's API, is a JSON object with `error`, a sentence that may change, `code`, which stays, and `details`. The other APIs have the answers that their clients know. [Guarantees](guarantees.md#retries) says what to retry.\n\n| status | code | meaning |\n|---|---|---|\n")
 	for _, status := range slices.Sorted(maps.Keys(codes)) {
 		slices.Sort(codes[status])
 		for _, code := range slices.Compact(codes[status]) {
