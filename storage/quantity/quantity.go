@@ -3,8 +3,10 @@
 package quantity
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -14,10 +16,13 @@ import (
 
 const day = 24 * time.Hour
 
-// monthDays is the length of a month in days, as used for storage prices.
-const monthDays = 30
+// Lengths of a month and a year in days, where there is no date to count from. Storage prices use the same month.
+const (
+	monthDays = 30
+	yearDays  = 365
+)
 
-// ParseInt reads a whole number in decimal notation.
+// ParseInt reads a whole number in decimal notation. A leading zero does not make it octal.
 func ParseInt(text string) (int64, error) {
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if err != nil {
@@ -35,46 +40,64 @@ func ParseBool(text string) (bool, error) {
 	return on, nil
 }
 
+// sizeForm matches a number with a unit. The library that converts it would drop commas, and read 1,5GB as 15GB.
+var sizeForm = regexp.MustCompile(`^(\d*\.?\d+) *([A-Za-z]+)$`)
+
 // ParseSize reads a number of bytes: 64MiB is 64 * 2^20, and 64MB is 64 * 10^6. A plain number, which
 // may be negative, counts bytes.
 func ParseSize(text string) (int64, error) {
 	text = strings.TrimSpace(text)
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+	if n, err := ParseInt(text); err == nil {
 		return n, nil
 	}
+	if strings.Contains(text, ",") {
+		return 0, fmt.Errorf("%q is ambiguous: write a size without commas, such as 1.5GB or 1500MB", text)
+	}
+	parts := sizeForm.FindStringSubmatch(text)
 	n, err := humanize.ParseBytes(text)
-	if err != nil || n > math.MaxInt64 {
+	if parts == nil || err != nil || n > math.MaxInt64 {
 		return 0, fmt.Errorf("%q is not a size such as 64MiB, 2GB or 1000000", text)
+	}
+	// Rounding would turn 1.000B into one byte, and 0.5B into 0, which often means "no limit".
+	if number, unit := parts[1], parts[2]; n == 0 && strings.Trim(number, "0.") != "" || strings.Contains(number, ".") && strings.EqualFold(unit, "B") {
+		return 0, fmt.Errorf("%q is not a whole number of bytes", text)
 	}
 	return int64(n), nil
 }
 
-// ParseTime reads a duration: 90s, 1h30m, 7d or "2 weeks". 0 needs no unit. A duration in Go's form may
-// be negative.
+// ParseTime reads a duration: 90s, 1h30m, 7d, "2 weeks", 6mo or 1y. A month has 30 days and a year 365. 0 needs no
+// unit. A duration in Go's form may be negative.
 func ParseTime(text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	e, err := ParseSpan(text)
-	if err != nil || e.Months != 0 || e.Seconds > math.MaxInt64/int64(time.Second) {
-		return 0, fmt.Errorf("%q is not a time such as 90s, 12h or 7d", text)
+	span, err := ParseSpan(text)
+	if err != nil || span.fixedSeconds() > math.MaxInt64/int64(time.Second) {
+		return 0, spanError(text, "a time such as 90s, 12h or 7d", err)
 	}
-	return time.Duration(e.Seconds) * time.Second, nil
+	return time.Duration(span.fixedSeconds()) * time.Second, nil
 }
 
-// ParseDays reads a number of whole days: 30, 30d, "4 weeks" or "6 months". A month has 30 days.
+// ParseDays reads a number of whole days: 30, 30d, "4 weeks", 6mo or 1y. A month has 30 days and a year 365.
 func ParseDays(text string) (int, error) {
 	text = strings.TrimSpace(text)
 	if n, err := strconv.Atoi(text); err == nil {
 		return n, nil
 	}
-	e, err := ParseSpan(text)
-	perDay := int64(day / time.Second)
-	if err != nil || e.Seconds%perDay != 0 {
-		return 0, fmt.Errorf("%q is not a number of days such as 30, 90d or 6mo", text)
+	span, err := ParseSpan(text)
+	if err != nil || span.Seconds%daySeconds != 0 {
+		return 0, spanError(text, "a number of days such as 30, 90d or 6mo", err)
 	}
-	return int(e.Months*monthDays + e.Seconds/perDay), nil
+	return int(span.fixedSeconds() / daySeconds), nil
+}
+
+// spanError explains why text is not what `want` describes. The cause may be nil.
+func spanError(text, want string, cause error) error {
+	if errors.Is(cause, ErrAmbiguousUnit) {
+		return fmt.Errorf("%q: %w", text, cause)
+	}
+	return fmt.Errorf("%q is not %s", text, want)
 }
 
 // SizeText formats a number of bytes in the largest binary unit that divides it evenly. [ParseSize] parses the result.

@@ -9,7 +9,8 @@ import (
 const (
 	yearMax    = 9999
 	monthsMax  = 12 * yearMax
-	secondsMax = yearMax * 366 * 24 * 60 * 60
+	daySeconds = 24 * 60 * 60
+	secondsMax = yearMax * 366 * daySeconds
 
 	wholeDigitsMax    = 9
 	fractionDigitsMax = 3
@@ -22,10 +23,10 @@ const (
 	picosOfNano   = 1_000
 )
 
-// unit is the length of one unit of a duration. Only one of its fields is set: a number of calendar
-// months, of seconds, or of picoseconds.
+// unit is the length of one unit of a duration. Only one of its fields is set: a number of years,
+// of months, of seconds, or of picoseconds.
 type unit struct {
-	months, seconds, picos int64
+	years, months, seconds, picos int64
 }
 
 var units = unitsOf(map[unit]string{
@@ -39,7 +40,7 @@ var units = unitsOf(map[unit]string{
 	{seconds: 7 * 24 * 60 * 60}:      "w wk wks week weeks",
 	{seconds: 14 * 24 * 60 * 60}:     "fortnight fortnights",
 	{months: 1}:                      "mo mon month months",
-	{months: 12}:                     "y yr yrs year years",
+	{years: 1}:                       "y yr yrs year years",
 })
 
 func unitsOf(words map[unit]string) map[string]unit {
@@ -54,18 +55,27 @@ func unitsOf(words map[unit]string) map[string]unit {
 
 var errSpan = errors.New("not a duration")
 
-// Span is a positive duration that may contain calendar months.
+// ErrAmbiguousUnit is the error for a capital M, which other programs read as months or as minutes. A guess
+// of minutes would delete data early.
+var ErrAmbiguousUnit = errors.New("the unit M is ambiguous: write mo for months, or min for minutes")
+
+// Span is a positive duration that may contain calendar years and months.
 type Span struct {
-	Months, Seconds int64
+	Years, Months, Seconds int64
+}
+
+// fixedSeconds returns the length of s for uses that have no date to count from.
+func (s Span) fixedSeconds() int64 {
+	return (s.Years*yearDays+s.Months*monthDays)*daySeconds + s.Seconds
 }
 
 // ParseSpan reads a duration such as "1h30m" or "7 days and 2 hours". It rounds up to whole seconds.
 func ParseSpan(text string) (Span, error) {
-	p := spanParser{rest: lower(text)}
+	p := spanParser{rest: text}
 	return p.parse()
 }
 
-// spanParser reads this grammar, in lower case:
+// spanParser reads this grammar, with letters in any case:
 //
 //	span       = ws terms ws
 //	terms      = term *( sep term )
@@ -73,8 +83,9 @@ func ParseSpan(text string) (Span, error) {
 //	term       = number ws unit
 //	number     = 1*9 DIGIT [ "." 1*3 DIGIT ]
 type spanParser struct {
-	rest                   string
-	months, seconds, picos int64
+	rest                          string
+	years, months, seconds, picos int64
+	last                          unit // of the previous term
 }
 
 func (p *spanParser) parse() (Span, error) {
@@ -92,10 +103,11 @@ func (p *spanParser) parse() (Span, error) {
 	if p.picos > 0 {
 		p.seconds++ // rounded up
 	}
-	if p.months == 0 && p.seconds == 0 {
-		return Span{}, errSpan
+	span := Span{Years: p.years, Months: p.months, Seconds: p.seconds}
+	if span == (Span{}) {
+		return span, errSpan
 	}
-	return Span{Months: p.months, Seconds: p.seconds}, nil
+	return span, nil
 }
 
 const spaces = " \t\r\n\v\f"
@@ -106,8 +118,8 @@ func (p *spanParser) skipSpace() { p.rest = strings.TrimLeft(p.rest, spaces) }
 // them is skipped already.
 func (p *spanParser) skipSeparator() {
 	for _, word := range []string{",", "and"} {
-		if after, found := strings.CutPrefix(p.rest, word); found {
-			p.rest = after
+		if len(p.rest) >= len(word) && strings.EqualFold(p.rest[:len(word)], word) {
+			p.rest = p.rest[len(word):]
 			p.skipSpace()
 		}
 	}
@@ -131,22 +143,28 @@ func (p *spanParser) readTerm() error {
 		}
 	}
 	p.skipSpace()
-	u, known := units[p.readWord()]
-	if !known || fraction && u.months > 0 {
+	word := p.readWord()
+	if word == "M" && p.last != units["h"] { // 1H30M is clear
+		return ErrAmbiguousUnit
+	}
+	u, known := units[strings.ToLower(word)]
+	if !known || fraction && u.years+u.months > 0 {
 		return errSpan
 	}
+	p.last = u
 	return p.add(u, whole, thousandths)
 }
 
 // add adds a number of units to the duration. It can't overflow: a number has at most nine
 // digits, and the totals are checked after each term.
 func (p *spanParser) add(u unit, whole, thousandths int64) error {
+	p.years += whole * u.years
 	p.months += whole * u.months
 	p.seconds += whole * u.seconds
 	p.picos += whole*u.picos + thousandths*(u.picos/1000+u.seconds*(picosOfSecond/1000))
 	p.seconds += p.picos / picosOfSecond
 	p.picos %= picosOfSecond
-	if p.months > monthsMax || p.seconds > secondsMax {
+	if 12*p.years+p.months > monthsMax || p.seconds > secondsMax {
 		return errSpan
 	}
 	return nil
@@ -168,24 +186,13 @@ func (p *spanParser) readDigits(maximum int) (int64, error) {
 	return n, nil
 }
 
-// readWord consumes and returns the next run of letters. So in "1hand30m" it reads "hand", not the unit "h" and then "and".
+// readWord consumes and returns the next run of ASCII letters. So in "1hand30m" it reads "hand", not the unit "h" and then "and".
 func (p *spanParser) readWord() string {
 	i := 0
-	for i < len(p.rest) && p.rest[i] >= 'a' && p.rest[i] <= 'z' {
+	for i < len(p.rest) && (p.rest[i] >= 'a' && p.rest[i] <= 'z' || p.rest[i] >= 'A' && p.rest[i] <= 'Z') {
 		i++
 	}
 	word := p.rest[:i]
 	p.rest = p.rest[i:]
 	return word
-}
-
-// lower converts only ASCII letters to lower case. strings.ToLower would also map the Unicode Kelvin sign to
-// "k", for example, which would then be accepted in the name of a unit.
-func lower(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, s)
 }

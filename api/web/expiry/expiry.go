@@ -21,7 +21,11 @@ const yearMax = 9999
 // Invalid returns the error that a client gets for an expiry that can't be read.
 // err is the cause, for operators.
 func Invalid(err error) error {
-	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_invalid", Text: "Invalid expiration format", Err: err}
+	text := "Invalid expiration format"
+	if errors.Is(err, quantity.ErrAmbiguousUnit) {
+		text += ": " + quantity.ErrAmbiguousUnit.Error()
+	}
+	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_invalid", Text: text, Err: err}
 }
 
 // ParseDuration reads a duration, such as "1h30m", or "never". It uses now only to check that the duration
@@ -31,7 +35,7 @@ func ParseDuration(text string, now time.Time) (pastes.Expiry, error) {
 		return pastes.Expiry{Never: true}, nil
 	}
 	span, err := quantity.ParseSpan(text)
-	e := pastes.Expiry{Months: span.Months, Seconds: span.Seconds}
+	e := pastes.Expiry{Months: 12*span.Years + span.Months, Seconds: span.Seconds}
 	if err == nil {
 		_, err = e.End(now.UnixMilli())
 	}

@@ -10,11 +10,11 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/quantity"
 )
 
 const (
@@ -306,27 +306,16 @@ const (
 )
 
 func parseSizes(list []string) ([]int64, error) {
-	units := []struct {
-		suffix string
-		factor int64
-	}{{"KiB", kib}, {"MiB", mib}, {"GiB", 1 << 30}, {"", 1}}
 	var sizes []int64
 	for _, s := range list {
-		for _, u := range units {
-			digits, ok := strings.CutSuffix(s, u.suffix)
-			if !ok {
-				continue
-			}
-			n, err := strconv.ParseInt(digits, 10, 40)
-			if err != nil || n < 1 {
-				return nil, fmt.Errorf("sizes: %q is not a size such as 64KiB", s)
-			}
-			if n*u.factor <= storage.InlineMax || n*u.factor > sizeMax {
-				return nil, fmt.Errorf("sizes: %q is not 65 bytes to 1GiB: less is not stored, since it is its own CID", s)
-			}
-			sizes = append(sizes, n*u.factor)
-			break
+		n, err := quantity.ParseSize(s)
+		if err != nil {
+			return nil, fmt.Errorf("sizes: %w", err)
 		}
+		if n <= storage.InlineMax || n > sizeMax {
+			return nil, fmt.Errorf("sizes: %q is not 65 bytes to 1GiB: less is not stored, since it is its own CID", s)
+		}
+		sizes = append(sizes, n)
 	}
 	return sizes, nil
 }

@@ -24,7 +24,7 @@ func TestParseSizes(t *testing.T) {
 	if diff := cmp.Diff([]int64{65, 1 << 10, 64 << 10, 3 << 20, 1 << 30}, got); err != nil || diff != "" {
 		t.Error(err, diff)
 	}
-	for _, s := range []string{"", "x", "1KB", "-1", "0", "64", "2GiB", "1.5KiB", "99999999999999GiB"} {
+	for _, s := range []string{"", "x", "-1", "0", "64", "2GiB", "1,5KiB", "99999999999999GiB"} {
 		if got, err := parseSizes([]string{s}); err == nil || !strings.HasPrefix(err.Error(), "sizes: ") {
 			t.Errorf("%q: %v, %v", s, got, err)
 		}
