@@ -83,6 +83,7 @@ func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err err
 	}
 	serve := nodeCommand(func(_ context.Context, _ io.Writer, cfg node.Config) error { return cfg.Check() })
 	root.AddCommand(serve)
+	normalizeInput(serve)
 	serve.SetContext(cmd.Context())
 	if err := apply(serve, file, os.LookupEnv); err != nil {
 		return true, err

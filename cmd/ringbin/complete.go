@@ -36,12 +36,6 @@ var flagValues = map[string][]string{
 	"workloads":  bench.Workloads(),
 }
 
-// Options for which the shell completes file names or directory names.
-var (
-	fileFlags = []string{"file", "config", "tls-cert", "tls-key"} // and all that end in -file
-	dirFlags  = []string{"data-dir", "dir", "profile"}
-)
-
 // completeFlags registers shell completion for the values of a command's flags.
 func completeFlags(cmd *cobra.Command) {
 	complete := func(f *pflag.Flag) {
@@ -49,9 +43,9 @@ func completeFlags(cmd *cobra.Command) {
 		switch {
 		case flagValues[f.Name] != nil:
 			values = cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
-		case slices.Contains(fileFlags, f.Name), strings.HasSuffix(f.Name, "-file"):
+		case namesFile(f):
 			return // the shell's own completion
-		case slices.Contains(dirFlags, f.Name):
+		case namesDirectory(f):
 			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 		}
 		_ = cmd.RegisterFlagCompletionFunc(f.Name, values) // fails only for an unknown or already registered flag

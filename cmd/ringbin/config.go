@@ -18,6 +18,7 @@ import (
 
 	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/storage/meta"
 )
 
 // envPrefix begins the name of every environment variable that sets an option:
@@ -37,6 +38,10 @@ var alternatives = [][]string{
 	{"smtp-password", "smtp-password-file"},
 	{"quiet", "verbose"},
 }
+
+// emptyMeansOff is the only option that an empty environment variable sets. For all others it counts as unset,
+// because Compose and systemd pass a missing variable as an empty one, which must not disable what the file configures.
+const emptyMeansOff = "admin"
 
 // annotationGiven marks options that can be set only on the command line.
 const annotationGiven = "given"
@@ -139,7 +144,9 @@ func unknownKeys(root *cobra.Command, file map[string]any) error {
 			continue
 		}
 		hint := ""
-		if _, section := file[key].(map[string]any); section {
+		if setting := settingFor(key, file[key]); setting != "" {
+			hint = ": " + settingHint(setting)
+		} else if _, section := file[key].(map[string]any); section {
 			hint = fmt.Sprintf(": the file has no sections, so delete the line [%s]", printable(key))
 		} else if option := similarOption(key, known); option != "" {
 			hint = fmt.Sprintf(" (did you mean %s?)", option)
@@ -147,6 +154,30 @@ func unknownKeys(root *cobra.Command, file map[string]any) error {
 		faults = append(faults, fmt.Errorf("unknown key %q%s", key, hint))
 	}
 	return errors.Join(faults...)
+}
+
+// settingFor returns the cluster setting that a key of the file or the name of an environment variable stands for,
+// or "". If the value is a section, it looks at the keys in it.
+func settingFor(key string, value any) string {
+	if section, ok := value.(map[string]any); ok {
+		for _, inner := range slices.Sorted(maps.Keys(section)) {
+			if name := cmp.Or(settingFor(key+"."+inner, section[inner]), settingFor(inner, section[inner])); name != "" {
+				return name
+			}
+		}
+		return ""
+	}
+	plain := strings.NewReplacer("-", "_", ".", "_")
+	for _, s := range meta.DescribeSettings() {
+		if strings.EqualFold(plain.Replace(s.Name), plain.Replace(key)) {
+			return s.Name
+		}
+	}
+	return ""
+}
+
+func settingHint(name string) string {
+	return fmt.Sprintf("%s is a setting of the whole cluster; change it with \"ringbin settings set %[1]s=VALUE\"", name)
 }
 
 // takesKey reports whether a command can send a user's key.
@@ -203,7 +234,7 @@ func apply(cmd *cobra.Command, file map[string]any, env func(string) (string, bo
 	}
 	variables := map[string]any{}
 	for option := range optionsOfOne(cmd) {
-		if value, given := env(envName(option)); given {
+		if value, given := env(envName(option)); given && (strings.TrimSpace(value) != "" || option == emptyMeansOff) {
 			variables[option] = value
 		}
 	}
@@ -220,7 +251,7 @@ func applySource(cmd *cobra.Command, values map[string]any, named func(option st
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		given[f.Name] = true
 		for _, set := range alternatives {
-			if slices.Contains(set, f.Name) {
+			if slices.Contains(set, f.Name) && !isEmpty(f) {
 				for _, other := range set {
 					given[other] = true
 				}
@@ -229,39 +260,25 @@ func applySource(cmd *cobra.Command, values map[string]any, named func(option st
 	})
 	for _, option := range slices.Sorted(maps.Keys(values)) {
 		f := cmd.Flags().Lookup(option)
-		if f == nil || given[option] || f.Annotations[annotationGiven] != nil {
+		if f == nil || f.Annotations[annotationGiven] != nil {
 			continue
 		}
-		value, err := text(values[option])
-		if err == nil {
-			err = cmd.Flags().Set(option, value)
+		if given[option] {
+			if isEmpty(f) && option != emptyMeansOff && values[option] != "" {
+				warn(cmd, "%s is ignored, because %s is set to an empty value", named(option), option)
+			}
+			continue
 		}
-		if err != nil {
+		if err := setOption(cmd.Flags(), f, values[option]); err != nil {
 			return exitcode.Usagef("%s: %w", named(option), err)
 		}
 	}
 	return nil
 }
 
-// text converts a TOML value into the text of a flag.
-func text(v any) (string, error) {
-	switch v := v.(type) {
-	case string:
-		return v, nil
-	case bool, int64:
-		return fmt.Sprint(v), nil
-	case []any:
-		parts := make([]string, len(v))
-		for i, p := range v {
-			s, ok := p.(string)
-			if !ok {
-				return "", fmt.Errorf("a list of strings is wanted, not %T", p)
-			}
-			parts[i] = s
-		}
-		return strings.Join(parts, ","), nil
-	}
-	return "", fmt.Errorf("a string, a number, true or false, or a list of strings is wanted, not %T", v)
+// isEmpty reports whether a string option was set to "", as --key-file "$FILE" does if FILE is not set.
+func isEmpty(f *pflag.Flag) bool {
+	return f.Changed && f.Value.Type() == "string" && f.Value.String() == ""
 }
 
 // optionsOf returns the option names of a command and all its subcommands. A configuration file

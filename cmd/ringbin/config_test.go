@@ -122,7 +122,7 @@ func TestApplyRefuses(t *testing.T) {
 		{name: "output in the file", args: "serve", file: `output = "json"`, want: `config: unknown key "output"`},
 		{name: "help in the file", args: "serve", file: "help = true", want: `config: unknown key "help"`},
 		{name: "a text for a number", args: "put", file: `days = "x"`, want: "config: days: "},
-		{name: "a fraction", args: "put", file: "days = 1.5", want: "config: days: a string, a number"},
+		{name: "a fraction", args: "put", file: "days = 1.5", want: `config: days: invalid argument "1.5"`},
 		{name: "a date", args: "put", file: "days = 2030-01-01", want: "config: days: a string, a number"},
 		{name: "a table for a value", args: "put", file: "days.of = 1", want: "config: days: a string, a number"},
 		{name: "numbers in a list", args: "put", file: "url = [1]", want: "config: url: a list of strings"},

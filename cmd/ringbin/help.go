@@ -50,6 +50,7 @@ func finish(root *cobra.Command) {
 }
 
 func finishCommand(cmd *cobra.Command) {
+	normalizeInput(cmd)
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error { return exitcode.With(exitcode.Usage, check(cmd, args)) }
 	}
@@ -88,8 +89,11 @@ Secrets can come from files (--key-file, --admin-token-file, --cluster-secret-fi
 --paste-key-file, --smtp-password-file) or from variables (RINGBIN_KEY,
 RINGBIN_ADMIN_TOKEN, RINGBIN_CLUSTER_SECRET, RINGBIN_PASTE_KEY, RINGBIN_SMTP_PASSWORD).
 
-Sizes may have a unit: 64MiB is 64 x 2^20 bytes, 64MB is 64 x 10^6. So may times: 90s,
-12h, 7d, "2 weeks".`}
+An empty environment variable counts as unset, except that RINGBIN_ADMIN= turns the admin
+port off. Paths are taken literally: ~ and $HOME are rejected unless a shell expands them.
+
+Numbers are decimal and have no commas. Sizes may have a unit: 64MiB is 64 x 2^20 bytes,
+64MB is 64 x 10^6. Durations need one: 90s, 12h, 7d, "2 weeks", 6mo (180 days), 1y (365).`}
 }
 
 // annotationGroup names the heading that a flag has in the help.

@@ -92,7 +92,13 @@ func mistypedVariables(root *cobra.Command, environment []string) (warnings []st
 		if !strings.HasPrefix(name, envPrefix) {
 			continue
 		}
-		if option := similarOption(name[len(envPrefix):], known); option != "" && envName(option) != name {
+		option := similarOption(name[len(envPrefix):], known)
+		if envName(option) == name {
+			continue
+		}
+		if setting := settingFor(name[len(envPrefix):], nil); setting != "" {
+			warnings = append(warnings, name+" sets no option: "+settingHint(setting))
+		} else if option != "" {
 			warnings = append(warnings, fmt.Sprintf("%s sets no option. Did you mean %s?", name, envName(option)))
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode"
 
 	"ringbin/node/datadir"
+	"ringbin/node/optionfile"
 )
 
 const (
@@ -36,16 +36,12 @@ func addressFault(address string) (want string) {
 	switch {
 	case address == "":
 		return "a directory, or " + bucketForm
-	case address != strings.TrimLeftFunc(address, unicode.IsSpace):
-		return "a path that does not begin with white space. " + local
 	case filepath.VolumeName(address) != "": // a drive or a share on Windows
 		return ""
 	case strings.ContainsAny(first, ":@") || strings.HasPrefix(first, `\\`):
 		return "a directory, or " + bucketForm + ". Other remote targets are not supported: mount them, or run the command on that machine. " + local
-	case strings.IndexAny(first, "~$%") == 0:
-		return "a full path, because ~ and environment variables are not expanded. " + local
 	}
-	return ""
+	return optionfile.PathFault(address)
 }
 
 // TargetFault returns "" if backups may be written to an address, and otherwise describes valid targets. A target

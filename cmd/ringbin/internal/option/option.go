@@ -3,11 +3,15 @@
 package option
 
 import (
+	"errors"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"ringbin/node/optionfile"
 	"ringbin/storage/quantity"
 )
 
@@ -50,4 +54,51 @@ func TimeVar(f *pflag.FlagSet, p *time.Duration, name string, byDefault time.Dur
 func DaysVar(f *pflag.FlagSet, p *int, name string, byDefault int, usage string) {
 	*p = byDefault
 	f.Var(&value[int]{p, "days", quantity.ParseDays, strconv.Itoa}, name, usage)
+}
+
+// checked is a flag of package pflag whose text passes through a function first.
+type checked struct {
+	pflag.Value
+
+	prepare func(string) (string, error)
+}
+
+// Set implements pflag.Value.
+func (c checked) Set(text string) error {
+	text, err := c.prepare(text)
+	if err != nil {
+		return err
+	}
+	return c.Value.Set(text)
+}
+
+var spaceAfterComma = regexp.MustCompile(`,\s+`)
+
+// Normalize makes a flag of package pflag read its value as the other flags do. Integers are decimal, although pflag
+// would read 0100 as octal, and the items of a list may have a space after their comma.
+func Normalize(f *pflag.Flag) {
+	switch strings.TrimRight(f.Value.Type(), "0123456789") {
+	case "int", "uint":
+		f.Value = checked{f.Value, decimal}
+	case "stringSlice":
+		f.Value = checked{f.Value, func(text string) (string, error) { return spaceAfterComma.ReplaceAllString(text, ","), nil }}
+	}
+}
+
+func decimal(text string) (string, error) {
+	n, err := quantity.ParseInt(text)
+	return strconv.FormatInt(n, 10), err
+}
+
+// MarkPath makes a string flag reject the values that [CheckPath] rejects.
+func MarkPath(f *pflag.Flag) {
+	f.Value = checked{f.Value, func(path string) (string, error) { return path, CheckPath(path) }}
+}
+
+// CheckPath returns an error for a path that only a shell could interpret, such as ~/data.
+func CheckPath(path string) error {
+	if want := optionfile.PathFault(path); want != "" {
+		return errors.New("must be " + want)
+	}
+	return nil
 }

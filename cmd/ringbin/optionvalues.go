@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringbin/cmd/ringbin/internal/option"
+)
+
+func namesFile(f *pflag.Flag) bool {
+	return strings.HasSuffix(f.Name, "-file") || slices.Contains([]string{"file", "config", "tls-cert", "tls-key", "ids"}, f.Name)
+}
+
+func namesDirectory(f *pflag.Flag) bool {
+	return strings.HasSuffix(f.Name, "-dir") || slices.Contains([]string{"dir", "profile"}, f.Name)
+}
+
+// normalizeInput gives the flags of a command the rules for numbers, lists and paths that all commands share. It
+// applies the rule for paths to a final argument DIR, too.
+func normalizeInput(cmd *cobra.Command) {
+	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
+		option.Normalize(f)
+		if namesFile(f) || namesDirectory(f) {
+			option.MarkPath(f)
+		}
+	})
+	// The DIR of a backup may be a URL with a secret, so the backup commands check it themselves.
+	if checkCount := cmd.Args; checkCount != nil && strings.HasSuffix(cmd.Use, " DIR") && cmd.Parent().Name() != "backup" {
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			if err := checkCount(cmd, args); err != nil {
+				return err
+			}
+			dir := args[len(args)-1]
+			if err := option.CheckPath(dir); err != nil {
+				return fmt.Errorf("%q %w", dir, err)
+			}
+			return nil
+		}
+	}
+}
+
+// setOption sets a flag to the text of an environment variable, or to a TOML value.
+func setOption(flags *pflag.FlagSet, f *pflag.Flag, value any) error {
+	switch v := value.(type) {
+	case string, int64, float64:
+	case bool:
+		if f.Value.Type() != "bool" { // backup-to = false must not name a directory
+			return fmt.Errorf("%t is not a value of this option: delete the line to leave it unset", v)
+		}
+	case []any:
+		return setList(flags, f, v)
+	default:
+		return fmt.Errorf("a string, a number, true or false, or a list of strings is required, not %T", v)
+	}
+	return flags.Set(f.Name, fmt.Sprint(value))
+}
+
+func setList(flags *pflag.FlagSet, f *pflag.Flag, items []any) error {
+	if kind := f.Value.Type(); len(items) > 1 && kind != "stringSlice" && kind != "stringArray" {
+		return fmt.Errorf("takes one value, not a list of %d", len(items))
+	}
+	if len(items) == 0 {
+		return flags.Set(f.Name, "")
+	}
+	for _, item := range items {
+		text, ok := item.(string)
+		if !ok {
+			return fmt.Errorf("a list of strings is required, not of %T", item)
+		}
+		if err := flags.Set(f.Name, text); err != nil { // a repeated Set appends
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,16 @@
+package backup
+
+// CheckAccess returns an error if the key, the credentials or the certificate for the backup at an address can't be
+// used. It sends no request and creates nothing.
+func CheckAccess(address string, access Access) error {
+	if access.KeyFile != "" {
+		if _, err := readKey(access.KeyFile); err != nil {
+			return err
+		}
+	}
+	if isDirectory(address) {
+		return nil
+	}
+	_, err := openBucket(address, access) // connects only for its first request
+	return err
+}
