@@ -50,7 +50,7 @@ type Config struct {
 
 	Secret     []byte // the cluster secret; if empty, SecretFile is read; without both, the node makes its own
 	SecretFile string
-	Join       []string // RPC addresses of other nodes
+	Join       []string // RPC addresses of other nodes; without a port: 8081
 	// Replace is the name or the id of a dead member that a new node replaces when it
 	// joins. A node that is already a member ignores Replace.
 	Replace         string
@@ -144,6 +144,7 @@ func (c Config) withDefaults() Config {
 	if c.BehindTLS && len(c.TrustedProxies) == 0 {
 		c.TrustedProxies = health.PrivateNetworks
 	}
+	c.Join = completeJoin(c.Join)
 	c.HSTSMaxAge = cmp.Or(c.HSTSMaxAge, defaultHSTSMaxAge)
 	c.Backup.Every = cmp.Or(c.Backup.Every, defaultBackupEvery)
 	return c
@@ -157,10 +158,8 @@ func (c Config) validate() error {
 		e.Text = field + ": " + want
 		return e
 	}
-	for _, a := range []struct{ field, addr string }{{"http", c.HTTP}, {"rpc", c.RPC}, {"gossip", c.Gossip}} {
-		if _, _, err := net.SplitHostPort(a.addr); err != nil {
-			return bad(a.field, "host:port required")
-		}
+	if field, want := c.addressFault(); field != "" {
+		return bad(field, want)
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
 		return bad("tls-cert", "tls-cert and tls-key go together")
@@ -168,8 +167,8 @@ func (c Config) validate() error {
 	if c.TLSCert == "" && !c.BehindTLS && !isLoopback(c.HTTP) {
 		return bad("http", "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls when a TLS terminator stands in front")
 	}
-	if c.RebalanceRate != 0 && c.RebalanceRate < replica.RateMin {
-		return bad("rebalance-rate", fmt.Sprintf("at least %d bytes each second, or 0 for no limit", replica.RateMin))
+	if field, want := c.numberFault(); field != "" {
+		return bad(field, want)
 	}
 	if c.Replace != "" && len(c.Join) == 0 {
 		return bad("replace", "needs join with the RPC address of a member")
@@ -199,6 +198,19 @@ func (c Config) validate() error {
 		return bad("cluster-secret-file", "required to join others")
 	}
 	return nil
+}
+
+// numberFault returns the first numeric option that is out of range and its requirement, or two empty strings.
+func (c Config) numberFault() (field, want string) {
+	switch {
+	case c.RebalanceRate != 0 && c.RebalanceRate < replica.RateMin:
+		return "rebalance-rate", fmt.Sprintf("at least %d bytes each second, or 0 for no limit", replica.RateMin)
+	case c.CacheBytes < 0:
+		return "cache-bytes", "a positive size, or 0 for the default"
+	case c.RaftMultiplier < 0:
+		return "raft-multiplier", "1 or more"
+	}
+	return "", ""
 }
 
 // domainFault returns the requirement that S3Domain violates, or "" if it is valid. ringbin's own site, with its

@@ -1,10 +1,14 @@
 package node
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
+	"syscall"
 
 	"ringbin/cluster"
+	"ringbin/node/backup"
 	"ringbin/node/httpserver"
 	"ringbin/node/service/counters"
 )
@@ -13,6 +17,9 @@ import (
 // names. It opens no port and no data directory.
 func (c Config) Check() error {
 	if err := c.withDefaults().validate(); err != nil {
+		return err
+	}
+	if err := cmp.Or(c.checkPortConflicts(), checkDirectory("data-dir", c.DataDir), c.checkBackup()); err != nil {
 		return err
 	}
 	secret := c.Secret
@@ -34,4 +41,23 @@ func (c Config) Check() error {
 	}
 	_, err := counters.OpenCountries(c.GeoIPFile)
 	return err
+}
+
+// checkBackup returns an error if the node could not make its scheduled backups with these options. [Open] does not
+// check that, because a node should serve its users even then.
+func (c Config) checkBackup() error {
+	if c.Backup.To == "" {
+		return nil
+	}
+	return cmp.Or(backup.CheckAccess(c.Backup.To, c.Backup.Access), checkDirectory("backup-to", c.Backup.To))
+}
+
+// checkDirectory returns an error if a file is in the way of a directory, which need not exist yet. It ignores
+// permissions, because the node may run as another user.
+func checkDirectory(option, path string) error {
+	info, err := os.Stat(path)
+	if err == nil && !info.IsDir() || errors.Is(err, syscall.ENOTDIR) {
+		return fmt.Errorf("%s: %s is a file or is below one, but must be a directory", option, path)
+	}
+	return nil
 }

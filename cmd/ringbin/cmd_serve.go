@@ -138,7 +138,7 @@ func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
 func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 	f.StringVar(&c.SecretFile, "cluster-secret-file", "", "file with the cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself; without one a node that runs alone makes its own")
 	addSecretVar(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
-	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes")
+	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes, as HOST or HOST:PORT; the default port is 8081")
 	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "make a new cluster of exactly so many blank nodes")
 	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member whose place this new node takes when it joins")
 }
