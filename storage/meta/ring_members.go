@@ -92,20 +92,6 @@ func (t *tx) removeNode(_ Header, c RemoveNode) none {
 	return none{}
 }
 
-func (t *tx) setSettings(_ Header, c SetSettings) Settings {
-	s := t.cache.settings.with(c.Patch)
-	table.Ensure(checkSettings(&s))
-	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {
-		table.Put(t, single(singleGraceSince), t.now.Running)
-	}
-	if t.cache.whole { // a new cluster's first settings are not logged as a change
-		t.recordSettings(&t.cache.settings, &s)
-	}
-	table.Put(t, single(singleSettings), s)
-	t.reload()
-	return s
-}
-
 func patch[T any](at, v *T) {
 	if v != nil {
 		*at = *v

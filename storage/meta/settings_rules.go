@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/table"
 )
 
 // settingRule describes one setting: its unit, its valid values and its help text. The API, the command line and
@@ -206,6 +207,20 @@ func eachSetting(prefix string, v reflect.Value, each func(name string, v reflec
 func jsonName(f reflect.StructField) string {
 	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 	return name
+}
+
+func (t *tx) setSettings(_ Header, c SetSettings) Settings {
+	s := t.cache.settings.with(c.Patch)
+	table.Ensure(checkSettings(&s))
+	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {
+		table.Put(t, single(singleGraceSince), t.now.Running)
+	}
+	if t.cache.whole { // a new cluster's first settings are not logged as a change
+		t.recordSettings(&t.cache.settings, &s)
+	}
+	table.Put(t, single(singleSettings), s)
+	t.reload()
+	return s
 }
 
 // checkSettings returns an error for the first setting that is wrong.
