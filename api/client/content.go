@@ -1,0 +1,79 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"strconv"
+
+	"ringbin/storage"
+)
+
+// ErrCorrupt means that downloaded bytes do not match their CID.
+var ErrCorrupt = errors.New("the downloaded bytes do not match the CID")
+
+// Put stores content for the given number of days and returns its CID. The content may be an
+// *os.File or a *bytes.Reader, for example. Put reads it once to compute the CID, which the node
+// verifies, and once more for each attempt. The account is charged once even if Put retries.
+func (c *Client) Put(ctx context.Context, content io.ReaderAt, days int) (storage.CID, error) {
+	cid, err := copyAndHash(io.Discard, io.NewSectionReader(content, 0, math.MaxInt64))
+	if err != nil {
+		return storage.CID{}, fmt.Errorf("read the content to upload: %w", err)
+	}
+	resp, err := c.Do(ctx, Request{
+		Method: http.MethodPost, Path: "/api/content", Write: true,
+		Header: map[string]string{
+			"Content-Type":     "application/octet-stream",
+			"X-Content-Hash":   cid.String(),
+			"X-Retention-Days": strconv.Itoa(days),
+		},
+		Body: func() (io.ReadCloser, int64, error) {
+			return io.NopCloser(io.NewSectionReader(content, 0, cid.Size())), cid.Size(), nil
+		},
+	})
+	if err != nil {
+		return storage.CID{}, fmt.Errorf("upload %s: %w", cid, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	var stored struct {
+		CID storage.CID `json:"cid"`
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&stored); err != nil {
+		return storage.CID{}, fmt.Errorf("upload %s: read the response: %w", cid, err)
+	}
+	if stored.CID != cid {
+		return storage.CID{}, fmt.Errorf("upload %s: the server confirmed %s instead", cid, stored.CID)
+	}
+	return cid, nil
+}
+
+// Get writes the content with the given CID to w, and returns [ErrCorrupt] if it does not match the
+// CID. The content is streamed, so after any error the caller must discard what w has received.
+func (c *Client) Get(ctx context.Context, cid storage.CID, w io.Writer) error {
+	resp, err := c.Do(ctx, Request{Method: http.MethodGet, Path: "/" + cid.String()})
+	if err != nil {
+		return fmt.Errorf("download %s: %w", cid, err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	got, err := copyAndHash(w, io.LimitReader(resp.Body, cid.Size()+1)) // one more byte reveals a body that is too long
+	if err == nil && got != cid {
+		err = ErrCorrupt
+	}
+	if err != nil {
+		return fmt.Errorf("download %s: %w", cid, err)
+	}
+	return nil
+}
+
+// copyAndHash copies r to w and returns the CID of the bytes.
+func copyAndHash(w io.Writer, r io.Reader) (storage.CID, error) {
+	h := storage.NewHasher()
+	if _, err := io.Copy(io.MultiWriter(w, h), r); err != nil {
+		return storage.CID{}, err
+	}
+	return h.CID()
+}
