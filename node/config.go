@@ -43,6 +43,7 @@ type Config struct {
 	Capacity uint64
 
 	HTTP          string // public API
+	S3            string // a port that serves only S3, with the TLS and proxy settings of HTTP; "": off
 	RPC           string // Raft and peer RPC over mTLS
 	Gossip        string // memberlist, which detects members that are down
 	Admin         string // metrics, pprof and details of health; "": off
@@ -65,7 +66,7 @@ type Config struct {
 
 	ContentBaseURL string         // separate host for content; "": the host of the request
 	PasteBaseURL   string         // prefix of Paste69's absolute URLs; "": the host of the request
-	S3Domain       string         // domain of the S3 API, apart from the pages: BUCKET.S3Domain/KEY; "": the API has no domain, and no public buckets
+	S3Domain       string         // domain of the S3 API, apart from the pages: BUCKET.S3Domain/KEY; "": only path-style URLs
 	GeoIPFile      string         // database of the countries of IP addresses; "": none
 	SMTP           SMTPConfig     // mail server for key requests; without a host no mail is sent
 	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For, -Proto and -Host are trusted; none: private networks if BehindTLS is set
@@ -117,7 +118,7 @@ type Network interface {
 
 // Handlers are the HTTP handlers of a node; package api makes them.
 type Handlers struct {
-	Public http.Handler
+	Public http.Handler // serves the public port and the S3 port
 	Admin  http.Handler
 }
 
@@ -164,8 +165,8 @@ func (c Config) validate() error {
 	if (c.TLSCert == "") != (c.TLSKey == "") {
 		return bad("tls-cert", "tls-cert and tls-key go together")
 	}
-	if c.TLSCert == "" && !c.BehindTLS && !isLoopback(c.HTTP) {
-		return bad("http", "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls when a TLS terminator stands in front")
+	if field := c.exposedPort(); field != "" {
+		return bad(field, "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls when a TLS terminator stands in front")
 	}
 	if field, want := c.numberFault(); field != "" {
 		return bad(field, want)
@@ -198,6 +199,18 @@ func (c Config) validate() error {
 		return bad("cluster-secret-file", "required to join others")
 	}
 	return nil
+}
+
+// exposedPort returns the option of a port that would serve plain HTTP to other machines, or "".
+func (c Config) exposedPort() string {
+	switch {
+	case c.TLSCert != "" || c.BehindTLS:
+	case !isLoopback(c.HTTP):
+		return "http"
+	case c.S3 != "" && !isLoopback(c.S3):
+		return "s3"
+	}
+	return ""
 }
 
 // numberFault returns the first numeric option that is out of range and its requirement, or two empty strings.

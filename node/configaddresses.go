@@ -33,6 +33,9 @@ func (c Config) listenAddresses() []listenAddress {
 	if c.Admin != "" {
 		all = append(all, listenAddress{"admin", c.Admin})
 	}
+	if c.S3 != "" {
+		all = append(all, listenAddress{"s3", c.S3})
+	}
 	return all
 }
 

@@ -18,7 +18,7 @@ type GossipTransport = cluster.GossipTransport
 // listen opens all ports before the node changes anything, so that a port that is in use
 // is reported first.
 func (n *Node) listen(ctx context.Context) error {
-	at := httpserver.Addresses{HTTP: n.cfg.HTTP, RPC: n.cfg.RPC, Gossip: n.cfg.Gossip, Admin: n.cfg.Admin}
+	at := httpserver.Addresses{HTTP: n.cfg.HTTP, RPC: n.cfg.RPC, Gossip: n.cfg.Gossip, Admin: n.cfg.Admin, S3: n.cfg.S3}
 	if err := n.listeners.Open(ctx, n.cfg.Network, at); err != nil {
 		return err
 	}
@@ -32,8 +32,8 @@ func (n *Node) listen(ctx context.Context) error {
 // Addresses are the addresses that a node listens on.
 type Addresses = httpserver.Addresses
 
-// Addresses returns the addresses that the node listens on. Admin is "" when it is
-// off.
+// Addresses returns the addresses that the node listens on. Admin and S3 are "" when they
+// are off.
 func (n *Node) Addresses() Addresses { return n.listeners.Addresses() }
 
 // openCertificate reads the public port's certificate before anything is started,
@@ -56,7 +56,8 @@ func (n *Node) ReloadTLS() error {
 	return n.certs.Load()
 }
 
-// serveHTTP starts the public port and the admin port.
+// serveHTTP starts the HTTP ports. One server has both the public port and the S3 port, so that they share
+// their certificate, their limits and their shutdown.
 func (n *Node) serveHTTP(h Handlers) {
 	n.public = httpserver.NewServer(n.ctx, h.Public, n.logger)
 	serve := func(ln net.Listener) error { return n.public.Serve(ln) }
@@ -73,11 +74,13 @@ func (n *Node) serveHTTP(h Handlers) {
 		n.logger.Warn("pages in public buckets can set cookies for the site: if strangers have buckets, give s3-domain a registered domain of its own",
 			"s3_domain", n.cfg.S3Domain, "site", site)
 	}
-	public, descriptors := httpserver.Limit(n.listeners.HTTP, n.cfg.TrustedProxies)
+	public, descriptors := httpserver.Limit(&n.listeners, n.cfg.TrustedProxies)
 	if descriptors < httpserver.DescriptorsMin {
 		n.logger.Warn("few file descriptors: raise the limit of this process", "limit", descriptors, "wanted", httpserver.DescriptorsMin)
 	}
-	n.runHTTP(public, serve)
+	for _, ln := range public {
+		n.runHTTP(ln, serve)
+	}
 	if n.listeners.Admin != nil {
 		n.admin = httpserver.NewServer(n.ctx, h.Admin, n.logger)
 		n.runHTTP(n.listeners.Admin, n.admin.Serve)

@@ -67,7 +67,8 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		f.StringSliceVar(&proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For counts; default: none, or with behind-tls loopback and private networks")
 	})
 	addFlagGroup(f, "S3", func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain of buckets: BUCKET.DOMAIN/KEY, and public buckets; it must differ from the host of the pages")
+		f.StringVar(&cfg.S3, "s3", "", "address of an additional port that serves only S3, with the TLS and proxy settings of --http; empty: off")
+		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain for BUCKET.DOMAIN/KEY URLs and static websites; it must differ from the host of the pages")
 	})
 	addFlagGroup(f, "Links, countries and mail", func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "URL under which content is served, on a host of its own")
@@ -346,12 +347,15 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", programVersion(), n.ID())
 	for _, row := range [][3]string{
 		{"public API", a.HTTP, public},
+		{"S3", a.S3, "only S3; TLS as on the public port"},
 		{"node RPC", a.RPC, rpc},
 		{"gossip", a.Gossip, "AES-256-GCM; the key follows from the cluster secret"},
 		{"admin", a.Admin, admin},
 		{"data", cfg.DataDir, "files are readable by this user only"},
 	} {
-		_, _ = fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-11s %-24s %s", row[0], row[1], row[2]), " "))
+		if row[1] != "" {
+			_, _ = fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-11s %-24s %s", row[0], row[1], row[2]), " "))
+		}
 	}
 	if full := n.Full(); full != "" {
 		_, _ = fmt.Fprintf(w, "  %-11s %s\n", "disk", full)

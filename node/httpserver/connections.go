@@ -34,31 +34,49 @@ const (
 	keyShare       = 4       // the last 1/keyShare of the connections are kept alive only for known keys
 )
 
-// Limit wraps the public port's listener to limit its connections, in total and per address. It also returns
-// the process's file descriptor limit. The node logs a warning if that is below [DescriptorsMin]. The limit
-// per address does not apply to proxies and to programs on this machine.
-func Limit(l net.Listener, proxies []netip.Prefix) (limited net.Listener, descriptors int) {
+// Limit returns the listeners of the public port and, if it is open, of the S3 port. They share one limit on
+// connections, in total and per address. The limit per address does not apply to proxies and to programs on
+// this machine. Limit also returns the process's file descriptor limit. The node logs a warning if that is
+// below [DescriptorsMin].
+func Limit(l *Listeners, proxies []netip.Prefix) (limited []net.Listener, descriptors int) {
 	descriptors = DescriptorLimit()
-	return limitConnections(l, max(1, descriptors/publicShare), proxies), descriptors
+	public := limitConnections(l.HTTP, max(2, descriptors/publicShare), proxies) // each port holds a slot while it waits
+	if l.S3 == nil {
+		return []net.Listener{public}, descriptors
+	}
+	return []net.Listener{public, &limitListener{Listener: l.S3, connectionLimit: public.connectionLimit, s3: true, done: make(chan struct{})}}, descriptors
+}
+
+// OnS3Port reports whether a request arrived on the port that serves only S3. ctx is the request's.
+func OnS3Port(ctx context.Context) bool {
+	c, ok := ctx.Value(connKey{}).(*limitedConn)
+	return ok && c.from.s3
 }
 
 // limitListener limits how many connections are open at once.
 type limitListener struct {
 	net.Listener
+	*connectionLimit
+
+	s3   bool // this is the S3 port
+	once sync.Once
+	done chan struct{}
+}
+
+// connectionLimit counts the connections of the listeners that share it.
+type connectionLimit struct {
 	slots   chan struct{}
 	each    int64 // largest number of connections from one address
 	maximum int64 // largest number of connections from one network
 	open    fairshare.Counter
 	proxies []netip.Prefix
-	once    sync.Once
-	done    chan struct{}
 }
 
-func limitConnections(l net.Listener, limit int, proxies []netip.Prefix) net.Listener {
-	return &limitListener{
-		Listener: l, slots: make(chan struct{}, limit), each: max(1, int64(limit/addressShare)), maximum: int64(limit / networkShare),
-		proxies: proxies, done: make(chan struct{}),
-	}
+func limitConnections(l net.Listener, limit int, proxies []netip.Prefix) *limitListener {
+	return &limitListener{Listener: l, done: make(chan struct{}), connectionLimit: &connectionLimit{
+		slots: make(chan struct{}, limit), each: max(1, int64(limit/addressShare)), maximum: int64(limit / networkShare),
+		proxies: proxies,
+	}}
 }
 
 // Accept implements net.Listener.

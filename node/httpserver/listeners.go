@@ -18,11 +18,12 @@ type Network interface {
 }
 
 // Addresses are the addresses that a node listens on.
-type Addresses struct{ HTTP, RPC, Gossip, Admin string }
+type Addresses struct{ HTTP, RPC, Gossip, Admin, S3 string }
 
 // Listeners are a node's open ports.
 type Listeners struct {
-	HTTP, RPC, Admin net.Listener // Admin is nil if that port is off
+	HTTP, RPC        net.Listener
+	Admin, S3        net.Listener // nil if that port is off
 	Gossip           cluster.GossipTransport
 	GossipBind       string
 	GossipHandedOver bool // memberlist has taken over Gossip, and will close it
@@ -37,8 +38,9 @@ func (l *Listeners) Open(ctx context.Context, network Network, at Addresses) err
 	for _, port := range []struct {
 		name, addr string
 		to         *net.Listener
-	}{{"http", at.HTTP, &l.HTTP}, {"rpc", at.RPC, &l.RPC}, {"admin", at.Admin, &l.Admin}} {
-		if port.name == "admin" && port.addr == "" {
+		optional   bool
+	}{{"http", at.HTTP, &l.HTTP, false}, {"rpc", at.RPC, &l.RPC, false}, {"admin", at.Admin, &l.Admin, true}, {"s3", at.S3, &l.S3, true}} {
+		if port.optional && port.addr == "" {
 			continue
 		}
 		ln, err := network.Listen(ctx, "tcp", port.addr)
@@ -54,11 +56,14 @@ func (l *Listeners) Open(ctx context.Context, network Network, at Addresses) err
 	return nil
 }
 
-// Addresses returns the addresses of the open ports. Admin is "" if that port is off.
+// Addresses returns the addresses of the open ports. Admin and S3 are "" if that port is off.
 func (l *Listeners) Addresses() Addresses {
 	a := Addresses{HTTP: l.HTTP.Addr().String(), RPC: l.RPC.Addr().String(), Gossip: l.GossipBind}
 	if l.Admin != nil {
 		a.Admin = l.Admin.Addr().String()
+	}
+	if l.S3 != nil {
+		a.S3 = l.S3.Addr().String()
 	}
 	return a
 }
@@ -66,7 +71,7 @@ func (l *Listeners) Addresses() Addresses {
 // Close closes the ports that are open.
 func (l *Listeners) Close() error {
 	var errs []error
-	for _, ln := range []net.Listener{l.HTTP, l.RPC, l.Admin} {
+	for _, ln := range []net.Listener{l.HTTP, l.RPC, l.Admin, l.S3} {
 		if ln == nil {
 			continue
 		}
