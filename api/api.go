@@ -28,7 +28,7 @@ import (
 	"ringbin/storage"
 )
 
-// New returns the HTTP handlers of a node: one for the public port and one for the admin port.
+// New returns the HTTP handlers of a node: one for the public port and the S3 port, and one for the admin port.
 func New(s *node.Service) node.Handlers {
 	rt := publicRoutes(s)
 	public := newFront(s, guard(s, rt, rt.writeError), rt.writeError)
@@ -49,7 +49,7 @@ type root struct {
 // dialect is one HTTP API, or the web pages of an API.
 type dialect struct {
 	has    func(r *http.Request) bool // reports whether a request belongs to this API by its path or signature
-	claims func(r *http.Request) bool // reports whether this API owns the id in a shared path; may be nil
+	claims func(r *http.Request) bool // like has, but may read the metadata or the start of the body; may be nil
 	serve  func(w http.ResponseWriter, r *http.Request)
 	fail   func(w http.ResponseWriter, r *http.Request, err error)
 	// anonymous, if not empty, makes root.ServeHTTP rate-limit this API's requests by client address. Its value
@@ -93,8 +93,10 @@ func publicRoutes(s *node.Service) *root {
 	operators, domain := operator.New(s), s.Config().S3Domain
 	provider := logins.New(s, pastewizard.AfterLogin, operator.AfterLogin)
 	count := func(r *http.Request) error { return web.CountAnonymous(r, s.Limits, s.Config().TrustedProxies) }
+	shared := sharedPaths{objects: s.Objects, pastes: pastes}
 	return &root{count: count, tenants: open, dialects: []dialect{
-		{has: func(r *http.Request) bool { return s3.Has(r, domain) }, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // first, because buckets may have any name
+		{has: isMinIOHealth, serve: minioHealth(s), fail: buckets.WriteError},
+		{has: func(r *http.Request) bool { return isS3(r, domain) }, claims: shared.isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // early, because buckets may have any name
 		{has: byPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
 		{has: byPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
@@ -103,7 +105,7 @@ func publicRoutes(s *node.Service) *root {
 		{has: byPath(isJSONBin), serve: bins.ServeHTTP, fail: bins.WriteError, anonymous: accounts.APIJSONBin, keys: true},
 		{has: byPath(pastewizard.IsAPI), serve: wizard.ServeHTTP, fail: wizard.WriteError, anonymous: accounts.APIPasteWizard, keys: true},
 		{has: byPath(pastewizard.IsPage), claims: wizard.ClaimsPaste, serve: wizard.ServePage, fail: wizard.WritePageError, anonymous: accounts.APIPasteWizard},
-		{has: func(r *http.Request) bool { return s3.IsForm(r) && !pastes.TakesPost(r.URL.Path) }, serve: buckets.ServeHTTP, fail: buckets.WriteError},
+		{has: func(r *http.Request) bool { return s3.IsForm(r) && !pastes.TakesPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError},
 		{has: byPath(isPaste69), serve: pastes.ServeHTTP, fail: pastes.WriteError},
 		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError},
 	}}

@@ -64,7 +64,14 @@ func TestFormsForBuckets(t *testing.T) {
 		{http.MethodPost, "/photos/", form, []string{"X-Api-Key", c.newKey(c.account, "hashbin", "")}, 204, ""},
 		{http.MethodPost, "/photos", formOf("key", "a"), nil, 403, "<Code>AccessDenied</Code>"},
 		{http.MethodPost, "/photos", form, []string{"Content-Type", "text/plain"}, 405, `"success":false`},
-		{http.MethodPost, "/upload", form, nil, 400, "This form is for an S3 bucket"},
+		{http.MethodPost, "/upload", form, nil, 403, "<Code>AccessDenied</Code>"}, // the policy names another bucket
+		{http.MethodPost, "/documents", form, nil, 403, "<Code>AccessDenied</Code>"},
+		{http.MethodPost, "/admin/", form, nil, 403, "<Code>AccessDenied</Code>"},
+		{http.MethodPost, "/dashboard", formOf("AWSAccessKeyId", "nobody", "policy", policy, "signature", "x"), nil, 403, "<Error><Code>"},
+		{http.MethodPost, "/documents", formOf("policy", policy), nil, 403, "<Code>AccessDenied</Code>"},
+		{http.MethodPost, "/", form, nil, 400, "This form is for an S3 bucket"},
+		{http.MethodPost, "/", formOf("AWSAccessKeyId", "nobody"), nil, 400, "This form is for an S3 bucket"},
+		{http.MethodPost, "/upload", formOf("policy", "accepted", "comment", strings.Repeat("x", 40<<10)), nil, 200, `"success":true`},
 		{http.MethodPost, "/upload", formOf(), nil, 200, `"success":true`},
 		{http.MethodOptions, "/photos", "", []string{"Access-Control-Request-Method", "POST", "Origin", "https://app.example"}, 204, ""},
 	} {

@@ -30,7 +30,7 @@ func wrongLinks(r *http.Request, cfg node.Config) string {
 	// other HTTP/1.0 clients have no reason to send.
 	plain := !r.ProtoAtLeast(1, 1) && r.Header.Get("Connection") == "close"
 	forwarded := len(r.Header["X-Forwarded-For"]) > 0
-	if !plain && !forwarded || isHealth(r.URL.Path) { // answers to health checks contain no links
+	if !plain && !forwarded || isHealth(r.URL.Path) || isMinIOHealth(r) { // answers to health checks contain no links
 		return ""
 	}
 	scheme, host := web.Origin(r, cfg.TrustedProxies, cfg.BehindTLS)

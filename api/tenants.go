@@ -146,6 +146,6 @@ func secretsOf(h http.Header) []string {
 // requests do not count against the concurrency limits, so that a load balancer does not drop a busy node.
 func isQuick(s *node.Service) func(r *http.Request) bool {
 	return func(r *http.Request) bool {
-		return (isHealth(r.URL.Path) || site.IsAsset(r.URL.Path)) && !s3.Has(r, s.Config().S3Domain)
+		return isMinIOHealth(r) || (isHealth(r.URL.Path) || site.IsAsset(r.URL.Path)) && !isS3(r, s.Config().S3Domain)
 	}
 }

@@ -41,9 +41,10 @@ const (
 	contentField = "content"
 	urlField     = "url"
 
-	// bucketField is a field that only S3 form uploads have. Such a form reaches this API by mistake if the bucket's
-	// name equals one of this API's routes. It is refused, so that a possibly private file does not become a paste.
-	bucketField = "x-amz-signature"
+	// bucketField and bucketFieldV2 are fields that only S3 form uploads have. Such a form reaches this API if its URL
+	// names no bucket, or if the fields follow a large file. It is refused, so that a possibly private file does not become a paste.
+	bucketField   = "x-amz-signature"
+	bucketFieldV2 = "AWSAccessKeyId"
 )
 
 // createOptions configures how a request to create a paste is read.
@@ -263,7 +264,7 @@ func (c *create) readField(f *fields.Field) error {
 	switch {
 	case f.Name == apiKeyField:
 		return invalid("invalid_api_key_place", textAPIKey, nil)
-	case strings.EqualFold(f.Name, bucketField):
+	case strings.EqualFold(f.Name, bucketField), strings.EqualFold(f.Name, bucketFieldV2):
 		return invalid("form_for_bucket", textBucket, nil)
 	case f.Name == fileField && c.isParts():
 		return c.readFile(f)

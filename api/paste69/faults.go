@@ -10,7 +10,7 @@ const (
 	textNoFile      = "No file provided"
 	textNotDeleted  = "Nothing was deleted. Send DELETE or POST to this URL"
 	textEmptyFile   = "Empty file"
-	textBucket      = "This form is for an S3 bucket whose name is a path of this API: use the host of the buckets, or another bucket"
+	textBucket      = "This form is for an S3 bucket: post it to /BUCKET, with the file as the last field"
 	textAPIKey      = "api_key must be a header or query parameter" //nolint:gosec // a message
 	textPrivate     = "Invalid value for private"
 	textTwoExpiries = "Give either expires_in or expires_at"

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strings"
 	"time"
 
@@ -95,6 +96,18 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // TakesPost reports whether clients can send POST to a path.
 func (d *Dialect) TakesPost(path string) bool { return d.router.Has(http.MethodPost, path) }
+
+// HasPath reports whether a URL's path is a route of this API.
+func (d *Dialect) HasPath(u *url.URL) bool { return d.router.HasPath(u) }
+
+// HasID reports whether /<name> is a route or a paste. The name may have a file extension.
+func (d *Dialect) HasID(name string) bool {
+	id, _, _ := strings.Cut(name, ".")
+	return d.IsReserved(id) || d.s.Pastes.Knows(id)
+}
+
+// StoresForms reports whether a multipart form that is posted to a path is stored unparsed.
+func StoresForms(path string) bool { return strings.TrimSuffix(path, "/") == "/documents" }
 
 // CreateFor creates a paste from the web form for new pastes. c is the logged-in user, or the zero Caller for
 // an anonymous paste. The calling code must have checked that the form comes from a page of this site.

@@ -35,7 +35,7 @@ var errorResponses = map[string]errorResponse{
 	"object_locked":             {403, "AccessDenied", "The version is locked until its date, or has a legal hold"},
 	"retain_until":              {400, "InvalidArgument", "The date until which a version is locked must be in the future, and not beyond the setting s3.lock_days"},
 	codeRetentionDays:           {400, "InvalidRetentionPeriod", "The default retention must be from 1 day to the setting s3.lock_days"},
-	codeACL:                     {400, "AccessControlListNotSupported", "The ACL must be private or, on a server with a domain for buckets, public-read"},
+	codeACL:                     {400, "AccessControlListNotSupported", "The ACL must be private or public-read. Use a bucket policy to give access to other accounts"},
 	codeMalformedPolicy:         {400, "MalformedPolicy", "The policy is not valid"},
 	"upload_days":               {400, "InvalidArgument", "Unfinished uploads are not kept for so long"},
 	codeStorageClass:            {400, "InvalidStorageClass", "There is no such storage class"},

@@ -18,11 +18,7 @@ import (
 // KindConflict if a statement shares the folder together with something else.
 func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error {
 	const op = "s3.ShareFolder"
-	switch {
-	case !shared:
-	case d.s.Config().S3Domain == "":
-		return &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "This node has no domain for buckets, which --s3-domain sets"}
-	case !strings.HasSuffix(folder, "/") || isPattern(folder):
+	if shared && (!strings.HasSuffix(folder, "/") || isPattern(folder)) {
 		return storage.Invalid(op, "invalid_parameter", "folder", "a name that ends with /, without *, ? and ${")
 	}
 	text, err := d.s.Objects.Text(r.Context(), c, bucket, meta.TextPolicy)
@@ -33,7 +29,13 @@ func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder
 	if err != nil {
 		return err
 	}
-	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, grants)
+	b, err := d.s.Objects.Bucket(r.Context(), c, bucket)
+	if err != nil {
+		return err
+	}
+	// Changing one folder must not put into effect the grants for other folders that the dashboard does not show.
+	others := slices.DeleteFunc(slices.Clone(b.Grants), func(g meta.Grant) bool { return shared && sameTarget(g, meta.Grant{Prefix: folder}) })
+	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, publish(grants, others))
 }
 
 // statement is the JSON of a bucket policy statement. It is used to make a folder publicly readable.

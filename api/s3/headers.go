@@ -35,9 +35,8 @@ const (
 	aclOwner   = "bucket-owner-full-control" // makes an object neither public nor private
 )
 
-// checkHeaders refuses requests that ask for a feature which this server lacks. `public` is true if the server
-// supports public buckets.
-func checkHeaders(h http.Header, public bool) error {
+// checkHeaders refuses requests that ask for a feature which this server lacks.
+func checkHeaders(h http.Header) error {
 	for name, values := range h {
 		if !strings.HasPrefix(name, "X-Amz-") || strings.Join(values, "") == "" {
 			continue
@@ -45,9 +44,6 @@ func checkHeaders(h http.Header, public bool) error {
 		if hasPrefix(name, unsupportedHeaders) {
 			return unsupported(strings.ToLower(name))
 		}
-	}
-	if acl := h.Get("X-Amz-Acl"); acl != "" && acl != aclPrivate && acl != aclOwner && (acl != aclPublic || !public) {
-		return refused(codeACL)
 	}
 	if class := h.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
 		return refused(codeStorageClass)

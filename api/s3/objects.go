@@ -24,7 +24,7 @@ const deletionsMax = 1000
 func (c *call) parseWriteHeaders() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key}
 	if public := publicACL(c.r.Header); public != nil && *public {
-		w.Traits.Access = meta.AccessPublic
+		w.Traits.Access, w.Traits.AnyHost = meta.AccessPublic, true
 	} else if public != nil {
 		w.Traits.Access = meta.AccessPrivate
 	}
@@ -126,7 +126,7 @@ func (c *call) getObject() error {
 	setLock(h, o.Traits.Lock)
 	c.setTagCount(o)
 	c.setExpiry(o)
-	if !c.ownHost { // the host is shared with other buckets or the web pages
+	if c.isSandboxed(o.Header.ContentType) {
 		h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	}
 	h.Add("Vary", "Service-Worker")

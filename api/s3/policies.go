@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
 	"net/http"
 	"slices"
@@ -46,7 +47,7 @@ var policyActions = map[string]meta.Actions{
 }
 
 // publicActions are the actions that a policy can allow everybody.
-var publicActions = []string{"s3:getobject", "s3:listbucket", "s3:getbucketlocation"}
+var publicActions = []string{"s3:getobject", "s3:getobjectversion", "s3:get*", "s3:listbucket", "s3:getbucketlocation"}
 
 func malformed(element, want string) error {
 	return storage.Invalid("s3.newGrants", codeMalformedPolicy, element, want)
@@ -170,11 +171,11 @@ func (p *policyText) parseStatement(at rawjson.Span) error {
 	if err != nil {
 		return err
 	}
-	prefixes, ofBucket, err := p.parseResources(m["Resource"])
+	keys, ofBucket, err := p.parseResources(m["Resource"])
 	if err != nil {
 		return err
 	}
-	actions, err := p.actions(m["Action"], slices.Contains(who, ""), len(prefixes) > 0, ofBucket)
+	actions, err := p.actions(m["Action"], slices.Contains(who, ""), len(keys) > 0, ofBucket)
 	if err != nil {
 		return err
 	}
@@ -187,29 +188,56 @@ func (p *policyText) parseStatement(at rawjson.Span) error {
 	} else if actions&(meta.ActionsOnObjects|meta.ActionLocate) != 0 {
 		return unsupported("Condition in a Statement with other actions than lists")
 	}
-	for _, account := range who {
-		for _, prefix := range prefixes {
-			p.add(meta.Grant{Account: account, Acts: actions & meta.ActionsOnObjects, Prefix: prefix})
-		}
-		for _, list := range lists {
-			p.add(meta.Grant{Account: account, Acts: actions &^ meta.ActionsOnObjects, Prefix: list.Prefix, Exact: list.Exact})
+	for _, account := range distinct(who) {
+		if err := cmp.Or(p.add(account, actions&meta.ActionsOnObjects, keys), p.add(account, actions&^meta.ActionsOnObjects, lists)); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// add adds a grant, or merges its actions into an existing grant for the same account and prefix.
-func (p *policyText) add(g meta.Grant) {
-	if g.Acts == 0 {
-		return
+// distinct removes repeated values, and keeps the order. With distinct principals and names, each pair of them
+// is another grant, so the limit on grants also limits the work of expanding a statement.
+func distinct[T comparable](all []T) []T {
+	seen := map[T]bool{}
+	return slices.DeleteFunc(all, func(v T) bool {
+		repeated := seen[v]
+		seen[v] = true
+		return repeated
+	})
+}
+
+// add grants an account the actions on each of the names, or merges them into its existing grant for that name.
+// It fails at the first grant that exceeds the limits.
+func (p *policyText) add(account string, actions meta.Actions, names []meta.Grant) error {
+	if actions == 0 {
+		return nil
 	}
-	for i, has := range p.grants {
-		if has.Account == g.Account && has.Prefix == g.Prefix && has.Exact == g.Exact {
-			p.grants[i].Acts |= g.Acts
-			return
+	for _, g := range names {
+		g.Account, g.Acts = account, actions
+		if i := slices.IndexFunc(p.grants, func(has meta.Grant) bool { return sameTarget(has, g) }); i >= 0 {
+			p.grants[i].Acts |= actions
+			continue
+		}
+		p.grants = append(p.grants, g)
+		if err := meta.CheckGrantLimits(p.grants); err != nil {
+			return err
 		}
 	}
-	p.grants = append(p.grants, g)
+	return nil
+}
+
+// sameTarget reports whether two grants are for the same account and the same names.
+func sameTarget(a, b meta.Grant) bool {
+	return a.Account == b.Account && a.Prefix == b.Prefix && a.Exact == b.Exact && a.Pattern == b.Pattern
+}
+
+// publish makes the public grants valid at any host, except those that are among `keep` and need a domain there.
+func publish(grants, keep []meta.Grant) []meta.Grant {
+	for i, g := range grants {
+		grants[i].AnyHost = g.Account == "" && !slices.ContainsFunc(keep, func(old meta.Grant) bool { return old.NeedsDomain() && sameTarget(old, g) })
+	}
+	return grants
 }
 
 // parsePrincipals parses a statement's Principal element into account ids. The wildcard "*" (everybody) becomes "".
@@ -243,26 +271,30 @@ func (p *policyText) parsePrincipals(at rawjson.Span) ([]string, error) {
 	return all, nil
 }
 
-// parseResources parses a statement's Resource element. It returns the key prefixes that the element names, and
-// whether it also names the bucket itself.
-func (p *policyText) parseResources(at rawjson.Span) (prefixes []string, ofBucket bool, err error) {
+// parseResources parses a statement's Resource element. It returns a grant without account and actions for each
+// prefix, key or pattern that the element names, and whether it also names the bucket itself.
+func (p *policyText) parseResources(at rawjson.Span) (keys []meta.Grant, ofBucket bool, err error) {
 	all, err := p.texts("Resource", at)
 	for _, name := range all {
 		path, arn := strings.CutPrefix(name, "arn:aws:s3:::")
 		bucket, key, ofObjects := strings.Cut(path, "/")
-		prefix, pattern := strings.CutSuffix(key, "*")
+		prefix, open := strings.CutSuffix(key, "*")
 		switch {
 		case !arn || bucket != p.bucket:
 			return nil, false, malformed("Resource", "must be the bucket of the policy or objects in it: arn:aws:s3:::"+p.bucket+" or arn:aws:s3:::"+p.bucket+"/*")
 		case !ofObjects:
 			ofBucket = true
-		case !pattern || isPattern(prefix):
-			return nil, false, unsupported("Resource " + name + ", which does not end with its only *")
+		case strings.Contains(key, "${"):
+			return nil, false, unsupported("Resource " + name + ", which has a policy variable")
+		case key == "":
+			return nil, false, malformed("Resource", name+" names no object: add * for all objects, or remove the slash for the bucket")
+		case isPattern(prefix):
+			keys = append(keys, meta.Grant{Prefix: key, Pattern: true})
 		default:
-			prefixes = append(prefixes, prefix)
+			keys = append(keys, meta.Grant{Prefix: prefix, Exact: !open})
 		}
 	}
-	return prefixes, ofBucket, err
+	return distinct(keys), ofBucket, err
 }
 
 // isPattern reports whether a text has a wildcard or a variable.
@@ -280,7 +312,7 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 		case !known:
 			return 0, unsupported("Action " + name + " in a policy")
 		case public && !slices.Contains(publicActions, strings.ToLower(name)):
-			return 0, unsupported("Action " + name + " for everybody")
+			return 0, unsupported("Action " + name + ` for everybody. Anonymous clients can only read and list, as after "mc anonymous set download"`)
 		}
 		if !ofObjects {
 			found &^= meta.ActionsOnObjects
@@ -326,7 +358,7 @@ func (p *policyText) parseCondition(at rawjson.Span) (lists []meta.Grant, err er
 		}
 		lists = append(lists, g)
 	}
-	return lists, err
+	return distinct(lists), err
 }
 
 func (c *call) putPolicy() error {
@@ -342,10 +374,7 @@ func (c *call) putPolicy() error {
 	if err != nil {
 		return err
 	}
-	if objects.IsPublic(grants) && c.s.Config().S3Domain == "" {
-		return unsupported("Principal * on a node without --s3-domain")
-	}
-	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, grants); err != nil {
+	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, publish(grants, nil)); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

@@ -12,13 +12,25 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The S3 API can have its own domain (--s3-domain), separate from the host of the web pages. Objects are then at
-//
-//	BUCKET.DOMAIN/KEY or DOMAIN/BUCKET/KEY
-//
-// Requests to that domain need a signature, unless they read public data. At BUCKET.DOMAIN each bucket is a
-// separate browser origin, so HTML pages in it work as on any web server. At all other hosts, objects are
-// sandboxed, so that browsers run no scripts in them.
+// Anonymous clients read public objects at HOST/BUCKET/KEY, and at BUCKET.DOMAIN/KEY if the S3 API has its own
+// domain (--s3-domain). At BUCKET.DOMAIN each bucket is a separate browser origin, so HTML pages in it work as on
+// any web server. At all other hosts, objects are sandboxed, so that browsers run no scripts in them. That includes
+// the S3 port, because cookies are shared among all ports of a host.
+
+// isSandboxed reports whether browsers must be kept from running scripts in an object of the given type.
+func (c *call) isSandboxed(contentType string) bool {
+	// In a list such as "image/png,text/html", browsers use the last type, but an upload may be checked by the first.
+	if !c.ownHost || strings.Contains(contentType, ",") {
+		return true
+	}
+	for name := range c.query {
+		if strings.HasPrefix(name, "response-") { // any account can sign such a link to a public object
+			owner, err := c.s.Objects.Owner(c.r.Context(), c.caller, c.bucket)
+			return err != nil || owner != c.caller.Account
+		}
+	}
+	return false
+}
 
 // Has reports whether a request should be routed to the S3 API. That is so if it has an AWS signature, looks like an
 // unsigned request from an S3 client, or is addressed to the API's domain. `domain` is "" if there is none.
@@ -38,9 +50,6 @@ func (c *call) visit() error {
 		return err
 	}
 	unsigned := refuse(storage.KindForbidden, codeUnsigned, "Without a signature, only objects of public buckets can be read")
-	if _, public := objects.BucketAt(c.r.Host, c.s.Config().S3Domain); !public {
-		return unsigned
-	}
 	if c.bucket != "" && c.key == "" && (!c.ownHost || c.query.Has("list-type")) {
 		op, err := c.findOperation()
 		if err != nil || !slices.Contains(visitBucket, op.name) {
@@ -52,12 +61,15 @@ func (c *call) visit() error {
 		return unsigned
 	}
 	for name := range c.query { // unknown parameters pass: a page's scripts may use them
-		if name == partNumber || name == "versionId" || slices.ContainsFunc(table, func(op operation) bool { return name != "" && op.level == object && op.subresource == name }) {
+		if name == partNumber || slices.ContainsFunc(table, func(op operation) bool { return name != "" && op.level == object && op.subresource == name }) {
 			return unsigned
 		}
 		if strings.HasPrefix(name, "response-") { // else a link could have a text file served as HTML
 			return invalid(name, "can only be used in a signed URL")
 		}
+	}
+	if c.query.Has("versionId") && !meta.IsVersionID(c.query.Get("versionId")) {
+		return unsigned
 	}
 	if c.key == "" || strings.HasSuffix(c.key, "/") {
 		c.key += objects.IndexName
@@ -87,13 +99,31 @@ func (c *call) redirectToFolder(err error) error {
 	return c.respondEmpty(http.StatusFound)
 }
 
-// publicACL returns true if x-amz-acl is public-read, false if it is private, and nil otherwise.
+// cannedACLs maps the values of x-amz-acl to the access that they give to an object. An ACL never gives more than
+// it names: this server has no group of authenticated users, and write access has no meaning for an object.
+var cannedACLs = map[string]meta.ObjectAccess{
+	aclOwner:             meta.AccessAsBucket,
+	aclPrivate:           meta.AccessPrivate,
+	"authenticated-read": meta.AccessPrivate,
+	"aws-exec-read":      meta.AccessPrivate,
+	"bucket-owner-read":  meta.AccessPrivate,
+	aclPublic:            meta.AccessPublic,
+	"public-read-write":  meta.AccessPublic,
+}
+
+// checkACL refuses a canned ACL that this server can't apply to the request's bucket or object.
+func (c *call) checkACL() error {
+	acl := c.r.Header.Get("X-Amz-Acl")
+	if _, ofObjects := cannedACLs[acl]; acl == "" || acl == aclOwner || acl == aclPrivate || acl == aclPublic || ofObjects && c.key != "" {
+		return nil
+	}
+	return refused(codeACL)
+}
+
+// publicACL returns true if x-amz-acl grants public access, false if it denies it, and nil otherwise.
 func publicACL(h http.Header) *bool {
-	switch h.Get("X-Amz-Acl") {
-	case aclPublic:
-		return new(true)
-	case aclPrivate:
-		return new(false)
+	if access := cannedACLs[h.Get("X-Amz-Acl")]; access != meta.AccessAsBucket {
+		return new(access == meta.AccessPublic)
 	}
 	return nil
 }
@@ -139,7 +169,7 @@ func (c *call) parseACL() (public bool, err error) {
 		switch {
 		case g.ID == c.caller.Account && g.Permission == "FULL_CONTROL":
 			own = true
-		case g.URI == everybody && g.Permission == "READ" && c.s.Config().S3Domain != "":
+		case g.URI == everybody && g.Permission == "READ":
 			public = true
 		default:
 			return false, refused(codeACL)

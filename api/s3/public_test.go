@@ -22,8 +22,7 @@ func (r *rig) ask(method, url, key string, header ...string) *httptest.ResponseR
 	return w
 }
 
-// TestWithoutDomain checks that a server without a domain has no public buckets, and leaves requests
-// without a signature to other APIs.
+// TestWithoutDomain checks that a server without a domain leaves other hosts to other APIs, and accepts public ACLs.
 func TestWithoutDomain(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
@@ -32,7 +31,7 @@ func TestWithoutDomain(t *testing.T) {
 		t.Errorf("a request without a signature: %d", w.Code)
 	}
 	for _, url := range []string{"http://127.0.0.1/open", "http://127.0.0.1/photos?acl", "http://127.0.0.1/photos/a"} {
-		if w := r.ask(put, url, "KEY", "X-Amz-Acl: public-read"); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "AccessControlListNotSupported") {
+		if w := r.ask(put, url, "KEY", "X-Amz-Acl: public-read"); w.Code != http.StatusOK {
 			t.Errorf("%s: %d %s", url, w.Code, w.Body)
 		}
 	}

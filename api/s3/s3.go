@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -246,7 +247,7 @@ func (c *call) admit() error {
 
 // checkRequest refuses requests that ask for a feature which this server lacks.
 func (c *call) checkRequest() error {
-	if err := checkHeaders(c.r.Header, c.s.Config().S3Domain != ""); err != nil {
+	if err := cmp.Or(checkHeaders(c.r.Header), c.checkACL()); err != nil {
 		return err
 	}
 	return c.checkEncryption(c.r.Header.Get(encryptionHeader))

@@ -136,6 +136,13 @@ func (rt *Router) Has(method, path string) bool {
 	return h != nil
 }
 
+// HasPath reports whether any route matches the URL's path, with any method.
+func (rt *Router) HasPath(u *url.URL) bool {
+	path, _ := routingPath(u)
+	path = rt.trim(path)
+	return len(rt.allowed(rt.trees(path), path)) > 0
+}
+
 // trim removes a single slash from the end of a path, if Router.TrailingSlash is set.
 func (rt *Router) trim(path string) string {
 	if rt.TrailingSlash && len(path) > 1 && !strings.HasSuffix(path, "//") {

@@ -35,8 +35,9 @@ type Bucket struct {
 	OldBytes   int64      `cbor:"14,keyasint,omitempty"` // sizes of all old versions, each in full
 	Lock       BucketLock `cbor:"15,keyasint,omitzero"`
 
-	Grants []Grant     `cbor:"20,keyasint,omitempty"` // what the bucket policy allows
-	Block  PublicBlock `cbor:"21,keyasint,omitempty"`
+	Grants  []Grant     `cbor:"20,keyasint,omitempty"` // what the bucket policy allows
+	Block   PublicBlock `cbor:"21,keyasint,omitempty"`
+	AnyHost bool        `cbor:"22,keyasint,omitempty"` // only with Public; see [Bucket.WithoutDomain]
 
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
 }
@@ -49,19 +50,23 @@ type CreateBucket struct {
 	Name    string `cbor:"1,keyasint"`
 	Account string `cbor:"2,keyasint"`
 	Public  bool   `cbor:"3,keyasint,omitempty"`
-	Lock    bool   `cbor:"4,keyasint,omitempty"` // its versions can be locked
-	Tags    []byte `cbor:"5,keyasint,omitempty"` // the bucket's tags, stored as a BucketText of kind TextTags
+	Lock    bool   `cbor:"4,keyasint,omitempty"`  // its versions can be locked
+	Tags    []byte `cbor:"5,keyasint,omitempty"`  // the bucket's tags, stored as a BucketText of kind TextTags
+	AnyHost bool   `cbor:"22,keyasint,omitempty"` // stored with Public
 }
 
-func (c CreateBucket) needs() Level { return levelIf(c.Lock || len(c.Tags) > 0) }
+func (c CreateBucket) needs() Level {
+	return max(levelIf(c.Lock || len(c.Tags) > 0), anyHostLevel(c.AnyHost))
+}
 
 // UpdateBucket changes the fields of a bucket that are not nil. It is refused for API keys that may
 // only read or add objects. Applying it returns nothing.
 type UpdateBucket struct {
-	Name   string        `cbor:"1,keyasint"`
-	Public *bool         `cbor:"2,keyasint,omitempty"`
-	Rules  *[]ExpiryRule `cbor:"3,keyasint,omitempty"`
-	Block  *PublicBlock  `cbor:"20,keyasint,omitempty"`
+	Name    string        `cbor:"1,keyasint"`
+	Public  *bool         `cbor:"2,keyasint,omitempty"`
+	Rules   *[]ExpiryRule `cbor:"3,keyasint,omitempty"`
+	Block   *PublicBlock  `cbor:"20,keyasint,omitempty"`
+	AnyHost bool          `cbor:"22,keyasint,omitempty"` // stored with Public
 
 	Versioning *Versioning `cbor:"4,keyasint,omitempty"`
 	Lock       *BucketLock `cbor:"5,keyasint,omitempty"`
@@ -69,7 +74,7 @@ type UpdateBucket struct {
 
 func (c UpdateBucket) needs() Level {
 	old := c.Rules != nil && slices.ContainsFunc(*c.Rules, ExpiryRule.needsVersions)
-	return levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil)
+	return max(levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
 }
 
 // levelIf returns the feature level that a command needs: Level3 if `newer` is true, which means that the command
@@ -180,7 +185,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	if len(has) == BucketsMax {
 		refuse(storage.KindInvalid, "too_many_buckets", map[string]any{"limit": int64(BucketsMax)})
 	}
-	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public}
+	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost}
 	b.Number = t.nextNumber(singleBucketNumber)
 	if c.Lock {
 		b.Versioning, b.Lock.On = VersionsEnabled, true
@@ -198,7 +203,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	}
 	if c.Public != nil {
 		refuseIf(b.refusesPublic(*c.Public), storage.KindForbidden, codePublicBlocked)
-		b.Public = *c.Public
+		b.Public, b.AnyHost = *c.Public, c.AnyHost
 	}
 	if c.Rules != nil {
 		checkRules(*c.Rules)

@@ -110,6 +110,7 @@ type UpdateObject struct {
 	Tags      *[]Tag        `cbor:"6,keyasint,omitempty"`
 	Access    *ObjectAccess `cbor:"7,keyasint,omitempty"`
 	Bypass    bool          `cbor:"8,keyasint,omitempty"` // the client asks to shorten a lock in governance mode
+	AnyHost   bool          `cbor:"9,keyasint,omitempty"` // stored with Access
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
@@ -139,7 +140,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	}
 	if c.Access != nil {
 		table.Ensure(b.CheckTraits(h.Actor, ObjectProperties{Access: *c.Access}))
-		o.Traits.Access = *c.Access
+		o.Traits.Access, o.Traits.AnyHost = *c.Access, c.AnyHost
 	}
 	t.lockParts(o.Upload, was, o.Traits.Lock)
 	more := t.furtherReferences(*o) - o.References

@@ -5,7 +5,8 @@ type ObjectProperties struct {
 	Lock ObjectLock `cbor:"1,keyasint,omitzero"`
 	Tags []Tag      `cbor:"2,keyasint,omitempty"`
 	// Access is the ACL of the object.
-	Access ObjectAccess `cbor:"3,keyasint,omitempty"`
+	Access  ObjectAccess `cbor:"3,keyasint,omitempty"`
+	AnyHost bool         `cbor:"4,keyasint,omitempty"` // only with AccessPublic; see [Bucket.WithoutDomain]
 }
 
 // ObjectTraits is the former name of [ObjectProperties].
@@ -38,7 +39,7 @@ func (s ObjectProperties) needs() Level {
 	if s.IsZero() {
 		return LevelReleased
 	}
-	return Level3
+	return max(Level3, anyHostLevel(s.AnyHost))
 }
 
 func (c PutObject) needs() Level { return c.Traits.needs() }

@@ -2,7 +2,6 @@ package meta
 
 import (
 	"slices"
-	"strings"
 
 	"ringbin/storage"
 	"ringbin/storage/table"
@@ -24,6 +23,8 @@ type Grant struct {
 	Acts    Actions `cbor:"2,keyasint"`
 	Prefix  string  `cbor:"3,keyasint,omitempty"`
 	Exact   bool    `cbor:"4,keyasint,omitempty"` // only Prefix itself
+	Pattern bool    `cbor:"5,keyasint,omitempty"` // Prefix has the wildcards * or ?, and must match the whole name
+	AnyHost bool    `cbor:"6,keyasint,omitempty"` // see [Bucket.WithoutDomain]
 }
 
 // PublicBlock is a bucket's public access block: it can suspend the rights that are granted to everybody.
@@ -54,7 +55,7 @@ const (
 // for a client without an API key. For a listing, `name` is the requested prefix.
 func (b Bucket) Allows(account string, actions Actions, name string) bool {
 	return b.grants(account, func(g Grant) bool {
-		return g.Acts&actions != 0 && (name == g.Prefix || !g.Exact && strings.HasPrefix(name, g.Prefix))
+		return g.Acts&actions != 0 && g.covers(name)
 	})
 }
 
@@ -136,15 +137,27 @@ func (t *tx) mustShow(h Header, b Bucket, name, version string, o *Object) {
 // checkGrants refuses the command if a bucket policy is too large, names an unknown account, or grants public
 // access while that is blocked.
 func (t *tx) checkGrants(b Bucket, grants []Grant) {
-	text := 0
 	for _, g := range grants {
-		text += len(g.Account) + len(g.Prefix)
 		refuseIf(b.refusesPublic(g.Account == ""), storage.KindForbidden, codePublicBlocked)
 		if _, ok := t.account(g.Account); !ok && g.Account != "" {
 			table.Ensure(storage.Invalid("", codeInvalidGrants, "Principal", "there is no account "+g.Account))
 		}
 	}
-	if len(grants) > GrantsMax || text > GrantsTextMax {
-		table.Ensure(storage.Invalid("", codeInvalidGrants, "Statement", "at most 100 rights, with 4096 bytes of accounts and prefixes"))
+	table.Ensure(CheckGrantLimits(grants))
+}
+
+// CheckGrantLimits returns KindInvalid (invalid_grants) if the grants exceed the limits of one bucket.
+func CheckGrantLimits(grants []Grant) error {
+	text, wildcards := 0, 0
+	for _, g := range grants {
+		text += len(g.Account) + len(g.Prefix)
+		wildcards += g.wildcardBytes()
 	}
+	switch {
+	case len(grants) > GrantsMax || text > GrantsTextMax:
+		return storage.Invalid("", codeInvalidGrants, "Statement", "at most 100 rights, with 4096 bytes of accounts and prefixes")
+	case wildcards > GrantsWildcardMax:
+		return storage.Invalid("", codeInvalidGrants, "Resource", "at most 256 bytes in all patterns that have a ? after a *")
+	}
+	return nil
 }

@@ -72,7 +72,7 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 	if b.Versioning != meta.VersionsNever {
 		page.Versions = v.Path(versionsPath(b.Name) + "?" + url.Values{"file": {o.Key}}.Encode())
 	}
-	if objects.IsOpen(b, o) {
+	if d.s.Objects.IsOpen(b, o) {
 		page.Public = d.publicURL(v, b.Name, o.Key)
 	}
 	if signed != "" {
@@ -150,7 +150,8 @@ func (d *Dashboard) sendObject(v *forms.Visit) error {
 	h := v.W.Header()
 	h.Set("Content-Type", "application/octet-stream")
 	if v.Field("show") != "" && previewOf(o) != "none" {
-		h.Set("Content-Type", o.Header.ContentType)
+		mediaType, _ := web.MediaType(o.Header.ContentType) // the type that previewOf checked, without any that follow it
+		h.Set("Content-Type", mediaType)
 	} else {
 		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": lastName(o.Key)}))
 	}

@@ -86,6 +86,10 @@ func (p *folderPage) findShared(v *forms.Visit) {
 		if g.Account != "" || g.Acts&meta.ActionGet == 0 {
 			continue
 		}
+		if g.Exact || g.Pattern {
+			p.SharedFiles = append(p.SharedFiles, g.Prefix)
+			continue
+		}
 		if strings.HasPrefix(p.Folder, g.Prefix) && len(g.Prefix) >= len(p.Shared) {
 			p.IsShared, p.Shared = true, g.Prefix
 		}
@@ -95,12 +99,15 @@ func (p *folderPage) findShared(v *forms.Visit) {
 	}
 }
 
-// publicURL returns the URL of a file or folder of a public bucket, or "" if this node has no domain for buckets.
+// publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public.
 func (d *Dashboard) publicURL(v *forms.Visit, bucket, name string) string {
 	domain := d.s.Config().S3Domain
 	u, err := url.Parse(v.URL("/"))
-	if domain == "" || err != nil {
+	if err != nil || !d.s.Objects.CanPublish() {
 		return ""
+	}
+	if domain == "" {
+		return v.URL("/" + bucket + "/" + (&url.URL{Path: name}).EscapedPath())
 	}
 	host := bucket + "." + domain
 	if port := u.Port(); port != "" {

@@ -30,12 +30,14 @@ type folderPage struct {
 
 	Quota, Free int64 // the account's quota and what is left of it, in bytes; 0: it has no quota
 
-	Open          string   // the folder's URL if it is public; "": this node has no domain for buckets
+	Open          string   // the folder's URL if it is public; "": this node can't make objects public
+	Website       bool     // the bucket has its own host, where scripts run
 	Blocked       bool     // the bucket has a public access block
 	IsShared      bool     // the policy lets everybody read the folder
 	Shared        string   // the prefix in the policy that grants this access
 	Listed        bool     // everybody can list the folder
 	SharedFolders []folder // all shared folders of the bucket
+	SharedFiles   []string // keys and patterns that the policy makes public
 }
 
 // Everybody reports whether everybody can read the folder.
@@ -116,8 +118,8 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	}
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
-		bucket: bucket{b}, folderView: folderViewOf(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: columns(v, o), Search: o.Search,
-		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix),
+		bucket: bucket{d.s.Objects.Effective(b)}, folderView: folderViewOf(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: columns(v, o), Search: o.Search,
+		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "",
 	}
 	entries, err := d.entries(v, b.Name, prefix, o, &page)
 	if err != nil {
@@ -185,7 +187,7 @@ func (d *Dashboard) row(v *forms.Visit, b meta.Bucket, prefix string, e objects.
 	}
 	query := url.Values{"key": {e.Key}}.Encode()
 	r.Path, r.Bytes = own+"/file?"+query, own+"/object?"+query
-	if objects.IsOpen(b, e.Object) {
+	if d.s.Objects.IsOpen(b, e.Object) {
 		r.Link = d.publicURL(v, b.Name, e.Key)
 	}
 	return r

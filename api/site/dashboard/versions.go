@@ -118,7 +118,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 		return err
 	}
 	// The copy keeps the old version's ACL. Otherwise a private file in a public bucket would become public.
-	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: meta.ObjectProperties{Access: old.Traits.Access}}
+	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: old.Traits.ACL()}
 	_, err = d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: n}, to, false)
 	return err
 }

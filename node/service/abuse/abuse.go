@@ -56,10 +56,7 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}
-	details, isObject, err := s.object(ctx, op, link)
-	if !isObject {
-		details, err = s.find(ctx, op, link)
-	}
+	details, isObject, err := s.resolve(ctx, op, link)
 	if cid, isCID := contentOf(link); isCID && !isObject && storage.KindOf(err) == storage.KindNotFound {
 		details, err = meta.ItemDetails{Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid}, nil
 	}
@@ -85,25 +82,37 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	return details, s.o.State.Run(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
 }
 
-// object returns the content of the S3 object that a link points to. isObject is false if the link's host is not
-// the S3 API's. For a multipart object it returns the first part: blocking that part blocks the whole object.
-func (s *Service) object(ctx context.Context, op, link string) (details meta.ItemDetails, isObject bool, err error) {
+// resolve returns the item or S3 object that a link points to. At hosts other than the S3 domain, the other APIs
+// take precedence over a path-style URL, as they do when a request is routed.
+func (s *Service) resolve(ctx context.Context, op, link string) (details meta.ItemDetails, isObject bool, err error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil {
-		return meta.ItemDetails{}, false, nil //nolint:nilerr // it may be a link without a host
+		u = &url.URL{} // it may be a link without a host
 	}
-	bucket, at := objects.BucketAt(u.Host, s.o.S3Domain)
-	if !at {
-		return meta.ItemDetails{}, false, nil
+	if bucket, at := objects.BucketAt(u.Host, s.o.S3Domain); at {
+		details, err = s.object(ctx, op, bucket, u.Path)
+		return details, true, err
 	}
-	key := strings.TrimPrefix(u.Path, "/")
+	details, err = s.find(ctx, op, link)
+	if kind := storage.KindOf(err); err != nil && (kind == storage.KindNotFound || kind == storage.KindInvalid) {
+		if object, missing := s.object(ctx, op, "", u.Path); missing == nil {
+			return object, true, nil
+		}
+	}
+	return details, false, err
+}
+
+// object returns the content of the S3 object at a URL path. If bucket is "", the path begins with the bucket. For
+// a multipart object it returns the first part: blocking that part blocks the whole object.
+func (s *Service) object(ctx context.Context, op, bucket, path string) (meta.ItemDetails, error) {
+	key := strings.TrimPrefix(path, "/")
 	if bucket == "" {
 		bucket, key, _ = strings.Cut(key, "/")
 	}
 	if key == "" || strings.HasSuffix(key, "/") {
 		key += objects.IndexName
 	}
-	details, err = state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (meta.ItemDetails, bool, error) {
+	return state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (meta.ItemDetails, bool, error) {
 		o, err := s.o.State.Applied.ObjectParts(bucket, key, "", s.o.State.ClusterTime())
 		cid := o.Object.CID
 		if len(o.Parts) > 0 {
@@ -114,7 +123,6 @@ func (s *Service) object(ctx context.Context, op, link string) (details meta.Ite
 			Private: !o.Bucket.Shows("", o.Object, ""),
 		}, o.Found, err
 	})
-	return details, true, err
 }
 
 func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {

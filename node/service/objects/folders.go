@@ -22,11 +22,6 @@ const (
 	movesAtOnce = 8
 )
 
-// IsOpen reports whether everybody can read an object of a bucket.
-func IsOpen(b meta.Bucket, o Object) bool {
-	return b.Shows("", meta.Object{Key: o.Key, Traits: o.Traits}, "")
-}
-
 // Entry is one entry of a folder listing: an object or a subfolder. For a subfolder, only Bucket and Key are set.
 type Entry struct{ Object }
 
@@ -137,7 +132,7 @@ func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key str
 	if key == o.Key {
 		return nil
 	}
-	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: meta.ObjectProperties{Access: o.Traits.Access}, Condition: Condition{Absent: true}}
+	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
 	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: o.ETag}, to, false)
 	if storage.KindOf(err) == storage.KindPrecondition {
 		err = s.checkMoved(o, key)

@@ -46,7 +46,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
 	})
 	if err == nil {
-		err = permitted(op, c, page.Bucket, meta.ActionList, l.Prefix)
+		err = permitted(op, c, s.bucketFor(c.Account, page.Bucket), meta.ActionList, l.Prefix)
 	}
 	if err != nil {
 		return Listing{}, err
@@ -76,9 +76,9 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missing(op, "no_such_bucket")
-	case !found.Found && n.Version == "" && found.Bucket.Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
+	case !found.Found && n.Version == "" && s.bucketFor(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
 		err = notFound(op, n, found)
-	case !found.Bucket.Shows(c.Account, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
+	case !s.shows(c.Account, found.Bucket, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
 		err = denied(op)
 	case !found.Found:
 		err = notFound(op, n, found)

@@ -48,11 +48,12 @@ type Service struct {
 	copies *fairshare.Pool // slots that limit how many parts are read for copying at once
 
 	partBytesMin int64 // of all parts of an upload but the last; only tests change it
+	hasDomain    bool  // the node has an S3 domain
 }
 
-// New returns a Service.
-func New(st *state.State, a *accounts.Service, c *content.Service) *Service {
-	return &Service{state: st, accounts: a, content: c, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: partBytesMin}
+// New returns a Service. domain is the node's S3 domain, or "".
+func New(st *state.State, a *accounts.Service, c *content.Service, domain string) *Service {
+	return &Service{state: st, accounts: a, content: c, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: partBytesMin, hasDomain: domain != ""}
 }
 
 // metaMax limits the total size of the names and values in Header.Meta, in bytes.
@@ -237,7 +238,9 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 	if err := checkBucketName(op, b.Name); err != nil {
 		return meta.Bucket{}, err
 	}
-	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, Lock: b.Lock, Tags: b.Tags})
+	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{
+		Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHost(), Lock: b.Lock, Tags: b.Tags,
+	})
 }
 
 // DeleteBucket removes a bucket without objects. Its unfinished uploads end with it.
@@ -254,7 +257,7 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 	if err := s.may("objects.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public})
+	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHost()})
 }
 
 // SetRules replaces the rules by which objects of a bucket expire. They hold for existing

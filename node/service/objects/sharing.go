@@ -37,6 +37,7 @@ func (s *Service) propertiesFor(w Write, b meta.Bucket) meta.ObjectProperties {
 	if s.state.Applied.Level() < meta.Level3 && (t.Access == meta.AccessPublic) == b.Public {
 		t.Access = meta.AccessAsBucket
 	}
+	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic && s.anyHost()
 	return t
 }
 
@@ -57,7 +58,7 @@ func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acti
 	case err != nil:
 	case !found && c.Account != "":
 		err = missing(op, "no_such_bucket")
-	case !b.IsSharedWith(c.Account):
+	case !s.bucketFor(c.Account, b).IsSharedWith(c.Account):
 		err = denied(op)
 	}
 	return b, err
@@ -83,6 +84,10 @@ func IsPublic(grants []meta.Grant) bool {
 func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
 	if err := s.may("objects.SetPolicy", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
+	}
+	grants = slices.Clone(grants)
+	for i := range grants {
+		grants[i].AnyHost = grants[i].AnyHost && s.anyHost()
 	}
 	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
 }

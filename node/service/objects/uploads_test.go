@@ -61,7 +61,7 @@ func newService(t *testing.T) (*Service, *state.State, accounts.Caller) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, bodies))
+	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, bodies), "")
 	if _, err := s.CreateBucket(t.Context(), c, NewBucket{Name: "one"}); err != nil {
 		t.Fatal(err)
 	}

@@ -108,7 +108,7 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 	}
 	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
-		Access: change.Access, Bypass: change.Bypass,
+		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHost(), Bypass: change.Bypass,
 	})
 	return written.Version, err
 }

@@ -281,3 +281,9 @@ func (s *Service) Stats() Stats {
 	counts, store := s.state.Applied.Counts(), s.store.Stats()
 	return Stats{Pastes: counts.Pastes, Links: counts.Links, Blobs: store.Blobs, Bytes: store.Bytes}
 }
+
+// Knows reports whether this node's copy of the metadata may have a paste. It does not wait for the leader.
+func (s *Service) Knows(id string) bool {
+	_, found, err := s.state.Applied.Paste(id, s.state.Now())
+	return found || err != nil
+}

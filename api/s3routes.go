@@ -1,0 +1,74 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+
+	"ringbin/api/paste69"
+	"ringbin/api/s3"
+	"ringbin/api/web"
+	"ringbin/node"
+	"ringbin/node/httpserver"
+	"ringbin/node/service/objects"
+)
+
+// isS3 reports whether a request belongs to S3 by its port, host, headers or query, whatever its path.
+func isS3(r *http.Request, domain string) bool {
+	return httpserver.OnS3Port(r.Context()) || s3.Has(r, domain)
+}
+
+// sharedPaths decides between S3 and the other APIs for requests on the public port that isS3 does not recognise.
+type sharedPaths struct {
+	objects *objects.Service
+	pastes  *paste69.Dialect
+}
+
+// isSignedForm reports whether a request is an S3 form upload, even if its path is a route of another API.
+func (p sharedPaths) isSignedForm(r *http.Request) bool {
+	if r.Method != http.MethodPost || !s3.IsForm(r) {
+		return false
+	}
+	// A policy that follows a large file is out of sight, and this route would publish it together with the file.
+	return s3.HasPolicy(r) || paste69.StoresForms(r.URL.Path) && p.objects.Exists(r.Context(), strings.Trim(r.URL.Path, "/"))
+}
+
+// isInBucket reports whether the path of an anonymous request begins with an existing bucket, and is neither a route
+// nor a paste of Paste69. The other APIs must have declined the request. A bucket therefore never hides their paths.
+func (p sharedPaths) isInBucket(r *http.Request) bool {
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	if key == "" { // each download of a paste comes here, so this must not wait for the leader
+		return isRead(r) && p.objects.Knows(bucket) && isPaste69(r.URL.Path) && !p.pastes.HasID(bucket)
+	}
+	return isPaste69(r.URL.Path) && !p.pastes.HasPath(r.URL) && p.objects.Exists(r.Context(), bucket)
+}
+
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
+// minioHealthPath is the prefix of MinIO's health checks, which compose files and "mc ready" request.
+const minioHealthPath = "/minio/health/"
+
+// isMinIOHealth reports whether a request is one of MinIO's health checks. A signed request is for a bucket.
+func isMinIOHealth(r *http.Request) bool {
+	switch check, found := strings.CutPrefix(r.URL.Path, minioHealthPath); check {
+	case "live", "ready", "cluster", "cluster/read":
+		return found && isRead(r) && !s3.Signed(r)
+	}
+	return false
+}
+
+// minioHealth returns the handler of MinIO's health checks. "live" corresponds to /livez, and the others to /readyz.
+func minioHealth(s *node.Service) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		rec := web.RecordOf(r)
+		rec.Dialect, rec.Route, rec.Path = s3.Name, r.URL.Path, r.URL.Path
+		w.Header().Set("Cache-Control", "no-store")
+		switch {
+		case r.URL.Query().Get("maintenance") == "true": // 200 would promise that the cluster keeps its quorum without this node
+			http.Error(w, `The maintenance check is not implemented: run "ringbin status" to see whether all nodes are up`, http.StatusNotImplemented)
+		case r.URL.Path == minioHealthPath+"live" || s.Ready():
+			w.WriteHeader(http.StatusOK)
+		default:
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}
+}

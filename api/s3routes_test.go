@@ -1,0 +1,178 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"ringbin/node"
+	"ringbin/node/service/objects"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
+)
+
+func withS3Port(c *node.Config) { c.S3 = "127.0.0.1:0" }
+
+// publish creates a public bucket with one object through the dashboard.
+func (d *desk) publish(cookie, bucket, key, contentType, text string) {
+	d.t.Helper()
+	d.post("/dashboard/buckets", "do=create&name="+bucket, cookie)
+	d.post("/dashboard/buckets/"+bucket, "do=open", cookie)
+	d.putObject(cookie, objects.Write{Bucket: bucket, Key: key, Header: meta.ObjectHeader{ContentType: contentType}}, text)
+}
+
+// expectGet checks the status of an anonymous GET, and a part of its body.
+func expectGet(t *testing.T, url string, status int, part string) {
+	t.Helper()
+	if a := request(t, http.MethodGet, url, ""); a.status != status || !strings.Contains(a.body, part) {
+		t.Errorf("GET %s: %d %.200q, want %d with %q", url, a.status, a.body, status, part)
+	}
+}
+
+// TestBucketNamesOnBothPorts checks that each bucket name works on the S3 port, and that no bucket hides a route or
+// a paste on the public port.
+func TestBucketNamesOnBothPorts(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t, withS3Port)
+	cookie, port := d.login("hashbin"), "http://"+d.n.Addresses().S3
+	for bucket, shared := range map[string]bool{
+		"photos": true, "documents": true, "minio": true, "raw": false, "admin": false, "dashboard": false, "api": false, "readyz": false,
+	} {
+		d.publish(cookie, bucket, "a.txt", "text/plain", "OBJECT")
+		expectGet(t, port+"/"+bucket+"/a.txt", http.StatusOK, "OBJECT")
+		expectGet(t, port+"/"+bucket, http.StatusForbidden, "<Code>AccessDenied</Code>")
+		if a := request(t, http.MethodGet, d.base+"/"+bucket+"/a.txt", ""); (a.body == "OBJECT") != shared {
+			t.Errorf("%s on the public port: %d %.200q", bucket, a.status, a.body)
+		}
+	}
+	expectGet(t, port+"/", http.StatusForbidden, "<Code>AccessDenied</Code>")
+	expectGet(t, port+"/nothing/a.txt", http.StatusForbidden, "<Code>AccessDenied</Code>")
+	expectGet(t, d.base+"/nothing/a.txt", http.StatusNotFound, `"success":false`)
+	expectGet(t, d.base+"/readyz", http.StatusOK, `"ready"`)
+	if page := d.get("/dashboard/buckets/photos", cookie).body; !strings.Contains(page, d.base+"/photos/a.txt") || strings.Contains(page, "index.html") {
+		t.Errorf("the dashboard must show the path-style link, and promise no website: %s", page)
+	}
+
+	late := strings.Replace(formOf(), "private", strings.Repeat("x", 64<<10), 1)
+	if a := request(t, http.MethodPost, d.base+"/documents", late, "Content-Type", formType); !strings.Contains(a.body, "<Code>AccessDenied</Code>") {
+		t.Errorf("a form whose policy could follow a large file: %d %s", a.status, a.body)
+	}
+	operator, err := d.n.Service().Accounts.AuthenticateOperator(t.Context(), d.n.AdminToken())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.n.Service().Abuse.Block(t.Context(), operator, d.base+"/photos/a.txt", true, "test"); err != nil {
+		t.Fatal(err)
+	}
+	expectGet(t, d.base+"/photos/a.txt", http.StatusForbidden, "<Code>AccessDenied</Code>")
+}
+
+// TestMinIOHealth checks MinIO's health paths on both ports and at the S3 domain.
+func TestMinIOHealth(t *testing.T) {
+	t.Parallel()
+	n, _ := openNode(t, withS3Port, func(c *node.Config) { c.S3Domain = "s3.test" })
+	for _, base := range []string{"http://" + n.Addresses().HTTP, "http://" + n.Addresses().S3} {
+		for check, want := range map[string]int{"live": 200, "ready": 200, "cluster": 200, "cluster/read": 200, "cluster?maintenance=true": 501} {
+			for method, host := range map[string]string{http.MethodGet: "s3.test", http.MethodHead: "localhost"} {
+				r, err := http.NewRequestWithContext(t.Context(), method, base+"/minio/health/"+check, http.NoBody)
+				if err != nil {
+					t.Fatal(err)
+				}
+				r.Host, r.Close = host, true
+				resp, err := http.DefaultClient.Do(r)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _ = resp.Body.Close(); resp.StatusCode != want {
+					t.Errorf("%s %s at %s: %d, want %d", method, r.URL, host, resp.StatusCode, want)
+				}
+			}
+		}
+	}
+}
+
+// TestUpgradePublishesNothing checks public ACLs and policies that were stored before level 4, on a node whose
+// domain has been removed since. Each stays without effect until the owner grants it again.
+func TestUpgradePublishesNothing(t *testing.T) {
+	t.Parallel()
+	var first node.Config
+	d := newDesk(t, func(c *node.Config) { c.S3Domain, c.Level = "s3.test", new(meta.Level3); first = *c })
+	cookie := d.login("hashbin")
+	public := meta.ObjectProperties{Access: meta.AccessPublic, AnyHost: true}
+	d.publish(cookie, "site", "a", "text/plain", "OBJECT")
+	d.post("/dashboard/buckets", "do=create&name=files", cookie)
+	d.putObject(cookie, objects.Write{Bucket: "files", Key: "acl", Traits: public}, "OBJECT")
+	for _, folder := range []string{"one/", "two/"} {
+		d.putObject(cookie, objects.Write{Bucket: "files", Key: folder + "a"}, "OBJECT")
+		d.post("/dashboard/buckets/files", "do=share&folder="+folder, cookie)
+	}
+	expect := func(open ...string) {
+		t.Helper()
+		for _, path := range []string{"/site/a", "/files/acl", "/files/one/a", "/files/two/a"} {
+			if a := request(t, http.MethodGet, d.base+path, ""); (a.status == http.StatusOK) != slices.Contains(open, path) {
+				t.Errorf("%s: %d, but the public objects are %v", path, a.status, open)
+			}
+		}
+	}
+	restart := func(level meta.Level) {
+		t.Helper()
+		if err := d.n.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		d.n, _ = openNode(t, func(c *node.Config) { c.DataDir, c.Secret, c.Level = first.DataDir, first.Secret, &level })
+		d.base = "http://" + d.n.Addresses().HTTP
+	}
+	expect("/site/a", "/files/acl", "/files/one/a", "/files/two/a")
+
+	restart(meta.Level3)
+	if err := d.n.Service().Objects.SetPublic(t.Context(), d.caller(cookie), "site", true); storage.CodeOf(err) != meta.CodeUpgradeUnfinished {
+		t.Errorf("an ACL that could never take effect: %v", err)
+	}
+	restart(meta.Level4)
+	for deadline := time.Now().Add(time.Minute); !d.n.Service().Objects.CanPublish(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the cluster did not reach level 4")
+		}
+	}
+	expect()
+	if page := d.get("/dashboard/buckets/site", cookie).body; !strings.Contains(page, `class="chip">private`) {
+		t.Errorf("the dashboard must call the bucket private: %s", page)
+	}
+	d.putObject(cookie, objects.Write{Bucket: "files", Key: "new", Traits: public}, "OBJECT")
+	expectGet(t, d.base+"/files/new", http.StatusOK, "OBJECT")
+	d.post("/dashboard/buckets/files", "do=share&folder=one/", cookie)
+	expect("/files/one/a")
+	d.post("/dashboard/buckets/site", "do=open", cookie)
+	expect("/files/one/a", "/site/a")
+}
+
+// TestPublicObjectsAreSandboxed opens public pages in a browser that is logged in to the site. On both ports, they
+// run no script and set no cookie.
+func TestPublicObjectsAreSandboxed(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newReader(t, withS3Port)
+	cookie := r.login("hashbin")
+	const script = `<script>document.documentElement.id = "ran"; document.cookie = "planted=script; path=/"</script>`
+	r.publish(cookie, "pages", "a", "text/html", `<html id="loaded"><meta http-equiv="set-cookie" content="planted=meta; path=/">`+script+`</html>`)
+	r.publish(cookie, "lists", "a", "image/png,text/html", `<html id="loaded">`+script+`</html>`)
+	r.publish(cookie, "drawings", "a", "image/svg+xml", `<svg xmlns="http://www.w3.org/2000/svg" id="loaded">`+script+`</svg>`)
+	r.logIn()
+	for _, base := range []string{r.base, "http://" + r.n.Addresses().S3} {
+		for _, bucket := range []string{"pages", "lists", "drawings"} {
+			r.do("open the object", chromedp.Navigate(base+"/"+bucket+"/a"))
+			if got := r.eval(`document.documentElement.id + " " + origin`); got != "loaded null" {
+				t.Errorf("%s/%s/a: state and origin are %q", base, bucket, got)
+			}
+		}
+	}
+	r.open("/dashboard/keys")
+	if got := r.eval(`document.cookie`); strings.Contains(got, "planted") {
+		t.Errorf("the site's cookies are %q", got)
+	}
+}

@@ -1,0 +1,93 @@
+package meta
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// A resource in a bucket policy may contain the wildcards * (any text) and ? (one character). Matching never
+// backtracks: each piece between two asterisks takes its leftmost match. A piece without ? is a substring search.
+// A piece with ? is tried at each position of the key, so the total length of such pieces has its own limit.
+
+// GrantsWildcardMax limits the bytes of all patterns in a policy that contain the wildcard ?, counted from their
+// first * on. Text before the first * is compared only once.
+const GrantsWildcardMax = 256
+
+// covers reports whether the grant applies to an object's key, or to the prefix of a listing.
+func (g Grant) covers(name string) bool {
+	switch {
+	case g.Pattern:
+		return matchPattern(g.Prefix, name)
+	case g.Exact:
+		return name == g.Prefix
+	}
+	return strings.HasPrefix(name, g.Prefix)
+}
+
+// wildcardBytes returns what the grant counts toward [GrantsWildcardMax].
+func (g Grant) wildcardBytes() int {
+	if _, rest, _ := strings.Cut(g.Prefix, "*"); g.Pattern && strings.Contains(rest, "?") {
+		return len(rest)
+	}
+	return 0
+}
+
+// matchPattern reports whether the whole name matches the pattern.
+func matchPattern(pattern, name string) bool {
+	piece, pattern, open := strings.Cut(pattern, "*")
+	name, ok := cutStart(name, piece)
+	if !ok || !open {
+		return ok && name == ""
+	}
+	for {
+		if piece, pattern, open = strings.Cut(pattern, "*"); !open {
+			return matchEnd(name, piece)
+		}
+		if name, ok = cutFirst(name, piece); !ok {
+			return false
+		}
+	}
+}
+
+// cutStart returns what follows piece in name, if name starts with it.
+func cutStart(name, piece string) (rest string, ok bool) {
+	for i := range len(piece) {
+		switch {
+		case name == "":
+			return "", false
+		case piece[i] == '?':
+			_, size := utf8.DecodeRuneInString(name)
+			name = name[size:]
+		case piece[i] == name[0]:
+			name = name[1:]
+		default:
+			return "", false
+		}
+	}
+	return name, true
+}
+
+// cutFirst returns what follows the first occurrence of piece in name.
+func cutFirst(name, piece string) (rest string, ok bool) {
+	if !strings.Contains(piece, "?") {
+		_, rest, ok = strings.Cut(name, piece)
+		return rest, ok
+	}
+	for i := range name {
+		if rest, ok = cutStart(name[i:], piece); ok {
+			return rest, true
+		}
+	}
+	return "", false
+}
+
+// matchEnd reports whether name ends with piece.
+func matchEnd(name, piece string) bool {
+	start := len(name)
+	for range utf8.RuneCountInString(piece) {
+		_, size := utf8.DecodeLastRuneInString(name[:start])
+		start -= size
+	}
+	rest, ok := cutStart(name[start:], piece)
+	return ok && rest == ""
+}
