@@ -67,7 +67,7 @@ func TestFormsForBuckets(t *testing.T) {
 		{http.MethodPost, "/upload", form, nil, 403, "<Code>AccessDenied</Code>"}, // the policy names another bucket
 		{http.MethodPost, "/documents", form, nil, 403, "<Code>AccessDenied</Code>"},
 		{http.MethodPost, "/admin/", form, nil, 403, "<Code>AccessDenied</Code>"},
-		{http.MethodPost, "/dashboard", formOf("AWSAccessKeyId", "nobody", "policy", policy, "signature", "x"), nil, 403, "<Error><Code>"},
+		{http.MethodPost, "/dashboard", form, nil, 403, "<Code>AccessDenied</Code>"},
 		{http.MethodPost, "/documents", formOf("policy", policy), nil, 403, "<Code>AccessDenied</Code>"},
 		{http.MethodPost, "/", form, nil, 400, "This form is for an S3 bucket"},
 		{http.MethodPost, "/", formOf("AWSAccessKeyId", "nobody"), nil, 400, "This form is for an S3 bucket"},

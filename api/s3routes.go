@@ -64,7 +64,7 @@ func minioHealth(s *node.Service) http.HandlerFunc {
 		w.Header().Set("Cache-Control", "no-store")
 		switch {
 		case r.URL.Query().Get("maintenance") == "true": // 200 would promise that the cluster keeps its quorum without this node
-			http.Error(w, `The maintenance check is not implemented: run "ringbin status" to see whether all nodes are up`, http.StatusNotImplemented)
+			http.Error(w, `The maintenance check is not implemented: run "ringbin cluster status" to see whether all nodes are up`, http.StatusNotImplemented)
 		case r.URL.Path == minioHealthPath+"live" || s.Ready():
 			w.WriteHeader(http.StatusOK)
 		default:

@@ -58,6 +58,9 @@ func TestBucketNamesOnBothPorts(t *testing.T) {
 		t.Errorf("the dashboard must show the path-style link, and promise no website: %s", page)
 	}
 
+	if a := request(t, http.MethodPost, d.base+"/upload", formOf("AWSAccessKeyId", "nobody"), "Content-Type", formType); !strings.Contains(a.body, "<Error><Code>") {
+		t.Errorf("a form with a signature of version 2: %d %s", a.status, a.body)
+	}
 	late := strings.Replace(formOf(), "private", strings.Repeat("x", 64<<10), 1)
 	if a := request(t, http.MethodPost, d.base+"/documents", late, "Content-Type", formType); !strings.Contains(a.body, "<Code>AccessDenied</Code>") {
 		t.Errorf("a form whose policy could follow a large file: %d %s", a.status, a.body)

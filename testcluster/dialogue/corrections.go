@@ -22,6 +22,12 @@ type Correction struct {
 // Corrections lists the patches that make the API tests of older releases pass against this version. Clients
 // rely on released behaviour, so a response may change only if it was wrong, not merely to improve it.
 var Corrections = []Correction{
+	{
+		File:   "s3/public.txtar",
+		Old:    "X-Amz-Checksum-Mode: ENABLED\n\n=> 403\n\n<Error><Code>AccessDenied</Code><Message><any></Message><Resource>/site/index.html</Resource><RequestId><id></RequestId></Error>\n",
+		New:    "X-Amz-Checksum-Mode: ENABLED\n\n=> 200\n\n<p>Hello</p>\n",
+		Reason: "an object that its owner had made public was denied at every host except the S3 domain",
+	},
 	{"pastewizard/tokens.txtar", "revoked=yes", "revoked=perhaps", "yes is a word for a flag, as forms send it"},
 	{"pastewizard/read.txtar", "\"password\": 1}", "\"password\": [1]}", "a number stands for its text: clients write passwords of digits without quotes"},
 	{"pastewizard/pages.txtar", "confirm=yes", "confirm=perhaps", "yes is a word for a flag"},
