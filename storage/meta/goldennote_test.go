@@ -94,6 +94,10 @@ func TestGoldenLaterInValues(t *testing.T) {
 			Bucket{Name: "photos", Account: "acc_1", Created: testStart, Number: 300, Grants: goldenGrants(), Block: BlockPublic},
 			specOf(CreateBucket{}).decodeValue,
 		},
+		"value-Bucket.AnyHost": {
+			Bucket{Name: "photos", Account: "acc_1", Created: testStart, Number: 300, Public: true, AnyHost: true},
+			specOf(CreateBucket{}).decodeValue,
+		},
 		"value-Session.LastUsed": {
 			Session{Hash: [32]byte{31: 0xcd}, Account: "acc_1", Key: "key_3", Created: testStart, Expires: testStart + minute, LastUsed: testStart + 1},
 			specOf(OpenSession{}).decodeValue,

@@ -52,13 +52,13 @@ func TestPublicFeaturesNeedLevel4(t *testing.T) {
 		PutObject{Traits: public},
 		CopyObject{Traits: public},
 		BeginUpload{Traits: public},
-		policy(Grant{AnyHost: true}), policy(Grant{Pattern: true}), policy(Grant{Acts: ActionGet, Exact: true}),
+		policy(Grant{AnyHost: true}), policy(Grant{Pattern: true}),
 	} {
 		if got := RequiredLevel(c); got != Level4 {
 			t.Errorf("%+v needs level %d", c, got)
 		}
 	}
-	if got := RequiredLevel(policy(Grant{Acts: ActionGet})); got != Level3 {
+	if got := RequiredLevel(policy(Grant{Acts: ActionGet, Exact: true})); got != Level3 {
 		t.Errorf("a policy of the previous release needs level %d", got)
 	}
 }

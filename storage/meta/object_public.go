@@ -34,7 +34,7 @@ func (g Grant) NeedsDomain() bool { return g.Account == "" && !g.AnyHost }
 
 // needs returns the lowest feature level at which a bucket policy may contain g.
 func (g Grant) needs() Level {
-	if g.AnyHost || g.Pattern || g.Exact && g.Acts&ActionsOnObjects != 0 {
+	if g.AnyHost || g.Pattern {
 		return Level4
 	}
 	return LevelReleased
