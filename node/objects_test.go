@@ -521,7 +521,7 @@ func TestPublicBucket(t *testing.T) {
 	code(t, "delete", errorOf(s.Objects.Delete(t.Context(), stranger, objects.Name{Bucket: "one", Key: "a"}, objects.Condition{})), "access_denied")
 	code(t, "make public", s.Objects.SetPublic(t.Context(), stranger, "two", true), "access_denied")
 
-	for bucket, access := range map[string]meta.ObjectProperties{"one": {Access: meta.AccessPrivate}, "two": {Access: meta.AccessPublic}} {
+	for bucket, access := range map[string]meta.ObjectProperties{"one": {Access: meta.AccessPrivate}, "two": {Access: meta.AccessPublic, AnyHost: true}} {
 		code(t, "object with an ACL", k.put(t, s, objects.Write{Bucket: bucket, Key: "b", Traits: access}, "text"), "")
 		u := must(s.Objects.Begin(t.Context(), c, objects.Write{Bucket: bucket, Key: "parts", Traits: access}))(t)
 		named := []objects.Part{k.part(t, s, u, 1, []byte("part"))}
