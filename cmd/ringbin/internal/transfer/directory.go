@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"ringbin/api/web/fields"
+	"ringbin/api/web/portable"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
@@ -114,7 +115,7 @@ type directory struct {
 
 	mu      sync.Mutex // protects the fields below
 	entries map[identity]entry
-	names   *names
+	names   *portable.Names
 	journal *os.File // the index file, open for appending; an item's last line counts
 }
 
@@ -124,7 +125,7 @@ func open(dir string) (*directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &directory{root: root, entries: map[identity]entry{}, names: newNames()}
+	d := &directory{root: root, entries: map[identity]entry{}, names: portable.New()}
 	if err := d.read(); err != nil {
 		d.close()
 		return nil, exitcode.Usagef("%s: %w", dir, err)
@@ -182,7 +183,7 @@ func (d *directory) readIndex(index io.Reader) error {
 			return errTooMany
 		}
 		d.entries[e.identity()] = e
-		d.names.reserve(e.Path)
+		d.names.Reserve(e.Path)
 	}
 	return lines.Err()
 }
@@ -204,7 +205,7 @@ func create(dir string, h header) (*directory, error) {
 	if slices.ContainsFunc(inside, func(e fs.DirEntry) bool { return e.Name() != partFolder }) {
 		d, err = reopen(dir, &h)
 	} else {
-		d = &directory{entries: map[identity]entry{}, names: newNames()}
+		d = &directory{entries: map[identity]entry{}, names: portable.New()}
 		d.root, err = os.OpenRoot(dir)
 	}
 	if err != nil {
@@ -249,9 +250,9 @@ func (d *directory) reserveAll() error {
 		case name == ".":
 			return err
 		case e.IsDir():
-			d.names.reserveFolder(name)
+			d.names.ReserveFolder(name)
 		default:
-			d.names.reserve(name)
+			d.names.Reserve(name)
 		}
 		return nil // no item is saved in a folder that can't be read, such as lost+found
 	})
@@ -391,7 +392,7 @@ func (d *directory) add(e entry) error {
 func (d *directory) save(e entry, content io.Reader, right func(storage.CID) bool) error {
 	d.mu.Lock()
 	if e.Path = d.entries[e.identity()].Path; e.Path == "" {
-		e.Path = d.names.choose(e.wish())
+		e.Path = d.names.File(e.wish())
 	}
 	d.mu.Unlock()
 	err := d.write(e.Path, func(w io.Writer) (err error) {
@@ -408,7 +409,7 @@ func (d *directory) save(e entry, content io.Reader, right func(storage.CID) boo
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if d.entries[e.identity()].Path == "" {
-			d.names.release(e.Path) // for the next attempt
+			d.names.Release(e.Path) // for the next attempt
 		}
 		return err
 	}
@@ -422,7 +423,7 @@ func (d *directory) save(e entry, content io.Reader, right func(storage.CID) boo
 // saveFolder creates the local folder for an entry that represents a folder, and adds the entry to the index.
 func (d *directory) saveFolder(e entry) error {
 	d.mu.Lock()
-	folder := d.names.folder(strings.TrimSuffix(e.wish(), "/"))
+	folder := d.names.Folder(strings.TrimSuffix(e.wish(), "/"))
 	d.mu.Unlock()
 	if err := d.root.MkdirAll(folder, 0o700); err != nil {
 		return err

@@ -1,4 +1,6 @@
-package transfer
+// Package portable chooses paths for files that are written to an export directory or a ZIP file. The paths are valid on
+// Linux, macOS and Windows, collide on none of them, and never escape the destination folder.
+package portable
 
 import (
 	"fmt"
@@ -22,36 +24,36 @@ const extensionMax = 20
 // deviceName matches the names that Windows keeps for devices.
 var deviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)`)
 
-// names assigns paths to the files in an export directory. Exports get copied to other systems, so
+// Names assigns paths to the files in an export directory. Exports get copied to other systems, so
 // the paths are valid on Linux, macOS and Windows, and do not collide on any of them.
-type names struct {
+type Names struct {
 	taken map[string]string // paths by their lower-case NFC form (fold); folders end in a slash
 	last  map[string]int    // the last number that was added to a file's path, by its folded form
 }
 
-func newNames() *names { return &names{taken: map[string]string{}, last: map[string]int{}} }
+func New() *Names { return &Names{taken: map[string]string{}, last: map[string]int{}} }
 
 func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 
-// reserve marks a path and its folders as taken.
-func (n *names) reserve(file string) {
+// Reserve marks a path and its folders as taken.
+func (n *Names) Reserve(file string) {
 	n.taken[fold(file)] = file
-	n.reserveFolder(path.Dir(file))
+	n.ReserveFolder(path.Dir(file))
 }
 
-// reserveFolder marks a folder and those above it as taken.
-func (n *names) reserveFolder(folder string) {
+// ReserveFolder marks a folder and those above it as taken.
+func (n *Names) ReserveFolder(folder string) {
 	for at := folder; at != "." && at != "/"; at = path.Dir(at) {
 		n.taken[fold(at)] = at + "/"
 	}
 }
 
-// release frees the path of a file that was not written.
-func (n *names) release(file string) { delete(n.taken, fold(file)) }
+// Release frees the path of a file that was not written.
+func (n *Names) Release(file string) { delete(n.taken, fold(file)) }
 
-// folder reserves and returns a valid local folder path, with a trailing slash, for the preferred path `wish`.
+// Folder reserves and returns a valid local folder path, with a trailing slash, for the preferred path `wish`.
 // It replaces unportable characters and numbers names that collide. The same `wish` always gives the same path.
-func (n *names) folder(wish string) (folder string) {
+func (n *Names) Folder(wish string) (folder string) {
 	for part := range strings.SplitSeq(wish, "/") {
 		plain := folder + portableName(part)
 		name := plain
@@ -64,17 +66,17 @@ func (n *names) folder(wish string) (folder string) {
 	return folder
 }
 
-// choose reserves and returns an unused local file path for the preferred path `wish`, which must include
-// a folder. If the name is taken, choose adds a number, as in "a (2).txt".
-func (n *names) choose(wish string) string {
+// File reserves and returns an unused local file path for the preferred path `wish`, which must include
+// a folder. If the name is taken, File adds a number, as in "a (2).txt".
+func (n *Names) File(wish string) string {
 	folder, name := path.Split(wish)
-	plain := n.folder(strings.TrimSuffix(folder, "/")) + portableName(name)
+	plain := n.Folder(strings.TrimSuffix(folder, "/")) + portableName(name)
 	file, extension := plain, extensionOf(plain)
 	for n.taken[fold(file)] != "" {
 		n.last[fold(plain)]++
 		file = fmt.Sprintf("%s (%d)%s", strings.TrimSuffix(plain, extension), n.last[fold(plain)]+1, extension)
 	}
-	n.reserve(file)
+	n.Reserve(file)
 	return file
 }
 
