@@ -22,62 +22,126 @@ const nameMax = 240
 const extensionMax = 20
 
 // deviceName matches the names that Windows keeps for devices.
-var deviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)`)
+var deviceName = regexp.MustCompile(`(?i)^(con|conin\$|conout\$|prn|aux|nul|(com|lpt)[\d¹²³]) *(\.|$)`)
 
-// Names assigns paths to the files in an export directory. Exports get copied to other systems, so
-// the paths are valid on Linux, macOS and Windows, and do not collide on any of them.
+// numberSuffix matches the number that distinguishes a folder from another of the same name.
+var numberSuffix = regexp.MustCompile(` \(\d+\)$`)
+
+// Names assigns unique paths within one destination. It stores single path elements, so its time and memory are
+// linear in the length of the paths, however deep they are and however many collide.
 type Names struct {
-	taken map[string]string // paths by their lower-case NFC form (fold); folders end in a slash
-	last  map[string]int    // the last number that was added to a file's path, by its folded form
+	taken    map[place]*entry // by folded name
+	numbered map[place]*entry // folders such as "a (2)", by their exact name without the number
+	// The last number that was added to a folded name.
+	lastFile, lastFolder map[place]int
 }
 
-func New() *Names { return &Names{taken: map[string]string{}, last: map[string]int{}} }
-
-func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
-
-// Reserve marks a path and its folders as taken.
-func (n *Names) Reserve(file string) {
-	n.taken[fold(file)] = file
-	n.ReserveFolder(path.Dir(file))
+// place is a name within a folder. The top-level folder is nil.
+type place struct {
+	parent *entry
+	name   string
 }
 
-// ReserveFolder marks a folder and those above it as taken.
-func (n *Names) ReserveFolder(folder string) {
-	for at := folder; at != "." && at != "/"; at = path.Dir(at) {
-		n.taken[fold(at)] = at + "/"
+type entry struct {
+	name     string
+	isFolder bool
+}
+
+// New returns the Names of an empty destination.
+func New() *Names {
+	return &Names{taken: map[place]*entry{}, numbered: map[place]*entry{}, lastFile: map[place]int{}, lastFolder: map[place]int{}}
+}
+
+// folded returns the same place for all names that some file system treats as equal.
+func folded(parent *entry, name string) place {
+	return place{parent, strings.ToLower(norm.NFC.String(name))}
+}
+
+func (n *Names) add(parent *entry, name string, isFolder bool) *entry {
+	e := &entry{name, isFolder}
+	n.taken[folded(parent, name)] = e
+	if isFolder && strings.HasSuffix(name, ")") {
+		if plain := (place{parent, numberSuffix.ReplaceAllString(name, "")}); n.numbered[plain] == nil {
+			n.numbered[plain] = e
+		}
 	}
+	return e
 }
+
+// Reserve marks an existing file and its folders as taken.
+func (n *Names) Reserve(file string) { n.add(n.existing(path.Dir(file)), path.Base(file), false) }
+
+// ReserveFolder marks an existing folder and those above it as taken.
+func (n *Names) ReserveFolder(folder string) { n.existing(folder) }
 
 // Release frees the path of a file that was not written.
-func (n *Names) Release(file string) { delete(n.taken, fold(file)) }
+func (n *Names) Release(file string) {
+	delete(n.taken, folded(n.existing(path.Dir(file)), path.Base(file)))
+}
 
-// Folder reserves and returns a valid local folder path, with a trailing slash, for the preferred path `wish`.
-// It replaces unportable characters and numbers names that collide. The same `wish` always gives the same path.
-func (n *Names) Folder(wish string) (folder string) {
-	for part := range strings.SplitSeq(wish, "/") {
-		plain := folder + portableName(part)
-		name := plain
-		for i := 2; n.taken[fold(name)] != "" && n.taken[fold(name)] != name+"/"; i++ {
-			name = fmt.Sprintf("%s (%d)", plain, i)
-		}
-		folder = name + "/"
-		n.taken[fold(name)] = folder
+// existing returns the entry of a folder whose path is already decided, and adds the missing entries.
+func (n *Names) existing(folder string) (at *entry) {
+	if folder == "." {
+		return nil
 	}
+	for name := range strings.SplitSeq(folder, "/") {
+		e := n.taken[folded(at, name)]
+		if e == nil {
+			e = n.add(at, name, true)
+		}
+		at = e
+	}
+	return at
+}
+
+// Folder reserves and returns a folder path, with a trailing slash, for the preferred path `wish`. It replaces
+// unportable characters and numbers names that collide. The same `wish` always gives the same path.
+func (n *Names) Folder(wish string) string {
+	_, folder := n.walk(wish)
 	return folder
 }
 
-// File reserves and returns an unused local file path for the preferred path `wish`, which must include
-// a folder. If the name is taken, File adds a number, as in "a (2).txt".
-func (n *Names) File(wish string) string {
-	folder, name := path.Split(wish)
-	plain := n.Folder(strings.TrimSuffix(folder, "/")) + portableName(name)
-	file, extension := plain, extensionOf(plain)
-	for n.taken[fold(file)] != "" {
-		n.last[fold(plain)]++
-		file = fmt.Sprintf("%s (%d)%s", strings.TrimSuffix(plain, extension), n.last[fold(plain)]+1, extension)
+func (n *Names) walk(wish string) (at *entry, folder string) {
+	var b strings.Builder
+	for name := range strings.SplitSeq(wish, "/") {
+		at = n.subfolder(at, portableName(name))
+		b.WriteString(at.name + "/")
 	}
-	n.Reserve(file)
-	return file
+	return at, b.String()
+}
+
+func (n *Names) subfolder(parent *entry, plain string) *entry {
+	at := folded(parent, plain)
+	if e := n.taken[at]; e != nil && e.isFolder && e.name == plain {
+		return e
+	}
+	if e := n.numbered[place{parent, plain}]; e != nil && n.taken[at] != nil {
+		return e
+	}
+	name := plain
+	for n.taken[folded(parent, name)] != nil {
+		n.lastFolder[at]++
+		name = fmt.Sprintf("%s (%d)", plain, n.lastFolder[at]+1)
+	}
+	return n.add(parent, name, true)
+}
+
+// File reserves and returns an unused file path for the preferred path `wish`. If the name is taken, File adds a
+// number, as in "a (2).txt".
+func (n *Names) File(wish string) string {
+	var parent *entry
+	folder, plain := path.Split(wish)
+	if folder != "" {
+		parent, folder = n.walk(strings.TrimSuffix(folder, "/"))
+	}
+	plain = portableName(plain)
+	name, extension, at := plain, extensionOf(plain), folded(parent, plain)
+	for n.taken[folded(parent, name)] != nil {
+		n.lastFile[at]++
+		name = fmt.Sprintf("%s (%d)%s", strings.TrimSuffix(plain, extension), n.lastFile[at]+1, extension)
+	}
+	n.add(parent, name, false)
+	return folder + name
 }
 
 func extensionOf(name string) string {
