@@ -2,9 +2,11 @@ package jsonbin
 
 import (
 	"bufio"
+	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"net/http"
 	"slices"
@@ -131,6 +133,13 @@ func (c *call) record(name string, limit int64, blank string, allowBlank bool) (
 	return record, release, err
 }
 
+// isTooDeep reports whether the first fault of a text is its nesting depth. It does not use encoding/json, which
+// reports its own, higher depth limit as a syntax error.
+func isTooDeep(body []byte) bool {
+	_, err := io.Copy(io.Discard, rawjson.NewReader(bytes.NewReader(body)))
+	return errors.Is(err, rawjson.ErrTooDeep)
+}
+
 // compactRecord checks that body is valid JSON, and returns it without insignificant white space. The argument
 // `blank` is the error message for a blank body. Unless allowBlank is true, {} and [] also count as blank.
 func compactRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
@@ -139,7 +148,7 @@ func compactRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 	}
 	record, ok := rawjson.Compact(body)
 	switch {
-	case !ok && json.Valid(body) && rawjson.IsTooDeep(body):
+	case !ok && isTooDeep(body):
 		return nil, invalid(fmt.Sprintf(tooDeep, rawjson.DepthMax))
 	case !ok:
 		return nil, invalid(invalidJSON)

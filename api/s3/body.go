@@ -20,9 +20,17 @@ import (
 	"ringbin/storage/meta"
 )
 
-// xmlMax is the size of the largest XML body in bytes. 1,000 keys of 1,024 bytes fit, also when every
-// character is escaped.
-const xmlMax = 8 << 20
+// bodyLimit is the size in bytes of the largest body that an operation reads into memory.
+type bodyLimit int64
+
+// The body limits of operations.
+const (
+	noBody       bodyLimit = -1        // a body is never read
+	streamedBody bodyLimit = -2        // content, which the object service limits while it streams it to disk
+	policyBody   bodyLimit = policyMax // a bucket policy
+	settingsBody bodyLimit = 256 << 10 // any other configuration; 100 lifecycle rules with the longest prefixes fit
+	listBody     bodyLimit = 8 << 20   // 1,000 keys of 1,024 bytes fit, even if every character is escaped
+)
 
 // Codes of errors about bodies.
 const (

@@ -58,6 +58,7 @@ func (c *call) listBuckets() error {
 func (c *call) createBucket() error {
 	var in struct {
 		XMLName xml.Name   `xml:"CreateBucketConfiguration"`
+		Region  string     `xml:"LocationConstraint"`
 		Tags    []meta.Tag `xml:"Tags>Tag"`
 	}
 	if err := c.readXML(&in, true); err != nil && !errors.Is(err, io.EOF) { // most clients send no body

@@ -27,33 +27,32 @@ const (
 	corsBytesMax = 16 << 10
 )
 
+// preflightHeadersMax is the number of request headers that a preflight may ask for. Each is compared with
+// every pattern of the bucket's rules.
+const preflightHeadersMax = 100
+
 // corsRules are the CORS rules of a bucket. PUT and GET use the same XML.
 type corsRules struct {
 	XMLName   xml.Name   `xml:"CORSConfiguration"`
 	Namespace string     `xml:"xmlns,attr,omitempty"`
 	Rules     []corsRule `xml:"CORSRule"`
-	Other     []unknown  `xml:",any"`
 }
 
 // corsRule defines which origins may send which cross-origin requests. Each origin and header may contain one
 // wildcard (*), which matches any text.
 type corsRule struct {
-	ID      string    `xml:",omitempty"`
-	Origins []string  `xml:"AllowedOrigin"`
-	Methods []string  `xml:"AllowedMethod"`
-	Headers []string  `xml:"AllowedHeader"`
-	Exposed []string  `xml:"ExposeHeader"` // headers of answers that the page can read
-	MaxAge  string    `xml:"MaxAgeSeconds,omitempty"`
-	Other   []unknown `xml:",any"`
+	ID      string   `xml:",omitempty"`
+	Origins []string `xml:"AllowedOrigin"`
+	Methods []string `xml:"AllowedMethod"`
+	Headers []string `xml:"AllowedHeader"`
+	Exposed []string `xml:"ExposeHeader"` // headers of answers that the page can read
+	MaxAge  string   `xml:"MaxAgeSeconds,omitempty"`
 }
 
 // corsMethods are the methods that a rule can allow.
 var corsMethods = []string{get, put, post, del, head}
 
 func (r *corsRule) check() error {
-	if err := known("CORSRule", r.Other); err != nil {
-		return err
-	}
 	twice := func(pattern string) bool { return strings.Count(pattern, "*") > 1 }
 	_, badAge := strconv.ParseUint(r.MaxAge, 10, 31)
 	switch {
@@ -76,9 +75,6 @@ func (r *corsRule) check() error {
 func (c *call) putCORS() error {
 	var in corsRules
 	if err := c.readXML(&in, true); err != nil {
-		return err
-	}
-	if err := known("CORSConfiguration", in.Other); err != nil {
 		return err
 	}
 	for _, r := range in.Rules {
@@ -124,8 +120,11 @@ func findRule(text []byte, origin, method string, headers []string) *corsRule {
 	}
 	for _, r := range all.Rules {
 		allowed := slices.ContainsFunc(r.Origins, func(pattern string) bool { return fits(pattern, origin) }) && slices.Contains(r.Methods, method)
+		for i, pattern := range r.Headers {
+			r.Headers[i] = strings.ToLower(pattern)
+		}
 		for _, name := range headers {
-			allowed = allowed && slices.ContainsFunc(r.Headers, func(pattern string) bool { return fits(strings.ToLower(pattern), name) })
+			allowed = allowed && slices.ContainsFunc(r.Headers, func(pattern string) bool { return fits(pattern, name) })
 		}
 		if allowed && origin != "" {
 			return &r
@@ -155,15 +154,34 @@ func (r *corsRule) allow(h http.Header, origin string) {
 	}
 }
 
+// requestedHeaders returns the names of the headers that a preflight asks for, in lower case.
+func requestedHeaders(h http.Header) (names []string, err error) {
+	for name := range strings.SplitSeq(strings.Join(h.Values("Access-Control-Request-Headers"), ","), ",") {
+		if name = strings.ToLower(strings.TrimSpace(name)); name != "" {
+			names = append(names, name)
+		}
+		if len(names) > preflightHeadersMax {
+			return nil, invalid("Access-Control-Request-Headers", "must name at most "+strconv.Itoa(preflightHeadersMax)+" headers")
+		}
+	}
+	return names, nil
+}
+
 // servePreflight answers OPTIONS.
 func (c *call) servePreflight() error {
+	if err := c.admitAnonymous(); err != nil {
+		return err
+	}
+	headers, err := requestedHeaders(c.r.Header)
+	if err != nil {
+		return err
+	}
 	origin := c.r.Header.Get("Origin")
 	if origin == "" {
 		return invalid("Origin", "must name the site of the page that asks")
 	}
 	var text []byte
 	if isBucketName(c.bucket) {
-		var err error
 		if text, err = c.s.Objects.LatestCORS(c.r.Context(), c.bucket); err != nil {
 			return err
 		}
@@ -180,12 +198,6 @@ func (c *call) servePreflight() error {
 		return c.respondEmpty(http.StatusNoContent)
 	}
 	h.Set("Vary", "Origin, Access-Control-Request-Method, Access-Control-Request-Headers")
-	var headers []string
-	for name := range strings.SplitSeq(strings.Join(c.r.Header.Values("Access-Control-Request-Headers"), ","), ",") {
-		if name = strings.ToLower(strings.TrimSpace(name)); name != "" {
-			headers = append(headers, name)
-		}
-	}
 	rule := findRule(text, origin, c.r.Header.Get("Access-Control-Request-Method"), headers)
 	if rule == nil {
 		return &storage.Error{Op: "s3.servePreflight", Kind: storage.KindForbidden, Code: codePageRefused}

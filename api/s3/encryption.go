@@ -44,14 +44,12 @@ type bucketEncryption struct {
 	XMLName   xml.Name         `xml:"ServerSideEncryptionConfiguration"`
 	Namespace string           `xml:"xmlns,attr,omitempty"`
 	Rules     []encryptionRule `xml:"Rule"`
-	Other     []unknown        `xml:",any"`
 }
 
 type encryptionRule struct {
-	Algorithm string    `xml:"ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
-	Key       string    `xml:"ApplyServerSideEncryptionByDefault>KMSMasterKeyID,omitempty"`
-	BucketKey bool      `xml:"BucketKeyEnabled"` // ignored: it applies only to keys in a key management service
-	Other     []unknown `xml:",any"`
+	Algorithm string `xml:"ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
+	Key       string `xml:"ApplyServerSideEncryptionByDefault>KMSMasterKeyID,omitempty"`
+	BucketKey bool   `xml:"BucketKeyEnabled"` // ignored: it applies only to keys in a key management service
 }
 
 func (c *call) getEncryption() error {
@@ -72,9 +70,6 @@ func (c *call) putEncryption() error {
 	}
 	if in.Rules[0].Key != "" {
 		return unsupported("KMSMasterKeyID")
-	}
-	if err := known("ServerSideEncryptionConfiguration", append(in.Other, in.Rules[0].Other...)); err != nil {
-		return err
 	}
 	if err := c.checkEncryption(in.Rules[0].Algorithm); err != nil {
 		return err

@@ -15,7 +15,6 @@ type notification struct {
 	XMLName   xml.Name    `xml:"NotificationConfiguration"`
 	Namespace string      `xml:"xmlns,attr,omitempty"`
 	Queues    []queueRule `xml:"QueueConfiguration"`
-	Other     []unknown   `xml:",any"`
 }
 
 type queueRule struct {
@@ -23,17 +22,14 @@ type queueRule struct {
 	Queue  string
 	Events []string `xml:"Event"`
 	Filter *queueFilter
-	Other  []unknown `xml:",any"`
 }
 
 type queueFilter struct {
-	Key   *keyFilter `xml:"S3Key"`
-	Other []unknown  `xml:",any"`
+	Key *keyFilter `xml:"S3Key"`
 }
 
 type keyFilter struct {
 	Rules []struct{ Name, Value string } `xml:"FilterRule"`
-	Other []unknown                      `xml:",any"`
 }
 
 // The event types to which a notification rule can subscribe.
@@ -44,9 +40,6 @@ const (
 
 // rule validates a QueueConfiguration and converts it to an event rule.
 func (q queueRule) rule() (out meta.EventRule, err error) {
-	if err := known("QueueConfiguration", q.Other); err != nil {
-		return out, err
-	}
 	name, is := strings.CutPrefix(q.Queue, "arn:minio:sqs::")
 	out.Target, _ = strings.CutSuffix(name, ":webhook")
 	switch {
@@ -75,11 +68,8 @@ func (q queueRule) rule() (out meta.EventRule, err error) {
 
 // read copies the filter's key prefix and suffix into the notification rule `out`.
 func (f queueFilter) read(out *meta.EventRule) error {
-	if err := known("Filter", f.Other); err != nil || f.Key == nil {
-		return err
-	}
-	if err := known("S3Key", f.Key.Other); err != nil {
-		return err
+	if f.Key == nil {
+		return nil
 	}
 	seen := map[string]bool{}
 	for _, r := range f.Key.Rules {
@@ -101,9 +91,6 @@ func (f queueFilter) read(out *meta.EventRule) error {
 func (c *call) putNotification() error {
 	var in notification
 	if err := c.readXML(&in, true); err != nil {
-		return err
-	}
-	if err := known("NotificationConfiguration", in.Other); err != nil {
 		return err
 	}
 	var rules []meta.EventRule

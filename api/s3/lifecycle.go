@@ -12,13 +12,10 @@ import (
 const ruleIDMax = 255 // bytes
 
 // lifecycle is the configuration that says when the objects of a bucket expire. PUT and GET use the same XML.
-// The fields named Other collect unknown elements. These must be refused, because they could change which
-// objects are kept or deleted.
 type lifecycle struct {
 	XMLName   xml.Name        `xml:"LifecycleConfiguration"`
 	Namespace string          `xml:"xmlns,attr,omitempty"`
 	Rules     []lifecycleRule `xml:"Rule"`
-	Other     []unknown       `xml:",any"`
 }
 
 type lifecycleRule struct {
@@ -29,32 +26,28 @@ type lifecycleRule struct {
 	Expiration *lifecycleExpiration
 	Abort      *lifecycleAbort `xml:"AbortIncompleteMultipartUpload"`
 	Old        *lifecycleOld   `xml:"NoncurrentVersionExpiration"`
-	Other      []unknown       `xml:",any"`
 }
 
 type lifecycleOld struct {
-	Days  string    `xml:"NoncurrentDays"`
-	Kept  string    `xml:"NewerNoncurrentVersions,omitempty"`
-	Other []unknown `xml:",any"`
+	Days string `xml:"NoncurrentDays"`
+	Kept string `xml:"NewerNoncurrentVersions,omitempty"`
 }
 
 type lifecycleFilter struct {
 	Prefix *string
-	Other  []unknown `xml:",any"`
 }
 
 type lifecycleExpiration struct {
-	Days    string    `xml:",omitempty"`
-	Markers string    `xml:"ExpiredObjectDeleteMarker,omitempty"`
-	Other   []unknown `xml:",any"`
+	Days    string `xml:",omitempty"`
+	Markers string `xml:"ExpiredObjectDeleteMarker,omitempty"`
 }
 
 // read validates an Expiration element and stores its values in the lifecycle rule `out`.
 func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
-	if err := known("Expiration", e.Other); err != nil {
-		return err
-	}
 	out.Markers = e.Markers == "true"
+	if e.Markers != "" && e.Markers != "true" && e.Markers != "false" {
+		return malformedXML("ExpiredObjectDeleteMarker must be true or false")
+	}
 	if e.Markers != "" && e.Days != "" {
 		return malformedXML("Expiration can't have both Days and ExpiredObjectDeleteMarker: with Days, markers go as well")
 	}
@@ -67,9 +60,6 @@ func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
 
 // read validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
 func (e lifecycleOld) read(out *meta.ExpiryRule) (err error) {
-	if err := known("NoncurrentVersionExpiration", e.Other); err != nil {
-		return err
-	}
 	if out.OldDays, err = parseDays("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == "" {
 		return err
 	}
@@ -81,12 +71,8 @@ func (e lifecycleOld) read(out *meta.ExpiryRule) (err error) {
 }
 
 type lifecycleAbort struct {
-	Days  string    `xml:"DaysAfterInitiation"`
-	Other []unknown `xml:",any"`
+	Days string `xml:"DaysAfterInitiation"`
 }
-
-// unknown is an element that this server does not know.
-type unknown struct{ XMLName xml.Name }
 
 // putLifecycle replaces the rules of a bucket.
 func (c *call) putLifecycle() error {
@@ -96,9 +82,6 @@ func (c *call) putLifecycle() error {
 	}
 	if len(in.Rules) == 0 {
 		return refused(codeInvalidXML)
-	}
-	if err := known("LifecycleConfiguration", in.Other); err != nil {
-		return err
 	}
 	rules, ids := make([]meta.ExpiryRule, len(in.Rules)), map[string]bool{}
 	for i, r := range in.Rules {
@@ -117,20 +100,8 @@ func (c *call) putLifecycle() error {
 	return c.respondEmpty(http.StatusOK)
 }
 
-// known returns an error that names the first unknown XML element in `others`, or nil if there is none. The
-// argument `in` is the name of the parent element.
-func known(in string, others []unknown) error {
-	if len(others) == 0 {
-		return nil
-	}
-	return unsupported(others[0].XMLName.Local + " in " + in)
-}
-
 func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
 	out := meta.ExpiryRule{ID: r.ID, Disabled: r.Status == "Disabled", Filter: r.Filter != nil}
-	if err := known("Rule", r.Other); err != nil {
-		return out, err
-	}
 	switch {
 	case len(r.ID) > ruleIDMax:
 		return out, invalid("ID", "must have at most 255 bytes")
@@ -146,9 +117,6 @@ func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
 	}
 	prefix := r.Prefix
 	if r.Filter != nil {
-		if err := known("Filter", r.Filter.Other); err != nil {
-			return out, err
-		}
 		prefix = r.Filter.Prefix
 	}
 	if prefix != nil {
@@ -166,9 +134,6 @@ func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
 		}
 	}
 	if a := r.Abort; a != nil {
-		if err := known("AbortIncompleteMultipartUpload", a.Other); err != nil {
-			return out, err
-		}
 		out.UploadDays, err = parseDays("AbortIncompleteMultipartUpload/DaysAfterInitiation", a.Days)
 	}
 	return out, err

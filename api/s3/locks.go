@@ -92,7 +92,6 @@ type bucketLock struct {
 	Namespace string    `xml:"xmlns,attr,omitempty"`
 	Enabled   string    `xml:"ObjectLockEnabled"`
 	Rule      *lockRule `xml:",omitempty"`
-	Other     []unknown `xml:",any"`
 }
 
 type lockRule struct {
@@ -100,9 +99,7 @@ type lockRule struct {
 		Mode  string
 		Days  *string
 		Years *string
-		Other []unknown `xml:",any"`
 	} `xml:"DefaultRetention"`
-	Other []unknown `xml:",any"`
 }
 
 // yearDays converts a retention period that is given in years to days.
@@ -145,9 +142,6 @@ func (c *call) putBucketLock() error {
 }
 
 func (in bucketLock) lock() (l meta.BucketLock, err error) {
-	if err := known("ObjectLockConfiguration", in.Other); err != nil {
-		return l, err
-	}
 	if in.Enabled != enabled {
 		return l, malformedXML("ObjectLockEnabled must be Enabled: object lock can't be turned off")
 	}
@@ -155,9 +149,6 @@ func (in bucketLock) lock() (l meta.BucketLock, err error) {
 		return l, nil
 	}
 	d := in.Rule.Default
-	if err := known("Rule", append(in.Rule.Other, d.Other...)); err != nil {
-		return l, err
-	}
 	var ok bool
 	if l.Mode, ok = lockModes[d.Mode]; !ok {
 		return l, malformedXML("Mode must be GOVERNANCE or COMPLIANCE")
@@ -182,11 +173,10 @@ func (in bucketLock) lock() (l meta.BucketLock, err error) {
 
 // versionRetention is the mode and end date of a version's lock. PUT and GET use the same XML.
 type versionRetention struct {
-	XMLName   xml.Name  `xml:"Retention"`
-	Namespace string    `xml:"xmlns,attr,omitempty"`
-	Mode      string    `xml:",omitempty"`
-	Until     string    `xml:"RetainUntilDate,omitempty"`
-	Other     []unknown `xml:",any"`
+	XMLName   xml.Name `xml:"Retention"`
+	Namespace string   `xml:"xmlns,attr,omitempty"`
+	Mode      string   `xml:",omitempty"`
+	Until     string   `xml:"RetainUntilDate,omitempty"`
 }
 
 // lockOf returns the lock of the version that a request names. It returns an error if object lock is off
@@ -219,9 +209,6 @@ func (c *call) putRetention() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	if err := known("Retention", in.Other); err != nil {
-		return err
-	}
 	l, err := parseRetention(in.Mode, in.Until)
 	if err != nil {
 		return malformedXML("Mode must be GOVERNANCE or COMPLIANCE, with a RetainUntilDate such as 2027-01-31T00:00:00Z")
@@ -242,10 +229,9 @@ func (c *call) update(change objects.Change) error {
 // legalHold is the XML of an S3 legal hold, which protects an object version from deletion until the hold is
 // lifted. PUT and GET use the same XML.
 type legalHold struct {
-	XMLName   xml.Name  `xml:"LegalHold"`
-	Namespace string    `xml:"xmlns,attr,omitempty"`
-	Status    string    `xml:",omitempty"`
-	Other     []unknown `xml:",any"`
+	XMLName   xml.Name `xml:"LegalHold"`
+	Namespace string   `xml:"xmlns,attr,omitempty"`
+	Status    string   `xml:",omitempty"`
 }
 
 func (c *call) getHold() error {
@@ -259,9 +245,6 @@ func (c *call) getHold() error {
 func (c *call) putHold() error {
 	var in legalHold
 	if err := c.readXML(&in, true); err != nil {
-		return err
-	}
-	if err := known("LegalHold", in.Other); err != nil {
 		return err
 	}
 	if in.Status != "ON" && in.Status != "OFF" {

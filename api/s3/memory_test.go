@@ -157,6 +157,17 @@ func (m *memory) Buckets(_ context.Context, c accounts.Caller) ([]meta.Bucket, e
 	return all, nil
 }
 
+func (m *memory) Authorize(ctx context.Context, c accounts.Caller, p objects.Permission, name, _ string) (err error) {
+	switch p.On {
+	case objects.OnBucket:
+		_, err = m.Bucket(ctx, c, name)
+	case objects.OnObject, objects.OnSomeObjects:
+		err = m.HasBucket(ctx, c, name)
+	case objects.OnKey: // its keys have all scopes
+	}
+	return err
+}
+
 func (m *memory) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
 	_, err := m.Owner(ctx, c, name)
 	return err

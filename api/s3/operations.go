@@ -10,6 +10,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // level is what a request's path addresses: the whole service, a bucket or an object.
@@ -27,10 +28,26 @@ type operation struct {
 	name        string
 	method      string
 	level       level
-	subresource string // the parameter that selects it; "": none
-	copies      bool   // it has x-amz-copy-source
+	subresource string             // the parameter that selects it; "": none
+	copies      bool               // it has x-amz-copy-source
+	needs       objects.Permission // checked before the body is read
+	body        bodyLimit
 	do          func(*call) error
 }
+
+// The permissions of operations. Those that parse a document are checked against the bucket as well. For the
+// others the scopes suffice here, because the object service checks the bucket before it does any work.
+var (
+	mayGet        = objects.Permission{Actions: meta.ActionGet}
+	mayList       = objects.Permission{Actions: meta.ActionList}
+	mayInspect    = objects.Permission{Actions: meta.ActionGet | meta.ActionList}
+	mayAdd        = objects.Permission{Actions: meta.ActionAdd}
+	mayDelete     = objects.Permission{Actions: meta.ActionDelete | meta.ActionLocks}
+	mayDeleteMany = objects.Permission{Actions: meta.ActionDelete | meta.ActionLocks, On: objects.OnSomeObjects}
+	mayComplete   = objects.Permission{Actions: meta.ActionAdd, On: objects.OnObject}
+	mayUpdate     = objects.Permission{Actions: meta.ActionReplace | meta.ActionLocks, On: objects.OnObject}
+	mayManage     = objects.Permission{Actions: meta.ActionManage, On: objects.OnBucket}
+)
 
 const (
 	get  = http.MethodGet
@@ -45,77 +62,95 @@ const (
 // DELETE /BUCKET?website must not delete the bucket.
 func operations() []operation {
 	return []operation{
-		{name: "ListBuckets", method: get, level: service, do: (*call).listBuckets},
+		{name: "ListBuckets", method: get, level: service, needs: mayList, body: noBody, do: (*call).listBuckets},
 
-		{name: "CreateBucket", method: put, level: bucket, do: (*call).createBucket},
-		{name: "HeadBucket", method: head, level: bucket, do: (*call).headBucket},
-		{name: "DeleteBucket", method: del, level: bucket, do: (*call).deleteBucket},
-		{name: "ListObjects", method: get, level: bucket, do: (*call).listObjects},
-		{name: "ListObjectVersions", method: get, level: bucket, subresource: "versions", do: (*call).listVersions},
-		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", do: (*call).listUploads},
-		{name: "DeleteObjects", method: post, level: bucket, subresource: "delete", do: (*call).deleteObjects},
-		{name: "PutBucketAcl", method: put, level: bucket, subresource: "acl", do: (*call).putACL},
-		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", do: (*call).getACL},
-		{name: "GetBucketLifecycleConfiguration", method: get, level: bucket, subresource: "lifecycle", do: (*call).getLifecycle},
-		{name: "PutBucketLifecycleConfiguration", method: put, level: bucket, subresource: "lifecycle", do: (*call).putLifecycle},
-		{name: "DeleteBucketLifecycle", method: del, level: bucket, subresource: "lifecycle", do: (*call).deleteLifecycle},
-		{name: "GetBucketCors", method: get, level: bucket, subresource: "cors", do: (*call).getCORS},
-		{name: "PutBucketCors", method: put, level: bucket, subresource: "cors", do: (*call).putCORS},
-		{name: "DeleteBucketCors", method: del, level: bucket, subresource: "cors", do: (*call).deleteCORS},
-		{name: "GetBucketVersioning", method: get, level: bucket, subresource: "versioning", do: (*call).getVersioning},
-		{name: "PutBucketVersioning", method: put, level: bucket, subresource: "versioning", do: (*call).putVersioning},
-		{name: "GetObjectLockConfiguration", method: get, level: bucket, subresource: "object-lock", do: (*call).getBucketLock},
-		{name: "PutObjectLockConfiguration", method: put, level: bucket, subresource: "object-lock", do: (*call).putBucketLock},
-		{name: "GetBucketTagging", method: get, level: bucket, subresource: "tagging", do: (*call).getBucketTags},
-		{name: "PutBucketTagging", method: put, level: bucket, subresource: "tagging", do: (*call).putBucketTags},
-		{name: "DeleteBucketTagging", method: del, level: bucket, subresource: "tagging", do: (*call).deleteBucketTags},
-		{name: "GetBucketEncryption", method: get, level: bucket, subresource: "encryption", do: (*call).getEncryption},
-		{name: "PutBucketEncryption", method: put, level: bucket, subresource: "encryption", do: (*call).putEncryption},
-		{name: "DeleteBucketEncryption", method: del, level: bucket, subresource: "encryption", do: (*call).deleteEncryption},
-		{name: "GetBucketNotificationConfiguration", method: get, level: bucket, subresource: "notification", do: (*call).getNotification},
-		{name: "PutBucketNotificationConfiguration", method: put, level: bucket, subresource: "notification", do: (*call).putNotification},
-		{name: "GetBucketLocation", method: get, level: bucket, subresource: "location", do: (*call).getLocation},
+		{name: "CreateBucket", method: put, level: bucket, needs: mayAdd, body: settingsBody, do: (*call).createBucket},
+		{name: "HeadBucket", method: head, level: bucket, needs: mayInspect, body: noBody, do: (*call).headBucket},
+		{name: "DeleteBucket", method: del, level: bucket, needs: mayManage, body: noBody, do: (*call).deleteBucket},
+		{name: "ListObjects", method: get, level: bucket, needs: mayList, body: noBody, do: (*call).listObjects},
+		{name: "ListObjectVersions", method: get, level: bucket, subresource: "versions", needs: mayList, body: noBody, do: (*call).listVersions},
+		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", needs: mayList, body: noBody, do: (*call).listUploads},
+		{name: "DeleteObjects", method: post, level: bucket, subresource: "delete", needs: mayDeleteMany, body: listBody, do: (*call).deleteObjects},
+		{name: "PutBucketAcl", method: put, level: bucket, subresource: "acl", needs: mayManage, body: settingsBody, do: (*call).putACL},
+		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", needs: mayInspect, body: noBody, do: (*call).getACL},
+		{name: "GetBucketLifecycleConfiguration", method: get, level: bucket, subresource: "lifecycle", needs: mayInspect, body: noBody, do: (*call).getLifecycle},
+		{name: "PutBucketLifecycleConfiguration", method: put, level: bucket, subresource: "lifecycle", needs: mayManage, body: settingsBody, do: (*call).putLifecycle},
+		{name: "DeleteBucketLifecycle", method: del, level: bucket, subresource: "lifecycle", needs: mayManage, body: noBody, do: (*call).deleteLifecycle},
+		{name: "GetBucketCors", method: get, level: bucket, subresource: "cors", needs: mayInspect, body: noBody, do: (*call).getCORS},
+		{name: "PutBucketCors", method: put, level: bucket, subresource: "cors", needs: mayManage, body: settingsBody, do: (*call).putCORS},
+		{name: "DeleteBucketCors", method: del, level: bucket, subresource: "cors", needs: mayManage, body: noBody, do: (*call).deleteCORS},
+		{name: "GetBucketVersioning", method: get, level: bucket, subresource: "versioning", needs: mayInspect, body: noBody, do: (*call).getVersioning},
+		{name: "PutBucketVersioning", method: put, level: bucket, subresource: "versioning", needs: mayManage, body: settingsBody, do: (*call).putVersioning},
+		{name: "GetObjectLockConfiguration", method: get, level: bucket, subresource: "object-lock", needs: mayInspect, body: noBody, do: (*call).getBucketLock},
+		{name: "PutObjectLockConfiguration", method: put, level: bucket, subresource: "object-lock", needs: mayManage, body: settingsBody, do: (*call).putBucketLock},
+		{name: "GetBucketTagging", method: get, level: bucket, subresource: "tagging", needs: mayInspect, body: noBody, do: (*call).getBucketTags},
+		{name: "PutBucketTagging", method: put, level: bucket, subresource: "tagging", needs: mayManage, body: settingsBody, do: (*call).putBucketTags},
+		{name: "DeleteBucketTagging", method: del, level: bucket, subresource: "tagging", needs: mayManage, body: noBody, do: (*call).deleteBucketTags},
+		{name: "GetBucketEncryption", method: get, level: bucket, subresource: "encryption", needs: mayInspect, body: noBody, do: (*call).getEncryption},
+		{name: "PutBucketEncryption", method: put, level: bucket, subresource: "encryption", needs: mayManage, body: settingsBody, do: (*call).putEncryption},
+		{name: "DeleteBucketEncryption", method: del, level: bucket, subresource: "encryption", needs: mayManage, body: noBody, do: (*call).deleteEncryption},
+		{name: "GetBucketNotificationConfiguration", method: get, level: bucket, subresource: "notification", needs: mayInspect, body: noBody, do: (*call).getNotification},
+		{name: "PutBucketNotificationConfiguration", method: put, level: bucket, subresource: "notification", needs: mayManage, body: settingsBody, do: (*call).putNotification},
+		{name: "GetBucketLocation", method: get, level: bucket, subresource: "location", needs: mayInspect, body: noBody, do: (*call).getLocation},
 
-		{name: "PutBucketPolicy", method: put, level: bucket, subresource: "policy", do: (*call).putPolicy},
-		{name: "GetBucketPolicy", method: get, level: bucket, subresource: "policy", do: (*call).getPolicy},
-		{name: "DeleteBucketPolicy", method: del, level: bucket, subresource: "policy", do: (*call).deletePolicy},
-		{name: "GetBucketPolicyStatus", method: get, level: bucket, subresource: "policyStatus", do: (*call).getPolicyStatus},
-		{name: "PutPublicAccessBlock", method: put, level: bucket, subresource: "publicAccessBlock", do: (*call).putPublicBlock},
-		{name: "GetPublicAccessBlock", method: get, level: bucket, subresource: "publicAccessBlock", do: (*call).getPublicBlock},
-		{name: "DeletePublicAccessBlock", method: del, level: bucket, subresource: "publicAccessBlock", do: (*call).deletePublicBlock},
+		{name: "PutBucketPolicy", method: put, level: bucket, subresource: "policy", needs: mayManage, body: policyBody, do: (*call).putPolicy},
+		{name: "GetBucketPolicy", method: get, level: bucket, subresource: "policy", needs: mayInspect, body: noBody, do: (*call).getPolicy},
+		{name: "DeleteBucketPolicy", method: del, level: bucket, subresource: "policy", needs: mayManage, body: noBody, do: (*call).deletePolicy},
+		{name: "GetBucketPolicyStatus", method: get, level: bucket, subresource: "policyStatus", needs: mayInspect, body: noBody, do: (*call).getPolicyStatus},
+		{name: "PutPublicAccessBlock", method: put, level: bucket, subresource: "publicAccessBlock", needs: mayManage, body: settingsBody, do: (*call).putPublicBlock},
+		{name: "GetPublicAccessBlock", method: get, level: bucket, subresource: "publicAccessBlock", needs: mayInspect, body: noBody, do: (*call).getPublicBlock},
+		{name: "DeletePublicAccessBlock", method: del, level: bucket, subresource: "publicAccessBlock", needs: mayManage, body: noBody, do: (*call).deletePublicBlock},
 
-		{name: "GetObject", method: get, level: object, do: (*call).getObject},
-		{name: "HeadObject", method: head, level: object, do: (*call).getObject},
-		{name: "PutObject", method: put, level: object, do: (*call).putObject},
-		{name: "CopyObject", method: put, level: object, copies: true, do: (*call).copyObject},
-		{name: "DeleteObject", method: del, level: object, do: (*call).deleteObject},
-		{name: "GetObjectRetention", method: get, level: object, subresource: "retention", do: (*call).getRetention},
-		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", do: (*call).putACL},
-		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", do: (*call).putRetention},
-		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", do: (*call).getHold},
-		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", do: (*call).putHold},
-		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", do: (*call).getTags},
-		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", do: (*call).putTags},
-		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", do: (*call).deleteTags},
-		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", do: (*call).getAttributes},
+		{name: "GetObject", method: get, level: object, needs: mayGet, body: noBody, do: (*call).getObject},
+		{name: "HeadObject", method: head, level: object, needs: mayGet, body: noBody, do: (*call).getObject},
+		{name: "PutObject", method: put, level: object, needs: mayAdd, body: streamedBody, do: (*call).putObject},
+		{name: "CopyObject", method: put, level: object, copies: true, needs: mayAdd, body: noBody, do: (*call).copyObject},
+		{name: "DeleteObject", method: del, level: object, needs: mayDelete, body: noBody, do: (*call).deleteObject},
+		{name: "GetObjectRetention", method: get, level: object, subresource: "retention", needs: mayGet, body: noBody, do: (*call).getRetention},
+		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", needs: mayUpdate, body: settingsBody, do: (*call).putACL},
+		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", needs: mayUpdate, body: settingsBody, do: (*call).putRetention},
+		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: mayGet, body: noBody, do: (*call).getHold},
+		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayUpdate, body: settingsBody, do: (*call).putHold},
+		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: mayGet, body: noBody, do: (*call).getTags},
+		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayUpdate, body: settingsBody, do: (*call).putTags},
+		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayUpdate, body: noBody, do: (*call).deleteTags},
+		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", needs: mayGet, body: noBody, do: (*call).getAttributes},
 
-		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", do: (*call).createUpload},
-		{name: "UploadPart", method: put, level: object, subresource: "uploadId", do: (*call).uploadPart},
-		{name: "UploadPartCopy", method: put, level: object, subresource: "uploadId", copies: true, do: (*call).copyPart},
-		{name: "ListParts", method: get, level: object, subresource: "uploadId", do: (*call).listParts},
-		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", do: (*call).completeUpload},
-		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", do: (*call).abortUpload},
+		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", needs: mayAdd, body: noBody, do: (*call).createUpload},
+		{name: "UploadPart", method: put, level: object, subresource: "uploadId", needs: mayAdd, body: streamedBody, do: (*call).uploadPart},
+		{name: "UploadPartCopy", method: put, level: object, subresource: "uploadId", copies: true, needs: mayAdd, body: noBody, do: (*call).copyPart},
+		{name: "ListParts", method: get, level: object, subresource: "uploadId", needs: mayList, body: noBody, do: (*call).listParts},
+		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", needs: mayComplete, body: listBody, do: (*call).completeUpload},
+		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", needs: mayAdd, body: noBody, do: (*call).abortUpload},
 
 		// Bucket features that ringbin lacks. Clients query them routinely, and carry on if they are reported as
 		// not set.
-		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", do: empty("AccelerateConfiguration")},
-		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", do: empty("BucketLoggingStatus")},
-		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", do: missing("OwnershipControlsNotFoundError")},
-		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", do: missing("ReplicationConfigurationNotFoundError")},
-		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", do: (*call).requestPayment},
-		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", do: missing("NoSuchWebsiteConfiguration")},
-		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", do: (*call).getACL},
+		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: mayInspect, body: noBody, do: empty("AccelerateConfiguration")},
+		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", needs: mayInspect, body: noBody, do: empty("BucketLoggingStatus")},
+		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: mayInspect, body: noBody, do: missing("OwnershipControlsNotFoundError")},
+		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: mayInspect, body: noBody, do: missing("ReplicationConfigurationNotFoundError")},
+		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: mayInspect, body: noBody, do: (*call).requestPayment},
+		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: mayInspect, body: noBody, do: missing("NoSuchWebsiteConfiguration")},
+		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", needs: mayInspect, body: noBody, do: (*call).getACL},
 	}
+}
+
+// Route describes an operation by the request that selects it.
+type Route struct {
+	Name, Method string
+	Pattern      string // such as /:bucket/*key?tagging
+	Copies       bool   // the request has x-amz-copy-source
+	BodyMax      int64  // the largest body that is read into memory; 0 if none is
+}
+
+// Routes returns all operations, for tests that must cover each of them.
+func Routes() []Route {
+	all := make([]Route, len(table))
+	for i, op := range table {
+		pattern := [...]string{service: "/", bucket: "/:bucket", object: "/:bucket/*key"}[op.level] + "?" + op.subresource
+		all[i] = Route{Name: op.name, Method: op.method, Pattern: strings.TrimSuffix(pattern, "?"), Copies: op.copies, BodyMax: max(int64(op.body), 0)}
+	}
+	return all
 }
 
 // table caches the list of supported S3 operations. It must not be modified.
@@ -164,7 +199,7 @@ func (c *call) findOperation() (operation, error) {
 		}
 	}
 	if known && c.r.Method == del && slices.Contains(deletable, subresource) {
-		return operation{name: "DeleteUnset", do: (*call).deleteUnset}, nil
+		return operation{name: "DeleteUnset", needs: mayInspect, body: noBody, do: (*call).deleteUnset}, nil
 	}
 	if known && subresource == "" {
 		c.w.Header().Set("Allow", strings.Join(allow, ", "))
@@ -286,11 +321,10 @@ func (c *call) getACL() error {
 	if err != nil {
 		return err
 	}
-	const schema = "http://www.w3.org/2001/XMLSchema-instance"
 	own := c.owner()
-	grants := []grant{{grantee{Namespace: schema, Type: "CanonicalUser", ID: own.ID, DisplayName: own.DisplayName}, "FULL_CONTROL"}}
+	grants := []grant{{grantee{Namespace: schemaInstance, Type: "CanonicalUser", ID: own.ID, DisplayName: own.DisplayName}, "FULL_CONTROL"}}
 	if public {
-		grants = append(grants, grant{grantee{Namespace: schema, Type: "Group", URI: everybody}, "READ"})
+		grants = append(grants, grant{grantee{Namespace: schemaInstance, Type: "Group", URI: everybody}, "READ"})
 	}
 	return c.respond(struct {
 		XMLName   xml.Name `xml:"AccessControlPolicy"`

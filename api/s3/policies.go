@@ -362,7 +362,7 @@ func (p *policyText) parseCondition(at rawjson.Span) (lists []meta.Grant, err er
 }
 
 func (c *call) putPolicy() error {
-	text, release, err := c.readText(policyMax, true)
+	text, release, err := c.readText(true)
 	defer release()
 	if storage.KindOf(err) == storage.KindTooLarge {
 		return malformed("Policy", "must have at most 20 KiB")
@@ -419,21 +419,17 @@ func (c *call) getPolicyStatus() error {
 // publicBlock is the configuration that blocks all public access to a bucket. This server supports its four
 // flags only all on or all off.
 type publicBlock struct {
-	XMLName    xml.Name  `xml:"PublicAccessBlockConfiguration"`
-	Namespace  string    `xml:"xmlns,attr,omitempty"`
-	NewACLs    bool      `xml:"BlockPublicAcls"`
-	ACLs       bool      `xml:"IgnorePublicAcls"`
-	NewPolicy  bool      `xml:"BlockPublicPolicy"`
-	ByPolicies bool      `xml:"RestrictPublicBuckets"`
-	Other      []unknown `xml:",any"`
+	XMLName    xml.Name `xml:"PublicAccessBlockConfiguration"`
+	Namespace  string   `xml:"xmlns,attr,omitempty"`
+	NewACLs    bool     `xml:"BlockPublicAcls"`
+	ACLs       bool     `xml:"IgnorePublicAcls"`
+	NewPolicy  bool     `xml:"BlockPublicPolicy"`
+	ByPolicies bool     `xml:"RestrictPublicBuckets"`
 }
 
 func (c *call) putPublicBlock() error {
 	var in publicBlock
 	if err := c.readXML(&in, true); err != nil {
-		return err
-	}
-	if err := known("PublicAccessBlockConfiguration", in.Other); err != nil {
 		return err
 	}
 	block := meta.BlockNothing

@@ -44,9 +44,7 @@ var visitBucket = []string{"ListObjects", "HeadBucket", "GetBucketLocation"}
 
 // visit answers a request without a signature. Such requests can only read.
 func (c *call) visit() error {
-	rate, err := c.s.Limits.AdmitAddr(web.ClientAddr(c.r, c.s.Config().TrustedProxies))
-	web.SetRate(c.w.Header(), rate)
-	if err != nil {
+	if err := c.admitAnonymous(); err != nil {
 		return err
 	}
 	unsigned := refuse(storage.KindForbidden, codeUnsigned, "Without a signature, only objects of public buckets can be read")
@@ -155,9 +153,13 @@ func (c *call) parseACL() (public bool, err error) {
 	}
 	var in struct {
 		XMLName xml.Name `xml:"AccessControlPolicy"`
+		Owner   owner    // ignored: an ACL can't change the owner
 		Grants  []struct {
 			ID         string `xml:"Grantee>ID"`
 			URI        string `xml:"Grantee>URI"`
+			Name       string `xml:"Grantee>DisplayName"`
+			Email      string `xml:"Grantee>EmailAddress"`
+			Type       string `xml:"Grantee>Type"` // some clients repeat the attribute xsi:type as an element
 			Permission string
 		} `xml:"AccessControlList>Grant"`
 	}

@@ -45,6 +45,7 @@ type Keys interface {
 
 // Objects keeps buckets and objects. *objects.Service implements it, and defines the errors.
 type Objects interface {
+	Authorize(ctx context.Context, c accounts.Caller, p objects.Permission, bucket, key string) error
 	Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error)
 	HasBucket(ctx context.Context, c accounts.Caller, name string) error
 	Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error)
@@ -134,8 +135,9 @@ type call struct {
 	w           http.ResponseWriter
 	r           *http.Request
 	query       url.Values
-	bucket, key string // "": none
-	ownHost     bool   // the host is BUCKET.DOMAIN, which serves only this bucket
+	bucket, key string    // "": none
+	ownHost     bool      // the host is BUCKET.DOMAIN, which serves only this bucket
+	op          operation // zero for forms and for requests without a signature
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
 }
@@ -170,7 +172,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serve checks the signature of a request, then the limits of its key, and carries it out.
+// serve checks the signature of a request, then the limits and permissions of its key, and carries it out.
 func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	r := c.r
 	if c.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
@@ -204,6 +206,10 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	if err := c.checkVersion(op); err != nil {
 		return err
 	}
+	if err := c.s.Objects.Authorize(c.r.Context(), c.caller, op.needs, c.bucket, c.key); err != nil {
+		return err
+	}
+	c.op = op
 	return op.do(c)
 }
 
@@ -242,6 +248,13 @@ func (c *call) admit() error {
 		return err
 	}
 	c.r, err = c.s.Tenants.Become(c.r, c.caller.Account)
+	return err
+}
+
+// admitAnonymous counts a request without a signature against the rate limit of its client's address.
+func (c *call) admitAnonymous() error {
+	rate, err := c.s.Limits.AdmitAddr(web.ClientAddr(c.r, c.s.Config().TrustedProxies))
+	web.SetRate(c.w.Header(), rate)
 	return err
 }
 

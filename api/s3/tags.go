@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"encoding/xml"
 	"net/http"
 	"net/url"
@@ -56,8 +57,8 @@ func wantedTags(h http.Header) (tags []meta.Tag, err error) {
 // taggingOfForm converts the XML in a form's field "tagging" to a value for the header X-Amz-Tagging.
 func taggingOfForm(field string) (string, error) {
 	var in tagging
-	if err := xml.Unmarshal([]byte(field), &in); err != nil {
-		return "", &storage.Error{Op: "s3.taggingOfForm", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "The field tagging must be XML, as for PutObjectTagging", Err: err}
+	if err := decodeXML(context.Background(), []byte(field), &in); err != nil { // a field is too short to need cancelling
+		return "", &storage.Error{Op: "s3.taggingOfForm", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "The field tagging must be XML, as for PutObjectTagging. " + errorResponseFor(err).text, Err: err}
 	}
 	var pairs []string
 	for _, t := range in.Set.Tags {

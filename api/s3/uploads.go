@@ -113,22 +113,36 @@ func parseRange(text string) (offset, length int64, err error) {
 
 // partList is the list of parts in a CompleteMultipartUpload request. Decoding stops with an error as soon as
 // the list exceeds partNumberMax.
-type partList []objects.Part
+type partList []completedPart
+
+// completedPart is an entry of CompleteMultipartUpload.
+type completedPart struct {
+	checksumElements
+
+	PartNumber int
+	ETag       string
+
+	Size, LastModified string // ignored: some clients send back the entries of ListParts
+}
+
+func (all *partList) parts() []objects.Part {
+	parts := make([]objects.Part, len(*all))
+	for i, one := range *all {
+		parts[i] = objects.Part{Number: one.PartNumber, ETag: unquote(one.ETag), Checksum: one.checksum()}
+	}
+	return parts
+}
 
 // UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each part, which it appends to the list.
 func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == partNumberMax {
 		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "An upload has at most 10000 parts"}
 	}
-	var one struct {
-		PartNumber int
-		ETag       string
-		checksumElements
-	}
+	var one completedPart
 	if err := d.DecodeElement(&one, &start); err != nil {
 		return err
 	}
-	*all = append(*all, objects.Part{Number: one.PartNumber, ETag: unquote(one.ETag), Checksum: one.checksum()})
+	*all = append(*all, one)
 	return nil
 }
 
@@ -155,7 +169,7 @@ func (c *call) completeUpload() error {
 		cond.Size = &size
 	}
 	cond.Checksum = wholeChecksum(c.r.Header)
-	o, err := c.s.Objects.Complete(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), in.Part, cond)
+	o, err := c.s.Objects.Complete(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), in.Part.parts(), cond)
 	if err != nil {
 		return err
 	}

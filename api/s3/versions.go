@@ -73,11 +73,10 @@ const codeIsMarker = "is_marker"
 
 // versioning is a bucket's versioning configuration. PUT and GET use the same XML.
 type versioning struct {
-	XMLName   xml.Name  `xml:"VersioningConfiguration"`
-	Namespace string    `xml:"xmlns,attr,omitempty"`
-	Status    string    `xml:",omitempty"`
-	MFADelete string    `xml:"MfaDelete,omitempty"`
-	Other     []unknown `xml:",any"`
+	XMLName   xml.Name `xml:"VersioningConfiguration"`
+	Namespace string   `xml:"xmlns,attr,omitempty"`
+	Status    string   `xml:",omitempty"`
+	MFADelete string   `xml:"MfaDelete,omitempty"`
 }
 
 const (
@@ -97,9 +96,6 @@ func (c *call) getVersioning() error {
 func (c *call) putVersioning() error {
 	var in versioning
 	if err := c.readXML(&in, true); err != nil {
-		return err
-	}
-	if err := known("VersioningConfiguration", in.Other); err != nil {
 		return err
 	}
 	if in.MFADelete != "" && in.MFADelete != "Disabled" { // some clients always say that it is off

@@ -1,8 +1,8 @@
 package s3
 
 import (
-	"bytes"
 	"encoding/xml"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -51,17 +51,23 @@ func (c *call) respondEmpty(status int) error {
 	return nil
 }
 
-// readText reads a request's body of at most limit bytes, and verifies its checksums. It ignores the X-Amz-Checksum-*
-// headers unless ofBody is true. The result `release` frees the memory reserved for the text, and is never nil.
-func (c *call) readText(limit int64, ofBody bool) (text []byte, release func(), err error) {
+// readText reads a request's body up to the limit of its operation, and verifies its checksums. It ignores the
+// X-Amz-Checksum-* headers unless ofBody is true. The result `release` frees the memory reserved for the text,
+// and is never nil.
+func (c *call) readText(ofBody bool) (text []byte, release func(), err error) {
 	b, err := newBody(c.r, c.sign, ofBody)
 	if err != nil {
 		return nil, func() {}, err
 	}
-	plain := &http.Request{Body: readCloser{b}, ContentLength: b.size}
+	plain, limit := &http.Request{Body: readCloser{b}, ContentLength: b.size}, max(int64(c.op.body), 0)
 	text, release, err = web.ReadBody(plain, limit, func(size int64) (func(), error) {
-		return c.s.Memory.ReserveMemory(c.r.Context(), "s3.readText", size, xmlMax)
+		return c.s.Memory.ReserveMemory(c.r.Context(), "s3.readText", size, int64(listBody))
 	})
+	if storage.KindOf(err) == storage.KindTooLarge {
+		return nil, release, &storage.Error{
+			Op: "s3.readText", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: fmt.Sprintf("The body of %s must have at most %d KiB", c.op.name, limit>>10),
+		}
+	}
 	if err != nil {
 		return nil, release, b.cause(err)
 	}
@@ -69,21 +75,14 @@ func (c *call) readText(limit int64, ofBody bool) (text []byte, release func(), 
 	return text, release, err
 }
 
-// readXML reads and verifies a request's body with readText, and decodes its XML into v unless v is nil.
+// readXML reads and verifies a request's body with readText, and decodes it into v with decodeXML unless v is nil.
 func (c *call) readXML(v any, ofBody bool) error {
-	text, release, err := c.readText(xmlMax, ofBody)
+	text, release, err := c.readText(ofBody)
 	defer release()
 	if err != nil || v == nil {
 		return err
 	}
-	err = xml.NewDecoder(bytes.NewReader(text)).Decode(v) //nolint:gosec // it fills only the type of v
-	if storage.CodeOf(err) != "" {
-		return err
-	}
-	if err != nil {
-		return &storage.Error{Op: "s3.readXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Err: err}
-	}
-	return nil
+	return decodeXML(c.r.Context(), text, v)
 }
 
 // readCloser gives a body the no-op Close that web.ReadBody needs. The server closes the request's own body.
