@@ -28,7 +28,7 @@ const (
 	noBody       bodyLimit = -1        // a body is never read
 	streamedBody bodyLimit = -2        // content, which the object service limits while it streams it to disk
 	policyBody   bodyLimit = policyMax // a bucket policy
-	settingsBody bodyLimit = 256 << 10 // any other configuration; 100 lifecycle rules with the longest prefixes fit
+	settingsBody bodyLimit = 256 << 10 // any other configuration; 50 tags fit, even if every character is escaped
 	listBody     bodyLimit = 8 << 20   // 1,000 keys of 1,024 bytes fit, even if every character is escaped
 )
 

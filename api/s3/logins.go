@@ -51,7 +51,7 @@ func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts
 			return err
 		}
 	}
-	return op.do(c)
+	return c.run(op)
 }
 
 // StoreFile stores a file from an HTML form as an object. Unless `replace` is true, it fails if the object exists.

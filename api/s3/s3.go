@@ -206,6 +206,11 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	if err := c.checkVersion(op); err != nil {
 		return err
 	}
+	return c.run(op)
+}
+
+// run carries out an operation, within the permission and the body limit that it declares.
+func (c *call) run(op operation) error {
 	if err := c.s.Objects.Authorize(c.r.Context(), c.caller, op.needs, c.bucket, c.key); err != nil {
 		return err
 	}

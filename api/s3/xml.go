@@ -60,6 +60,7 @@ func (c *call) readText(ofBody bool) (text []byte, release func(), err error) {
 		return nil, func() {}, err
 	}
 	plain, limit := &http.Request{Body: readCloser{b}, ContentLength: b.size}, max(int64(c.op.body), 0)
+	plain.Header = http.Header{"Expect": c.r.Header["Expect"]} // a client that waits is not asked for an oversized body
 	text, release, err = web.ReadBody(plain, limit, func(size int64) (func(), error) {
 		return c.s.Memory.ReserveMemory(c.r.Context(), "s3.readText", size, int64(listBody))
 	})
