@@ -371,3 +371,33 @@ func TestProviderIsDownOrOdd(t *testing.T) {
 		}
 	}
 }
+
+// TestOptionalUserInfo checks that a failed UserInfo request stops only the logins that depend on it.
+func TestOptionalUserInfo(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t, openid.Config{FirstLogin: openid.FirstCreate, OperatorRole: "ops"})
+	refusing := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }
+	kim := claims{"sub": "kim", "email": "kim@example.com"}
+
+	o.p.change(nil, map[string]http.HandlerFunc{"/me": failing})
+	o.refused("a first login during an outage", o.through(asUser, kim), http.StatusServiceUnavailable, down)
+	entra := claims{"sub": "ann", "email": "ann@example.com", "xms_edov": true}
+	if a := o.accountOf(o.through(asUser, entra)); a.ID != o.account {
+		t.Errorf("an address with xms_edov gets the account %+v", a)
+	}
+
+	o.p.change(nil, map[string]http.HandlerFunc{"/me": refusing})
+	made := o.accountOf(o.through(asUser, kim))
+	if a := o.accountOf(o.through(asUser, claims{"sub": "eve", "email": "ann@example.com", "xms_edov": false})); a.ID == o.account {
+		t.Error("an address of an unverified domain is matched")
+	}
+	o.refused("an operator without roles in the token", o.through(asOperator, kim), http.StatusServiceUnavailable, unusable)
+	if a := o.through(asOperator, with(kim, claims{"groups": claims{"ops": claims{"301": "example.com"}}})); cookieIn(a, operatorCookie) == "" {
+		t.Errorf("an operator with roles in the token: %d", a.status)
+	}
+
+	o.p.change(nil, map[string]http.HandlerFunc{"/me": failing})
+	if a := o.accountOf(o.through(asUser, kim)); a.ID != made.ID {
+		t.Errorf("a linked identity gets the account %+v during an outage", a)
+	}
+}

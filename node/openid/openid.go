@@ -21,6 +21,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -36,6 +37,7 @@ const (
 const (
 	stepTimeout = 10 * time.Second // for all requests of Begin or of Finish
 	stepsMax    = 32               // concurrent calls of Begin and Finish, so a hung provider blocks few requests
+	clientSteps = 2                // the part of stepsMax that one client address or account may use
 	responseMax = 1 << 20          // bytes
 	causeMax    = 300              // longest error text, in characters; it may quote the provider
 )
@@ -46,7 +48,7 @@ type Provider struct {
 
 	transport http.RoundTripper
 	now       func() time.Time
-	steps     chan struct{} // holds one value for each call in progress
+	steps     *fairshare.Pool // one unit for each call in progress
 }
 
 // New returns the Provider for a valid configuration, or nil if the configuration has no Issuer.
@@ -55,7 +57,7 @@ func New(c Config, dial func(ctx context.Context, network, addr string) (net.Con
 		return nil
 	}
 	return &Provider{
-		Config: c.withDefaults(), now: now, steps: make(chan struct{}, stepsMax),
+		Config: c.withDefaults(), now: now, steps: fairshare.New(stepsMax, clientSteps),
 		// Disable keep-alives: logins are rare, and the node then has no idle connections to close when it stops.
 		transport: &http.Transport{DialContext: dial, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: responseMax},
 	}
@@ -73,7 +75,7 @@ type Attempt struct {
 // CodeDown and CodeUnusable.
 func (p *Provider) Begin(ctx context.Context, callback string) (a Attempt, location string, err error) {
 	a = Attempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback}
-	err = p.step(ctx, "openid.Begin", func(_ context.Context, found *oidc.Provider) error {
+	err = p.step(ctx, "openid.Begin", func(_ context.Context, found *oidc.Provider, _ *watched) error {
 		if u, err := url.Parse(found.Endpoint().AuthURL); err != nil || !isProtected(u) {
 			return errors.New("the authorization endpoint is no https URL")
 		}
@@ -100,7 +102,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who
 	case refusal != "":
 		return who, failure(op, codeOfRefusal(refusal), fmt.Errorf("the provider reports %q: %q", refusal, query.Get("error_description")))
 	}
-	err = p.step(ctx, op, func(ctx context.Context, found *oidc.Provider) error {
+	err = p.step(ctx, op, func(ctx context.Context, found *oidc.Provider, requests *watched) error {
 		client := p.client(found, a.Callback)
 		if client.ClientSecret, err = p.readSecret(); err != nil {
 			return err
@@ -109,7 +111,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who
 		if err != nil {
 			return fmt.Errorf("token endpoint: %w", err)
 		}
-		who, err = p.identify(ctx, found, tokens, a.Nonce)
+		who, err = p.identify(ctx, found, requests, tokens, a.Nonce)
 		return err
 	})
 	return who, err
@@ -144,16 +146,15 @@ func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config 
 }
 
 // step fetches the provider's discovery document and passes it to the callback `do`. It times out after
-// stepTimeout, and fails if stepsMax calls are already running. Every error has one of this package's codes.
-func (p *Provider) step(ctx context.Context, op string, do func(context.Context, *oidc.Provider) error) error {
-	select {
-	case p.steps <- struct{}{}:
-		defer func() { <-p.steps }()
-	default:
-		return failure(op, CodeDown, fmt.Errorf("%d logins wait for the provider", stepsMax))
-	}
+// stepTimeout, which includes the wait for a free slot. Every error has one of this package's codes.
+func (p *Provider) step(ctx context.Context, op string, do func(context.Context, *oidc.Provider, *watched) error) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
+	release, err := p.steps.Take(ctx, op, 1, stepTimeout)
+	if err != nil {
+		return failure(op, CodeDown, errors.New("too many logins wait for the provider"))
+	}
+	defer release()
 	requests := &watched{step: ctx, next: p.transport}
 	ctx = oidc.ClientContext(ctx, &http.Client{
 		Transport:     requests,
@@ -161,7 +162,7 @@ func (p *Provider) step(ctx context.Context, op string, do func(context.Context,
 	})
 	found, err := oidc.NewProvider(ctx, p.Issuer)
 	if err == nil {
-		err = do(ctx, found)
+		err = do(ctx, found, requests)
 	}
 	refused, _ := errors.AsType[*oauth2.RetrieveError](err)
 	switch {

@@ -5,15 +5,18 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -68,8 +71,11 @@ func TestSecretFile(t *testing.T) {
 func TestRolesInClaims(t *testing.T) {
 	t.Parallel()
 	c := claims{"one": "a b", "list": []any{"a", 1.0, "b"}, "https://example.com/roles": []any{"a"}, "in": map[string]any{"side": []any{"a"}}}
+	c["object"] = map[string]any{"a": map[string]any{"301": "b"}, "c": true, "no": false, "null": nil}
+	c["objects"] = []any{c["object"]}
 	for name, want := range map[string][]string{
-		"one": {"a b"}, "list": {"a", "b"}, "https://example.com/roles": {"a"}, "in.side": {"a"}, "in": nil, "one.more": nil, "none": nil,
+		"one": {"a b"}, "list": {"a", "b"}, "https://example.com/roles": {"a"}, "in.side": {"a"}, "in": {"side"}, "one.more": nil, "none": nil,
+		"object": {"a", "c"}, "objects": {"a", "c"},
 	} {
 		if got := c.texts(name); !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", name, got, want)
@@ -100,7 +106,7 @@ func TestPlainHTTPIsNotSent(t *testing.T) {
 	}
 }
 
-// A provider that never answers holds at most stepsMax requests, each for stepTimeout.
+// A provider that never answers fails each login after stepTimeout, also one that waits for a slot.
 func TestProviderHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -120,8 +126,33 @@ func TestProviderHangs(t *testing.T) {
 			logins.Go(func() { failsAfter(stepTimeout) })
 		}
 		synctest.Wait()
-		failsAfter(0)
+		failsAfter(stepTimeout)
 		logins.Wait()
 		failsAfter(stepTimeout)
+	})
+}
+
+func TestOneClientLeavesSlotsForOthers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := New(Config{Issuer: "https://id.example"}, nil, time.Now)
+		var open atomic.Int64
+		p.transport = roundTrip(func(r *http.Request) (*http.Response, error) {
+			open.Add(1)
+			<-r.Context().Done()
+			return nil, r.Context().Err()
+		})
+		var logins sync.WaitGroup
+		for i, client := range []string{"192.0.2.1", "192.0.2.2"} {
+			ctx := fairshare.WithTenant(t.Context(), fairshare.Client(netip.MustParseAddr(client)))
+			for range 2 * stepsMax {
+				logins.Go(func() { _, _, _ = p.Begin(ctx, "https://paste.example/") })
+			}
+			synctest.Wait()
+			if want := int64(i+1) * clientSteps; open.Load() != want {
+				t.Errorf("%d requests have reached the provider, want %d", open.Load(), want)
+			}
+		}
+		logins.Wait()
 	})
 }

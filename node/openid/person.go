@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,6 +25,10 @@ type Person struct {
 	Email         string
 	EmailVerified bool
 	Roles         []string
+
+	// RolesErr and EmailErr are set if the ID token lacks these claims and the UserInfo request has failed. Their code is
+	// CodeDown for an outage, and CodeUnusable for a refusal. The caller decides whether the login needs the claims.
+	RolesErr, EmailErr error
 }
 
 // Has reports whether the person has a role. Nobody has the role "".
@@ -31,39 +36,51 @@ func (p Person) Has(role string) bool { return role != "" && slices.Contains(p.R
 
 // identify verifies the ID token and returns the person that it describes. Many providers leave the
 // email address or the roles out of that token. identify then asks the UserInfo endpoint for them.
-func (p *Provider) identify(ctx context.Context, found *oidc.Provider, tokens *oauth2.Token, nonce string) (Person, error) {
+func (p *Provider) identify(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token, nonce string) (Person, error) {
 	subject, signed, err := p.verify(ctx, found, tokens, nonce)
 	if err != nil {
 		return Person{}, err
 	}
 	var asked claims
+	var failed error
 	lacksRoles := p.UserRole+p.AdminRole+p.OperatorRole != "" && signed.find(p.RolesClaim) == nil
-	lacksMail := signed["email"] == nil || signed["email_verified"] == nil
+	lacksMail := signed["email"] == nil || signed.verification() == nil
 	if (lacksRoles || lacksMail) && found.UserInfoEndpoint() != "" {
-		info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
-		if err == nil {
-			err = info.Claims(&asked)
-		}
-		if err != nil { // fail the login; otherwise an outage would strip the person of roles
-			return Person{}, fmt.Errorf("UserInfo endpoint: %w", err)
-		}
-		if info.Subject != subject {
+		if asked, failed = askUserInfo(ctx, found, requests, tokens); failed == nil && asked.text("sub") != subject {
 			return Person{}, errors.New("the UserInfo endpoint describes another subject than the ID token")
 		}
 	}
-	mail, roles := signed, signed // an address and its email_verified must come from the same answer
-	if lacksMail && asked["email"] != nil {
-		mail = asked
+	who := Person{
+		Subject: subject, Roles: signed.texts(p.RolesClaim),
+		Name: cmp.Or(signed.text("name"), asked.text("name"), signed.text("preferred_username"), asked.text("preferred_username")),
 	}
 	if lacksRoles {
-		roles = asked
+		who.Roles, who.RolesErr = asked.texts(p.RolesClaim), failed
 	}
-	return Person{
-		Subject: subject,
-		Name:    cmp.Or(signed.text("name"), asked.text("name"), signed.text("preferred_username"), asked.text("preferred_username")),
-		Email:   mail.text("email"), EmailVerified: mail["email_verified"] == true || mail.text("email_verified") == "true",
-		Roles: roles.texts(p.RolesClaim),
-	}, nil
+	mail := signed // an address and its verification must come from the same response
+	if lacksMail {
+		if who.EmailErr = failed; asked["email"] != nil {
+			mail = asked
+		}
+	}
+	who.Email, who.EmailVerified = mail.text("email"), mail.verification() == true || mail.verification() == "true"
+	return who, nil
+}
+
+// askUserInfo returns the claims of the UserInfo endpoint. Its errors have the codes CodeDown and CodeUnusable.
+func askUserInfo(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token) (asked claims, err error) {
+	info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
+	if err == nil {
+		err = info.Claims(&asked)
+	}
+	if err == nil {
+		return asked, nil
+	}
+	code := CodeUnusable
+	if requests.down.Load() || ctx.Err() != nil {
+		code = CodeDown
+	}
+	return nil, failure("openid.askUserInfo", code, fmt.Errorf("UserInfo endpoint: %w", err))
 }
 
 // verify checks signature, issuer, audience, expiry and nonce of the ID token.
@@ -97,6 +114,15 @@ func (c claims) text(name string) string {
 	return text
 }
 
+// verification returns the claim that says whether the email address is verified, or nil. Entra ID never sends
+// email_verified; its xms_edov states that the owner of the address's domain is verified.
+func (c claims) verification() any {
+	if stated := c["email_verified"]; stated != nil {
+		return stated
+	}
+	return c["xms_edov"]
+}
+
 // find returns the named claim, or nil. If no claim has the whole name, find treats it as a dotted path
 // into nested objects.
 func (c claims) find(name string) any {
@@ -111,7 +137,8 @@ func (c claims) find(name string) any {
 	return claims(inner).find(rest)
 }
 
-// texts returns the values of a claim that is one text or a list of texts.
+// texts returns the values of a claim that is a string, an object, or a list of these. The values of an object, as
+// Zitadel sends it, are the names of its members, except those that are false or null.
 func (c claims) texts(name string) (all []string) {
 	value := c.find(name)
 	list, ok := value.([]any)
@@ -119,8 +146,12 @@ func (c claims) texts(name string) (all []string) {
 		list = []any{value}
 	}
 	for _, v := range list {
-		if text, ok := v.(string); ok {
-			all = append(all, text)
+		switch v := v.(type) {
+		case string:
+			all = append(all, v)
+		case map[string]any:
+			names := slices.Sorted(maps.Keys(v))
+			all = append(all, slices.DeleteFunc(names, func(name string) bool { return v[name] == nil || v[name] == false })...)
 		}
 	}
 	return all

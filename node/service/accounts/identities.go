@@ -143,6 +143,9 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 	if err != nil {
 		return "", "", err
 	}
+	if person.RolesErr != nil && s.needsRoles(t.Purpose, person.RolesErr) {
+		return "", "", person.RolesErr
+	}
 	if t.Purpose == AsOperator {
 		if !person.Has(s.provider.OperatorRole) {
 			return "", "", s.roleMissing(person, s.provider.OperatorRole)
@@ -155,6 +158,12 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
 	}
 	return cookie, labelOf(person), err
+}
+
+// needsRoles reports whether a login must fail because the person's roles could not be fetched. The admin role is
+// optional, but an outage must not remove it from an account.
+func (s *Service) needsRoles(p Purpose, failure error) bool {
+	return p == AsOperator || s.provider.UserRole != "" || s.provider.AdminRole != "" && storage.CodeOf(failure) == openid.CodeDown
 }
 
 // admitIdentity returns the key record that represents a person who logged in at the OpenID Connect
@@ -178,11 +187,16 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 	} else if p.FirstLogin != openid.FirstRefuse {
 		admit.Email = address
 	}
-	if p.FirstLogin == openid.FirstCreate {
+	// During an outage the address may be unknown, and a new account would be a permanent duplicate.
+	outage := storage.CodeOf(person.EmailErr) == openid.CodeDown
+	if p.FirstLogin == openid.FirstCreate && !outage {
 		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(asName(person.Name), asName(address), asName(person.Subject))
 	}
 	key, err := state.Submit[meta.Key](ctx, s.state, c, admit)
 	if storage.CodeOf(err) == meta.CodeIdentityUnknown {
+		if outage {
+			return key, person.EmailErr
+		}
 		s.logger.Info("no account for a login through the provider", "subject", person.Subject, "email", address, "email_verified", verified)
 	}
 	return key, err
