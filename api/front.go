@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"log/slog"
@@ -168,10 +169,28 @@ func (f *front) log(r *http.Request, rec *web.Record, sent *web.Response, id str
 		attrs = append(attrs, slog.String("path", rec.Path))
 	}
 	if rec.Err != nil {
-		attrs = append(attrs, slog.String("err", rec.Err.Error()))
+		attrs = append(attrs, slog.String("err", errorForLog(rec, sent.Status())))
 		if sent.Status() >= http.StatusInternalServerError && sent.Status() != http.StatusNotImplemented { // 501 is the client's mistake
 			level = slog.LevelWarn
 		}
 	}
 	f.logger.LogAttrs(r.Context(), level, RequestLine, attrs...)
+}
+
+// errorForLog describes a request's error without the names of objects and files, which may be confidential. Such names
+// occur in the texts for clients, and in the causes of a client's mistakes. The cause of a failed OpenID Connect login
+// is kept, because it is often the operator's mistake.
+func errorForLog(rec *web.Record, status int) string {
+	mistake := status >= http.StatusBadRequest && status < http.StatusInternalServerError || status == http.StatusNotImplemented
+	e, ok := errors.AsType[*storage.Error](rec.Err)
+	if ok && mistake && rec.Dialect != "logins" {
+		return (&storage.Error{Op: e.Op, Kind: e.Kind, Code: cmp.Or(e.Code, storage.CodeOf(e.Err)), Field: e.Field}).Error()
+	}
+	text := rec.Err.Error()
+	for ; ok; e, ok = errors.AsType[*storage.Error](e.Err) {
+		if e.Text != "" {
+			text = strings.Replace(text, ": "+e.Text, "", 1)
+		}
+	}
+	return text
 }

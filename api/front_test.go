@@ -406,3 +406,40 @@ func TestMethodsAsLabels(t *testing.T) {
 		}
 	}
 }
+
+func TestLogOmitsNames(t *testing.T) {
+	t.Parallel()
+	named := func(cause error) error {
+		return &storage.Error{Op: "outer", Kind: storage.KindOf(cause), Text: "secret.txt: failed", Err: cause}
+	}
+	for want, c := range map[string]struct {
+		status int
+		err    error
+	}{
+		"outer: taken": {http.StatusConflict, named(&storage.Error{Op: "inner", Kind: storage.KindConflict, Code: "taken", Err: errors.New("secret.txt")})},
+		"outer: no room: outer: no room: inner: no room: disk": {http.StatusInsufficientStorage, named(named(storage.E("inner", storage.KindFull, errors.New("disk"))))},
+		"plain": {http.StatusBadRequest, errors.New("plain")},
+	} {
+		if got := errorForLog(&web.Record{Err: c.err}, c.status); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+// TestStatsHideDeduplication checks that the public statistics change in the same way for new and for known content.
+func TestStatsHideDeduplication(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	figures := func() string {
+		_, list, _ := strings.Cut(d.get("/stats", "").body, "<dl")
+		list, _, _ = strings.Cut(list, "</dl>")
+		return list
+	}
+	before := figures()
+	if a := request(t, http.MethodPut, d.base+"/guess.txt", strings.Repeat("new content ", 100)); a.status != http.StatusOK {
+		t.Fatal(a.status, a.body)
+	}
+	if after, want := figures(), strings.Replace(before, "Pastes</dt><dd>0", "Pastes</dt><dd>1", 1); after != want || after == before {
+		t.Errorf("a paste has changed the figures from %s to %s", before, after)
+	}
+}

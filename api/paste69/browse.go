@@ -114,7 +114,7 @@ func (c *call) serveDocsPage() error {
 func (c *call) serveStatsPage() error {
 	p, n := c.service().Settings().Paste69, c.service().Pastes.Stats()
 	return c.d.pages.Show(c.w, c.r, pages.Stats{
-		Site: c.site(), Pastes: n.Pastes, Links: n.Links, Blobs: n.Blobs, Bytes: n.Bytes,
+		Site: c.site(), Pastes: n.Pastes, Links: n.Links,
 		Retention: c.d.retention(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey,
 	})
 }

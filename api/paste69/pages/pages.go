@@ -235,13 +235,14 @@ func (page LinkStats) Tops() []TopList {
 	return []TopList{{"Referrers", page.Referrers}, {"Countries", page.Countries}, {"Browsers", page.Browsers}}
 }
 
-// Stats is the page for GET /stats.
+// Stats is the page for GET /stats. It is public, so it shows nothing that is counted after deduplication: such a
+// number would tell an uploader whether the same content is already stored.
 type Stats struct {
 	Site
-	Pastes, Links, Blobs, Bytes int64 // current totals; Blobs and Bytes cover the whole store
-	Nodes                       int64 // of the cluster; 0 if unknown
-	Retention                   Retention
-	MaxUpload, MaxUploadKey     int64
+	Pastes, Links           int64 // current totals
+	Nodes                   int64 // of the cluster; 0 if unknown
+	Retention               Retention
+	MaxUpload, MaxUploadKey int64
 }
 
 // Docs is the page for GET /docs. It shows the API by example, with recipes for ShareX and
