@@ -47,7 +47,18 @@ func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
 	if err != nil && len(r.Kinds)+len(r.Remarks) == 0 {
 		return err
 	}
-	printed := show(cmd, r, func(w io.Writer) {
+	printed := printReport(cmd, r)
+	switch {
+	case err != nil && len(r.Kinds) > 0:
+		return fmt.Errorf("%w. The same command goes on from here", err)
+	case err == nil && len(r.LeftOut) > 0:
+		return fmt.Errorf("items that were left out: %d. All others are copied", len(r.LeftOut))
+	}
+	return cmp.Or(err, printed)
+}
+
+func printReport(cmd *cobra.Command, r transfer.Report) error {
+	return show(cmd, r, func(w io.Writer) {
 		if len(r.Kinds) > 0 {
 			printTable(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
 		}
@@ -64,13 +75,6 @@ func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
 			_, _ = fmt.Fprintln(w, "the files cost", dollars(r.CostCents))
 		}
 	})
-	switch {
-	case err != nil && len(r.Kinds) > 0:
-		return fmt.Errorf("%w. The same command goes on from here", err)
-	case err == nil && len(r.LeftOut) > 0:
-		return fmt.Errorf("items that were left out: %d. All others are copied", len(r.LeftOut))
-	}
-	return cmp.Or(err, printed)
 }
 
 func accountExport() *cobra.Command {
@@ -96,7 +100,7 @@ func accountImport() *cobra.Command {
 			"if the quota or the balance is too small. The exit status is 1 if something was left out.",
 	}
 	o, options := bindEither(cmd), bindTransfer(cmd, 0)
-	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the quota and the balance, and print what the import would add and cost")
+	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the files, the quota and the balance, and print what the import would add and cost")
 	ignoreEnvironment(cmd.Flags(), "dry-run")
 	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
@@ -104,6 +108,9 @@ func accountImport() *cobra.Command {
 		}
 		in.Options = options(args[0], c)
 		report, err := transfer.Import(cmd.Context(), in)
+		if in.DryRun && len(report.LeftOut) > 0 {
+			return cmp.Or(printReport(cmd, report), err, fmt.Errorf("items that the import would leave out: %d", len(report.LeftOut)))
+		}
 		return printTransfer(cmd, report, err)
 	})
 	return cmd
@@ -122,7 +129,7 @@ func accountFetch() *cobra.Command {
 	f.StringVar(&from, "from", "", "URL of the service (required)")
 	addSecretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
-	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), or the XL bins of jsonbin")
+	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), the XL bins of jsonbin, or pastes of paste69 that its API does not list")
 	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) to trust besides the system's")
 	option.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to go on trying one request")
 	ignoreEnvironment(f, "from")

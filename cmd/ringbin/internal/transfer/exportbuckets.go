@@ -37,6 +37,9 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 			if b.Settings, err = readSettings(ctx, s3, b.ID); err != nil {
 				return fmt.Errorf("bucket %s: %w", b.ID, err)
 			}
+			if strings.Contains(b.Settings["tagging"], unfinishedKey) {
+				delete(b.Settings, "tagging")
+			}
 			if err := r.describe(b); err != nil {
 				return err
 			}

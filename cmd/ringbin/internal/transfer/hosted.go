@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,6 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/service/transfer"
-	"ringbin/storage"
 )
 
 // The services that Fetch reads.
@@ -29,11 +29,9 @@ const (
 	PasteWizard = "pastewizard"
 )
 
-// listingsMax limits the attempts to read a Paste69 list that keeps changing between two pages.
-const listingsMax = 3
-
 // Fetch downloads an account from a third-party service into a directory, through the service's public API.
-// ids names the items that the API can't list: PasteWizard's pastes, or JSONBin's extra-large (XL) bins.
+// ids names the items that the API can't list: PasteWizard's pastes, JSONBin's extra-large (XL) bins, or Paste69's
+// pastes if its list fails.
 // The report is valid even if Fetch returns an error.
 func Fetch(ctx context.Context, o Options, service string, ids []string) (Report, error) {
 	r := newRun(o)
@@ -41,10 +39,8 @@ func Fetch(ctx context.Context, o Options, service string, ids []string) (Report
 	switch {
 	case service == JSONBin:
 		read = func() error { return r.fetchJSONBin(ctx, ids) }
-	case service == Paste69 && len(ids) == 0:
-		read = func() error { return r.fetchPaste69(ctx) }
 	case service == Paste69:
-		return r.outcome(), exitcode.Usagef("ids: not for paste69, whose API lists all pastes and links")
+		read = func() error { return r.fetchPaste69(ctx, ids) }
 	case service == PasteWizard && len(ids) > 0:
 		read = func() error { return r.fetchNotes(ctx, ids) }
 	case service == PasteWizard:
@@ -54,6 +50,9 @@ func Fetch(ctx context.Context, o Options, service string, ids []string) (Report
 	}
 	return r.fill(header{Service: service, URL: withoutUser(o.Client.URL())}, service != PasteWizard, read)
 }
+
+// pasteView matches the end of a Paste69 link to the raw content, which follows the id.
+var pasteView = regexp.MustCompile(`(/p/[^/]+)/(raw|download)(\.\w+)?$`)
 
 // ParseIDs returns the ids in a file that has one id or link on each line, each id once.
 func ParseIDs(text []byte) ([]string, error) {
@@ -66,7 +65,7 @@ func ParseIDs(text []byte) ([]string, error) {
 		if err != nil || strings.ContainsAny(line, " \t") {
 			return nil, fmt.Errorf("line %d is neither an id nor a link", n+1)
 		}
-		folder, id := path.Split(strings.TrimSuffix(u.Path, "/"))
+		folder, id := path.Split(pasteView.ReplaceAllString(strings.TrimSuffix(u.Path, "/"), "$1$3"))
 		if strings.HasSuffix(folder, "/s/") {
 			return nil, fmt.Errorf("line %d is a short link: give the link with /p/ that it leads to", n+1)
 		}
@@ -78,79 +77,6 @@ func ParseIDs(text []byte) ([]string, error) {
 // thisPass reports whether an index entry was saved by the current fetch, counting its interrupted earlier runs.
 // Such an item is not downloaded again even though it may have changed, so that a resumed fetch can finish.
 func (r *run) thisPass(was entry) bool { return was.Pass == r.dir.header.Pass }
-
-// listed69 is a paste or short link, as the list endpoints of the Paste69 API return it.
-type listed69 struct {
-	ID, Filename, Title, URL string
-	Size, Views, Clicks      int64
-	Private                  bool
-	Created                  time.Time `json:"created_at"`
-	Expires                  time.Time `json:"expires_at"`
-}
-
-// listPaste69 reads all pages of a list. Pages are numbered, so if an item disappears between two requests,
-// another item is skipped. listPaste69 detects that from the total count, and reads the list again.
-func listPaste69(ctx context.Context, c *client.Client, route string) ([]listed69, error) {
-	for range listingsMax {
-		var all []listed69
-		seen, totals := map[string]bool{}, map[int]bool{}
-		for n, more := 1, true; more; n++ {
-			page, err := get[struct {
-				Data *struct {
-					Items []listed69
-					Total int
-				}
-			}](ctx, c, fmt.Sprintf("%s?page=%d&limit=100", route, n))
-			if err != nil {
-				return nil, err
-			}
-			if page.Data == nil {
-				return nil, fmt.Errorf("%s%s answers no list of Paste69: check --from", c.URL(), route)
-			}
-			before := len(all)
-			for _, item := range page.Data.Items {
-				if !seen[item.ID] {
-					seen[item.ID], all = true, append(all, item)
-				}
-			}
-			totals[page.Data.Total] = true
-			more = len(all) > before && len(all) < min(page.Data.Total, entriesMax)
-		}
-		if len(totals) == 1 && totals[len(all)] {
-			return all, nil
-		}
-	}
-	return nil, fmt.Errorf("the list %s changed each of %d times that it was read: stop the programs that write to it", route, listingsMax)
-}
-
-func (r *run) fetchPaste69(ctx context.Context) error {
-	c := r.connect(r.Client, nil)
-	links, err := listPaste69(ctx, c, "/u/list")
-	if err != nil {
-		return err
-	}
-	for _, l := range links {
-		item := transfer.Item{Kind: transfer.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Target: l.URL}
-		if err := r.describe(entry{Item: item}); err != nil {
-			return err
-		}
-	}
-	pastes, err := listPaste69(ctx, c, "/p/list")
-	if err != nil {
-		return err
-	}
-	return forEachParallel(ctx, r, c, pastes, func(ctx context.Context, c *client.Client, p listed69) error {
-		e := entry{Item: transfer.Item{
-			Kind: transfer.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: transfer.PrivacyOf(p.Private), Uses: p.Views,
-			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
-		}}
-		// A paste's content never changes, so a saved copy of the right size is up to date.
-		return r.take(e, func(was entry) bool { return was.Size == p.Size }, func() error {
-			raw := client.Request{Path: "/p/" + url.PathEscape(p.ID) + "/raw"}
-			return r.download(ctx, c, raw, e, func(cid storage.CID) bool { return cid.Size() == p.Size })
-		})
-	})
-}
 
 // number is an integer or a boolean in any of the JSON forms that PasteWizard's PHP server sends: 1, "1" or true.
 type number int64

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -32,7 +33,7 @@ type ImportOptions struct {
 	Options
 
 	OperatorToken string // "": items that must keep their ids, such as pastes, are left out
-	DryRun        bool   // only check the quota and the balance
+	DryRun        bool   // only check the files, the quota and the balance
 }
 
 // task is one item to import. Its entries are the item's versions, oldest first.
@@ -49,13 +50,14 @@ type importer struct {
 	limits Limits
 	began  time.Time
 	held   map[storage.CID]entry // the uploads that the account had when the import began
+	listed map[string]int        // the number of versions that each bucket had when the import began
 }
 
 // Import uploads an export directory to the client's account. It adds what the account lacks, and replaces
 // nothing. The account's balance pays for the files; the old account's balance is not carried over. Import
 // stores nothing if the quota or the balance is too small. The report is valid even if Import returns an error.
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
-	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}}
+	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}, listed: map[string]int{}}
 	err := im.importAll(ctx, o.DryRun)
 	return im.outcome(), err
 }
@@ -78,7 +80,10 @@ func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := im.check(ctx, c, tasks, dryRun); err != nil || dryRun {
+		if dryRun {
+			return cmp.Or(im.rehearse(ctx, s3, tasks), im.check(ctx, c, tasks, true))
+		}
+		if err := im.check(ctx, c, tasks, false); err != nil {
 			return err
 		}
 		if err := im.importItems(ctx, c, tasks); err != nil {
@@ -113,6 +118,7 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 	had := map[identity][]entry{}
 	for _, e := range present {
 		had[itemOf(e)] = append(had[itemOf(e)], e)
+		im.listed[e.Bucket]++
 		if e.Kind == kindFile {
 			im.held[e.CID] = e
 		}
@@ -303,7 +309,7 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 		err := forEachParallel(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
 			return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 				if had != nil && had.Same(e.Item) && had.Schema == e.Schema {
-					return false, nil
+					return false, compareExpiry(e, *had)
 				}
 				return im.putItem(ctx, c, e)
 			})
@@ -314,15 +320,37 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	}
 	return forEachParallel(ctx, im.run, c, ofKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
 		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
-			switch {
-			case had == nil:
-				return true, im.putFile(ctx, c, e)
-			case had.CID != e.CID:
-				return false, leaveOutf("the account has other content under this name, which stays")
+			if had != nil {
+				return false, compareFile(e, *had)
 			}
-			return false, nil
+			return true, im.putFile(ctx, c, e)
 		})
 	})
+}
+
+// compareFile returns nil if `had`, a file of the account, can stand in for the exported file e.
+func compareFile(e, had entry) error {
+	if had.CID != e.CID {
+		return leaveOutf("the account has other content under this name, which stays")
+	}
+	if err := compareExpiry(e, had); err != nil {
+		return leaveOutf(`%w. To extend it, upload it with "ringbin put --days"`, err)
+	}
+	return nil
+}
+
+// compareExpiry returns an error if `had`, an item of the account, expires at least a day before the exported item e.
+// An import does not change existing items, so the user must learn that this one will be lost earlier.
+func compareExpiry(e, had entry) error {
+	switch {
+	case had.Expires.IsZero():
+		return nil
+	case e.Expires.IsZero():
+		return leaveOutf("the account's copy expires on %s, and the exported one never", had.Expires.Format(time.DateOnly))
+	case e.Expires.Sub(had.Expires) >= 24*time.Hour:
+		return leaveOutf("the account's copy expires on %s, and the exported one on %s", had.Expires.Format(time.DateOnly), e.Expires.Format(time.DateOnly))
+	}
+	return nil
 }
 
 func (im *importer) putItem(ctx context.Context, operator *client.Client, e entry) (created bool, err error) {

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ringbin/api/client"
@@ -27,8 +28,6 @@ const (
 	partBytes = 16 << 20
 	partsMax  = 10_000
 )
-
-const versionsEnabled = `<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`
 
 // partSums computes the MD5 of each part of an object.
 type partSums struct {
@@ -70,77 +69,52 @@ func (p *partSums) etag() string {
 	return fmt.Sprintf(`"%x-%d"`, all.Sum(nil), len(p.sums))
 }
 
-// importBucket creates a bucket and uploads its objects. It applies the bucket's settings last, so that lifecycle
-// rules and default object locks do not act on a partial import. If the bucket can't be created, its objects
-// are skipped.
+// importBucket creates a bucket and uploads its objects. It applies most of the bucket's settings last, so that
+// lifecycle rules and default object locks do not act on a partial import. If the bucket can't be created, its
+// objects are skipped.
 func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket task, objects []task) error {
 	b := bucket.entries[0]
-	has, err := prepareBucket(ctx, s3, b, len(bucket.had) > 0)
+	d, err := im.prepareBucket(ctx, s3, b, len(bucket.had) > 0)
 	if err != nil {
 		for _, t := range objects {
 			im.leaveOut(t.entries, "its bucket was left out")
 		}
 		return im.record(b, false, err)
 	}
+	var imported atomic.Int64 // versions in the bucket that equal the export's
 	err = forEachParallel(ctx, im.run, s3, objects, func(ctx context.Context, s3 *client.Client, t task) error {
+		if !strings.Contains(d.has["versioning"], "Enabled") {
+			t = im.withoutOldVersions(t)
+		}
 		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
-			if had != nil {
-				return false, im.compareObject(e, *had)
+			if had == nil {
+				return true, im.putObject(ctx, s3, e, d)
 			}
-			return true, im.putObject(ctx, s3, e, b.Settings["acl"] == publicRead, has["acl"] == publicRead)
+			err := im.compareObject(e, *had)
+			if err == nil {
+				imported.Add(1)
+			}
+			return false, err
 		})
 	})
 	if err != nil {
 		return err
 	}
-	return im.record(b, len(bucket.had) == 0, applySettings(ctx, s3, b, has))
+	d.configurable = d.configurable && int(imported.Load()) == im.listed[b.ID]
+	return im.record(b, len(bucket.had) == 0, d.applySettings(ctx, s3))
 }
 
-// prepareBucket creates the bucket b if necessary, with the versioning and object lock that its
-// objects need. It returns the bucket's current settings.
-func prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool) (has map[string]string, err error) {
-	if !exists {
-		create := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(b.ID)}
-		if b.Settings["object-lock"] != "" {
-			create.Header = map[string]string{"X-Amz-Bucket-Object-Lock-Enabled": "true"}
-		}
-		if _, _, err := call(ctx, s3, create); err != nil {
-			return nil, err
-		}
+// withoutOldVersions adapts a task to a bucket without versioning, where a later version would destroy an earlier one.
+func (im *importer) withoutOldVersions(t task) task {
+	if len(t.had) >= len(t.entries) {
+		return t
 	}
-	if b.Settings["versioning"] != "" {
-		if err := putSetting(ctx, s3, b.ID, "versioning", versionsEnabled); err != nil {
-			return nil, err
-		}
+	old := len(t.entries) - 1
+	if t.entries[old].Deleted {
+		old++
 	}
-	return readSettings(ctx, s3, b.ID)
-}
-
-// applySettings copies the exported settings in b to the destination bucket, where that bucket lacks them.
-// `has` holds the destination bucket's current settings.
-func applySettings(ctx context.Context, s3 *client.Client, b entry, has map[string]string) error {
-	var refused []string
-	for _, name := range settings {
-		var err error
-		prepared := name == "versioning" || name == "object-lock" && !strings.Contains(has[name], "<Rule>")
-		switch text := b.Settings[name]; {
-		case text == "" || text == has[name]:
-		case has[name] == "" || prepared:
-			err = putSetting(ctx, s3, b.ID, name, text)
-		default:
-			err = leaveOutf("the bucket has another one, which stays")
-		}
-		if err != nil && !concernsOne(err) {
-			return err
-		}
-		if err != nil {
-			refused = append(refused, fmt.Sprintf("only its setting %s: %v", name, err))
-		}
-	}
-	if refused != nil {
-		return leaveOutf("%s", strings.Join(refused, "; "))
-	}
-	return nil
+	im.leaveOut(t.entries[:old], "the bucket exists without versioning, so it keeps only current versions")
+	return task{t.entries[old:], t.had[max(0, len(t.had)-1):]}
 }
 
 func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text string) error {
@@ -170,9 +144,12 @@ func (im *importer) compareObject(e, had entry) error {
 	return errOtherObject
 }
 
-// putObject uploads one version of an object. wasPublic is whether the source bucket was public, and isPublic
-// is whether the destination bucket is.
-func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, wasPublic, isPublic bool) error {
+// putObject uploads one version of an object.
+func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d destination) error {
+	wasPublic, isPublic := d.want["acl"] == publicRead, d.has["acl"] == publicRead
+	if blocksPublic(d.want) { // the object's ACL had no effect at the source
+		e.Privacy = transfer.Private
+	}
 	// This header makes the write idempotent: a retry gets the same response as the first attempt.
 	once := map[string]string{"Amz-Sdk-Invocation-Id": rand.Text()}
 	if e.Deleted {

@@ -98,8 +98,9 @@ func concernsOne(err error) bool {
 type run struct {
 	Options
 
-	dir  *directory
-	pace *pacer
+	dir     *directory
+	pace    *pacer
+	partial bool // the source could not list all items
 
 	mu       sync.Mutex // protects the fields below
 	counts   map[transfer.Kind]*Count
@@ -258,5 +259,5 @@ func (r *run) fill(h header, prune bool, read func() error) (_ Report, err error
 		return r.outcome(), err
 	}
 	report := r.outcome()
-	return report, r.dir.finish(prune, report.LeftOut)
+	return report, r.dir.finish(prune && !r.partial, report.LeftOut)
 }

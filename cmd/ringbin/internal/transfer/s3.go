@@ -23,8 +23,9 @@ const (
 	revokeWithin = 10 * time.Second
 )
 
-// settings lists the bucket settings (S3 subresources) that are exported. An import applies them in this order.
-var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "tagging", "notification", "policy", "acl", "publicAccessBlock"}
+// settings lists the bucket settings (S3 subresources) that are exported. An import applies them in this order:
+// what protects precedes what publishes, and the tags are last because they replace the tag unfinishedKey.
+var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notification", "publicAccessBlock", "policy", "acl", "tagging"}
 
 // publicRead is what an export saves as the "acl" setting of a public bucket. It does not save S3's ACL
 // document, because that names the owner, and the imported bucket has another owner.

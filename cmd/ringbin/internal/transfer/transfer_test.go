@@ -24,6 +24,7 @@ func TestParseIDs(t *testing.T) {
 		"\xff\xfea\x00\r\x00\n\x00":                       "[a] <nil>",
 		"https://old.example/api/v1/raw.php?hash=a&token": "[a] <nil>",
 		"a\nhttps://old.example/s/XYZ123":                 "[] line 2 is a short link",
+		"https://old.example/p/a/raw.txt":                 "[a.txt] <nil>",
 		"two words":                                       "[] line 1 is neither",
 	} {
 		ids, err := ParseIDs([]byte(text))
@@ -51,14 +52,14 @@ func (s *service) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (s *service) fetch(t *testing.T, name, dir string, perMinute int) (Report, error) {
+func (s *service) fetch(t *testing.T, name, dir string, perMinute int, ids ...string) (Report, error) {
 	t.Helper()
 	c, err := client.New([]string{"http://old.example"}, "key", 10*time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c = c.Through(func(http.RoundTripper) http.RoundTripper { return s })
-	return Fetch(t.Context(), Options{Dir: dir, Client: c, PerMinute: perMinute}, name, nil)
+	return Fetch(t.Context(), Options{Dir: dir, Client: c, PerMinute: perMinute}, name, ids)
 }
 
 // listOf answers a list of Paste69 with pastes of 4 bytes, and one without links.

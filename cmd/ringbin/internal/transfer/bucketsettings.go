@@ -1,0 +1,131 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"ringbin/api/client"
+)
+
+const versionsEnabled = `<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`
+
+// unfinishedKey is a tag that a bucket has while an import fills it. It tells a resumed import that the objects in
+// the bucket are its own, so that it may still apply the settings.
+const (
+	unfinishedKey = "ringbin-import-unfinished"
+	unfinishedTag = `<Tagging><TagSet><Tag><Key>` + unfinishedKey + `</Key><Value>true</Value></Tag></TagSet></Tagging>`
+)
+
+// destination is a bucket that an import fills.
+type destination struct {
+	name      string
+	want, has map[string]string // the exported settings, and the bucket's own
+	marked    bool              // it has the tag unfinishedKey
+	// configurable is false if the bucket had objects before the import. Its settings then stay as they are, even
+	// missing ones, because they decide who can read those objects and when they expire.
+	configurable bool
+}
+
+// blocksPublic reports whether a bucket's settings include an active public access block.
+func blocksPublic(all map[string]string) bool {
+	return strings.Contains(all["publicAccessBlock"], ">true<")
+}
+
+// inspectBucket reads the settings of the existing bucket that the entry b is imported into.
+func (im *importer) inspectBucket(ctx context.Context, s3 *client.Client, b entry) (d destination, err error) {
+	d = destination{name: b.ID, want: b.Settings}
+	if d.has, err = readSettings(ctx, s3, b.ID); err != nil {
+		return d, err
+	}
+	if d.marked = strings.Contains(d.has["tagging"], unfinishedKey); d.marked {
+		delete(d.has, "tagging")
+	}
+	d.configurable = d.marked || im.listed[b.ID] == 0
+	for _, name := range []string{"lifecycle", "policy"} {
+		if d.has[name] != "" && d.has[name] != d.want[name] {
+			im.addRemark("bucket %s keeps its own %s configuration, which also applies to the imported objects", b.ID, name)
+		}
+	}
+	return d, nil
+}
+
+// prepareBucket creates the bucket b if necessary, with the settings that must precede its objects: the public access
+// block, object lock and versioning.
+func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool) (destination, error) {
+	if !exists {
+		create := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(b.ID)}
+		if b.Settings["object-lock"] != "" {
+			create.Header = map[string]string{"X-Amz-Bucket-Object-Lock-Enabled": "true"}
+		}
+		if _, _, err := call(ctx, s3, create); err != nil {
+			return destination{}, err
+		}
+	}
+	d, err := im.inspectBucket(ctx, s3, b)
+	if err != nil || im.listed[b.ID] > 0 { // an earlier run has prepared it, or its settings must stay
+		return d, err
+	}
+	var first [][2]string
+	if d.has["tagging"] == "" {
+		first, d.marked = append(first, [2]string{"tagging", unfinishedTag}), true
+	}
+	if block := d.want["publicAccessBlock"]; block != "" && d.has["publicAccessBlock"] == "" {
+		first, d.has["publicAccessBlock"] = append(first, [2]string{"publicAccessBlock", block}), block
+	}
+	if d.want["versioning"] != "" {
+		first, d.has["versioning"] = append(first, [2]string{"versioning", versionsEnabled}), versionsEnabled
+	}
+	for _, setting := range first {
+		if err := putSetting(ctx, s3, b.ID, setting[0], setting[1]); err != nil {
+			return d, err
+		}
+	}
+	return d, nil
+}
+
+// applySettings copies the exported settings that the bucket lacks, and then removes the tag unfinishedKey.
+func (d destination) applySettings(ctx context.Context, s3 *client.Client) error {
+	refused := d.eachSetting(func(name, text string) error {
+		d.marked = d.marked && name != "tagging" // the exported tags replace it
+		return putSetting(ctx, s3, d.name, name, text)
+	})
+	if d.marked && (refused == nil || concernsOne(refused)) {
+		if _, _, err := call(ctx, s3, client.Request{Method: http.MethodDelete, Path: "/" + url.PathEscape(d.name) + "?tagging"}); err != nil {
+			return err
+		}
+	}
+	return refused
+}
+
+// eachSetting calls put for each exported setting that the import may apply. It returns an error that names the others.
+func (d destination) eachSetting(put func(name, text string) error) error {
+	var refused []string
+	for _, name := range settings {
+		var err error
+		prepared := name == "versioning" || name == "object-lock" && !strings.Contains(d.has[name], "<Rule>")
+		switch text := d.want[name]; {
+		case text == "" || text == d.has[name]:
+		case d.has[name] != "" && !prepared:
+			err = leaveOutf("the bucket has another one, which stays")
+		case !d.configurable:
+			err = leaveOutf("not applied, because it would also affect the objects that the bucket already had")
+		case blocksPublic(d.want) && (name == "acl" || name == "policy" && !blocksPublic(d.has)):
+			err = leaveOutf("not applied, because the exported bucket blocks public access")
+		default:
+			err = put(name, text)
+		}
+		if err != nil && !concernsOne(err) {
+			return err
+		}
+		if err != nil {
+			refused = append(refused, fmt.Sprintf("only its setting %s: %v", name, err))
+		}
+	}
+	if refused != nil {
+		return leaveOutf("%s", strings.Join(refused, "; "))
+	}
+	return nil
+}
