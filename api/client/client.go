@@ -109,6 +109,7 @@ type Error struct {
 	Node    string // URL of the node that answered, as it was given to New
 	Path    string // of the request
 	foreign bool
+	noRoute bool
 	message string
 	code    string
 	details map[string]any // the fault of each parameter, by its name
@@ -125,6 +126,9 @@ func (e *Error) Detail(name string) any { return e.details[name] }
 
 // Foreign reports whether the response seems to come from a proxy instead of a node: it is an HTML page, or empty.
 func (e *Error) Foreign() bool { return e.foreign }
+
+// NoRoute reports whether the server serves no API at the request's path, as a node's admin port does not serve content.
+func (e *Error) NoRoute() bool { return e.noRoute }
 
 // Unwrap returns the underlying error if the failure was on the client side, and nil otherwise.
 func (e *Error) Unwrap() error { return e.err }
@@ -432,6 +436,7 @@ func ReadError(resp *http.Response) *Error {
 		e.message, e.code = "the port speaks HTTPS, and was asked in plain HTTP", CodeHTTPSOnly
 	}
 	e.foreign = len(text) == 0 || bytes.HasPrefix(text, []byte("<"))
+	e.noRoute = resp.StatusCode == http.StatusNotFound && string(text) == "404 page not found\n" // from net/http
 	e.noTrace = resp.StatusCode == http.StatusTooManyRequests || resp.Header.Get("X-Outcome") == "none"
 	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
 		e.retry = time.Duration(s) * time.Second

@@ -260,8 +260,8 @@ func withOtherSecret(cmd *cobra.Command, err error) error {
 		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
-// withNextStep replaces a TLS or HTTP/HTTPS mismatch error with one that explains the cause and
-// what to do. It returns other errors unchanged.
+// withNextStep adds the cause and the next step to an error about TLS, the wrong port or the
+// balance. It returns other errors unchanged.
 func withNextStep(err error) error {
 	var at string // the URL of the node without the path
 	if e, ok := errors.AsType[*url.Error](err); ok {
@@ -273,6 +273,10 @@ func withNextStep(err error) error {
 	switch {
 	case responded && e.Code() == client.CodeHTTPSOnly:
 		return exitcode.Usagef("%s speaks HTTPS, and was asked in plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
+	case responded && e.NoRoute() && !strings.HasPrefix(e.Path, "/api/admin/"):
+		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
+	case responded && e.Code() == "insufficient_balance":
+		return fmt.Errorf(`%w. Ask the operator to add credit with "ringbin account deposit"`, err)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return exitcode.Usagef("%s speaks plain HTTP, and was asked in HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))
 	}

@@ -60,7 +60,7 @@ this user can read. Keep a copy outside the cluster: without it nobody can read
 the backup.`,
 	}
 	var file string
-	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default: standard output")
+	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		key, err := backup.NewKey()
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"ringbin/node"
@@ -55,14 +56,15 @@ nothing was found.`,
 	}
 	var admins []string
 	var dir string
-	var ready bool
+	var ready, single bool
 	cmd.Flags().StringSliceVar(&admins, "admin-url", []string{"http://" + defaultAdmin}, "URLs of nodes' admin ports, or public ports")
 	cmd.Flags().StringVar(&dir, "data-dir", "", "a node's data directory on this machine, to be looked at")
 	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for health checks of containers")
+	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var all []examined
 		for _, u := range admins {
-			all = append(all, examine(cmd.Context(), strings.TrimRight(u, "/")))
+			all = append(all, examine(cmd.Context(), strings.TrimRight(u, "/"), single))
 		}
 		if dir != "" {
 			all = append(all, examineHere(dir))
@@ -76,13 +78,23 @@ nothing was found.`,
 		if err := show(cmd, all, func(w io.Writer) { printExamined(w, all) }); err != nil {
 			return err
 		}
-		if found > 0 {
-			return fmt.Errorf("%d findings", found)
-		}
-		return nil
+		return findingsError(all, found)
 	}
 	return cmd
 }
+
+// findingsError returns the error of a run with `found` findings, or nil if there are none.
+func findingsError(all []examined, found int) error {
+	switch {
+	case found == 0:
+		return nil
+	case found == 1 && slices.ContainsFunc(all, func(e examined) bool { return slices.ContainsFunc(e.Findings, isSingleCopy) }):
+		return errors.New("1 finding. If one replica is intended, pass --single-node")
+	}
+	return errors.New(english.Plural(found, "finding", ""))
+}
+
+func isSingleCopy(f diagnosis) bool { return f.Code == health.CodeSingleCopy }
 
 func printExamined(w io.Writer, all []examined) {
 	for _, e := range all {
@@ -106,8 +118,8 @@ func printExamined(w io.Writer, all []examined) {
 	}
 }
 
-// examine queries the health of one node.
-func examine(ctx context.Context, u string) examined {
+// examine queries the health of one node. If `single` is set, a single replica is not a problem.
+func examine(ctx context.Context, u string, single bool) examined {
 	e := examined{Where: u, Findings: []diagnosis{}}
 	ctx, cancel := context.WithTimeout(ctx, examineWithin)
 	defer cancel()
@@ -131,6 +143,11 @@ func examine(ctx context.Context, u string) examined {
 			f.Since = &r.Since
 		}
 		e.Findings = append(e.Findings, f)
+	}
+	if single && slices.ContainsFunc(e.Findings, isSingleCopy) {
+		if e.Findings = slices.DeleteFunc(e.Findings, isSingleCopy); len(e.Findings) == 0 && e.Status == "degraded" {
+			e.Status = "ok"
+		}
 	}
 	if text := wrongLink(u, found.link); text != "" {
 		e.Findings = slices.DeleteFunc(e.Findings, func(f diagnosis) bool { return f.Code == health.CodeLinks }) // this one has details

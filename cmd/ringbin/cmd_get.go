@@ -32,7 +32,8 @@ func getCommand() *cobra.Command {
 
 A link is fetched from the host that it names. Every byte is checked against the CID:
 with -o, a wrong or incomplete file is never left behind. An encrypted paste is
-decrypted with the key in its link, the part after the #.
+decrypted with the key in its link, the part after the #. With such a key, content
+that does not decrypt is an error.
 
 The files of a folder are written into the folder of -o, which is made if it is missing.
 Files that differ are replaced. Equal ones are skipped, so the same command continues a
@@ -42,7 +43,7 @@ download that broke off.`,
 	o.bindPasteKey()
 	parallel := bindParallel(cmd)
 	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
-	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default: standard output")
+	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default or -: standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := o.resolveOperand(args[0])
 		switch {
@@ -87,7 +88,8 @@ func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error
 		}
 	}
 	body := bufio.NewReader(io.LimitReader(resp.Body, d.cid.Size()+1))
-	if head, _ := body.Peek(len(encrypted.Prefix)); !d.named && encrypted.Is(head) { // later reads report an error
+	// The link decides whether the content must decrypt, because the node is not trusted.
+	if head, _ := body.Peek(len(encrypted.Prefix)); d.key != "" || !d.named && encrypted.Is(head) { // later reads report an error
 		return d.decrypt(body, w)
 	}
 	h := storage.NewHasher()
@@ -119,6 +121,9 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 	if got := storage.SumCID(text); got != d.cid {
 		return exitcode.With(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
 	}
+	if !encrypted.Is(text) {
+		return exitcode.With(exitcode.Corrupt, errors.New("the link has a decryption key, but the node sent content that is not encrypted: it may have been replaced"))
+	}
 	_, content, err := encrypted.Open(text, d.key)
 	if err != nil {
 		return exitcode.With(exitcode.Denied, err)
@@ -140,10 +145,9 @@ func getFile(ctx context.Context, t operand, name string, counted *task) error {
 		return saveFile(ctx, t.client, t.download, root, t.baseName(), counted)
 	case err == nil && !old.Mode().IsRegular():
 		return getDevice(ctx, t.client, t.download, name)
-	case err == nil: // write to the target of a symbolic link, not over the link
-		if name, err = filepath.EvalSymlinks(name); err != nil {
-			return err
-		}
+	}
+	if name, err = followLinks(name); err != nil {
+		return err
 	}
 	return saveFile(ctx, t.client, t.download, anywhere{}, name, counted)
 }

@@ -34,7 +34,7 @@ func getFolder(o *clientOptions, t operand, dir string, parallel int) error {
 		return exitcode.With(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case: get them one by one, or into another volume", a, b, dir))
 	}
 	p, size := o.progress(), totalSize(t.files)
-	d := folderDownload{o: o, root: root, prefix: t.prefix, counted: p.task(countFiles(len(t.files)), size)}
+	d := folderDownload{o: o, root: root, prefix: t.prefix, names: indexNames(t.files), counted: p.task(countFiles(len(t.files)), size)}
 	skipped := 0
 	err = batch[metadata, bool]{
 		cmd: o.cmd, progress: p, parallel: parallel, work: d.get,
@@ -82,6 +82,7 @@ type folderDownload struct {
 	o       *clientOptions
 	root    *os.Root
 	prefix  string // stripped from the stored names to get paths below root
+	names   nameIndex
 	counted *task
 }
 
@@ -95,6 +96,9 @@ func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error
 	name, err := filepath.Localize(rest)
 	if err != nil || !below || name == "." {
 		return false, exitcode.With(exitcode.Refused, errors.New("this name can't be a file inside the folder"))
+	}
+	if err := d.names.checkStored(m.Filename); err != nil {
+		return false, err
 	}
 	if folder {
 		return false, d.root.MkdirAll(name, 0o777)

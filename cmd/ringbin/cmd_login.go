@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +29,7 @@ const loginFile = "ringbin/client.toml"
 type login struct {
 	URL                                           []string
 	CAFile, Key, PasteKey, AdminToken, SecretFile string
+	PublicURL                                     string // of the node's public port, if URL is that of its admin port
 }
 
 // annotationLogin marks commands that use the file of "ringbin login".
@@ -61,6 +63,9 @@ func applyLogin(cmd *cobra.Command) error {
 			return err
 		}
 	}
+	if urls == nil && cmd.Flags().Lookup("admin-token") == nil {
+		stored = stored.forClients()
+	}
 	for _, l := range stored {
 		if !slices.ContainsFunc(urls, func(u string) bool { return !l.has(u) }) {
 			return applySource(cmd, l, func(option string) string { return path + ": " + option })
@@ -81,7 +86,9 @@ other URLs stay, too: --url selects them, and a login without a key returns to t
 
 Without a key on the command line, in a file or in a variable, the command asks for
 one, or reads it from standard input. The key is checked before it is stored.
-Operators give --cluster-secret-file or --admin-token-file, with or without a key.`,
+Operators give --cluster-secret-file or --admin-token-file, with or without a key.
+After a login at an admin port, commands such as put and paste use the latest login at
+a public port, or else the public port of the same node.`,
 	}
 	o := bindOperator(cmd)
 	o.bindKey()
@@ -247,16 +254,41 @@ func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		err = c.Call(o.cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, new(node.ClusterStatus))
+		var status node.ClusterStatus
+		err = c.Call(o.cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &status)
 		if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == "backups_only" {
 			return append(who, "a token that only reads backups"), nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		who = append(who, "the operator")
+		who, l.PublicURL = append(who, "the operator"), findPublicURL(o.cmd.Context(), c, status)
 	}
 	return who, nil
+}
+
+// findPublicURL returns the URL of the public port of the node that c talks to. It returns "" unless c talks to the
+// node's admin port and the public port is reachable.
+func findPublicURL(ctx context.Context, c *client.Client, status node.ClusterStatus) string {
+	anonymous := c.Clone()
+	anonymous.Key = ""
+	refused, ok := errors.AsType[*client.Error](anonymous.Call(ctx, http.MethodGet, "/openapi/hashbin.yaml", nil, nil))
+	at := slices.IndexFunc(status.Nodes, func(m node.MemberStatus) bool { return m.ID == status.Node || m.Name == status.Node })
+	if !ok || !refused.NoRoute() || at < 0 {
+		return ""
+	}
+	address := status.Nodes[at].HTTP
+	public, err := client.New([]string{"http://" + address}, "", connectWithin)
+	if err == nil {
+		err = public.Call(ctx, http.MethodGet, "/livez", nil, nil)
+	}
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == client.CodeHTTPSOnly {
+		return "https://" + address
+	}
+	if err != nil {
+		return ""
+	}
+	return public.URL()
 }
 
 func logoutCommand() *cobra.Command {
@@ -268,7 +300,10 @@ func logoutCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = os.Remove(path)
+			// If the file is a symbolic link, the keys are in its target.
+			if path, err = replaceableFile(path); err == nil {
+				err = os.Remove(path)
+			}
 			if errors.Is(err, fs.ErrNotExist) {
 				return exitcode.With(exitcode.NotFound, errors.New("nobody is logged in"))
 			}

@@ -34,6 +34,9 @@ type stored struct {
 	URL        string    `json:"url"` // of the content, on the node that accepted the upload
 }
 
+// monthDays is the unit of an upload's retention.
+const monthDays = 30
+
 func putCommand() *cobra.Command {
 	var days int
 	var name string
@@ -50,13 +53,15 @@ terminal the command also prints a URL for each file, and only a total for folde
 	}
 	o := bindClient(cmd)
 	parallel := bindParallel(cmd)
-	option.DaysVar(cmd.Flags(), &days, "days", 30, "how long to keep them: a multiple of 30 days, such as 90 or 3mo")
+	option.DaysVar(cmd.Flags(), &days, "days", monthDays, "retention, such as 90, 6mo or 1y; rounded up to a multiple of 30 days")
+	cmd.Flags().BoolP("recursive", "r", false, "has no effect, because folders are always uploaded recursively")
+	ignoreEnvironment(cmd.Flags(), "recursive")
 	cmd.Flags().StringVar(&name, "name", "", "another name for the one file or folder, or a name for standard input")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
-		case days < 1 || days%30 != 0:
-			return exitcode.Usagef("days: %d is not a positive multiple of 30", days)
+		case days < 1:
+			return exitcode.Usagef("days: must be at least 1, not %d", days)
 		case name != "" && len(args) > 1:
 			return exitcode.Usagef("name: it is for one file or folder, and there are %d", len(args))
 		case name != "" && !meta.ValidFilename(name):
@@ -67,7 +72,13 @@ terminal the command also prints a URL for each file, and only a total for folde
 			return err
 		}
 		found := findFiles(cmd, args, name)
-		u := &uploader{cmd: cmd, days: days, progress: o.progress()}
+		if err := found.rejectClashes(cmd.Context(), c); err != nil {
+			return err
+		}
+		u := &uploader{cmd: cmd, days: (days + monthDays - 1) / monthDays * monthDays, progress: o.progress()}
+		if u.days != days {
+			printNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, u.days, monthDays)
+		}
 		u.sending = u.progress.task(found.label(), found.bytes)
 		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.print}.run(c, found.files)
 		return errors.Join(err, u.printSummary(found.folders))
@@ -84,6 +95,7 @@ type uploader struct {
 
 	files, renamed, nameless int // uploads: all; those that took a name in use; those stored without their name
 	bytes, cents             int64
+	expires                  time.Time // the earliest expiry of the uploads
 }
 
 // expectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
@@ -130,6 +142,9 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 // print adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the name.
 func (u *uploader) print(f localFile, s stored) (err error) {
 	u.files, u.bytes, u.cents = u.files+1, u.bytes+s.Size, u.cents+s.CostCents
+	if u.files == 1 || s.Expiration.Before(u.expires) {
+		u.expires = s.Expiration
+	}
 	if s.Former != "" {
 		u.renamed++
 	}
@@ -158,11 +173,14 @@ func (u *uploader) print(f localFile, s stored) (err error) {
 	return err
 }
 
-// printSummary prints the totals of the uploads. If a folder was uploaded and the cluster did not keep
+// printSummary prints the totals and the expiry of the uploads. If a folder was uploaded and the cluster did not keep
 // the file names, it returns an error, because nobody can download the files as a folder.
 func (u *uploader) printSummary(folders bool) error {
 	if folders && u.files > 0 {
 		printNotice(u.cmd, "stored %s, %s, for %s", countFiles(u.files), humanize.IBytes(uint64(u.bytes)), dollars(u.cents))
+	}
+	if u.files > 0 {
+		printNotice(u.cmd, "expires on %s (see --days); anyone who knows a CID can read its content", u.expires.Format(time.DateOnly))
 	}
 	if u.renamed > 0 {
 		printNotice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", countFiles(u.renamed))

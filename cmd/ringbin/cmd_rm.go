@@ -6,7 +6,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -96,6 +98,9 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 		}
 	}
 	for _, arg := range args {
+		if err := checkRemovable(arg); err != nil {
+			return nil, err
+		}
 		t, err := o.resolveOperand(arg)
 		switch {
 		case err != nil:
@@ -122,17 +127,30 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 	return jobs, nil
 }
 
+// checkRemovable rejects a path that stands for more than it seems to. "./$DIR" with an empty variable must not
+// remove every file, and neither must "old/..".
+func checkRemovable(arg string) error {
+	shown, _ := cutKey(arg) // the key of a paste must not be printed
+	switch {
+	case slices.Contains(strings.Split(arg, "/"), ".."):
+		return exitcode.Usagef(`%q: refusing to remove a path that contains "..": give the name as "ringbin ls" shows it`, shown)
+	case arg != "" && arg != "." && path.Clean(arg) == ".":
+		return exitcode.Usagef(`%q: refusing to remove all files. If you intend that, run "ringbin rm -r ."`, arg)
+	}
+	return nil
+}
+
 var errNoDeleteKey = exitcode.With(exitcode.Denied, errors.New(`to remove a paste, give the link that deletes it, which "ringbin paste" showed. `+
 	`For a paste of your account, store a key for pastes for this host with "ringbin login"`))
 
 func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) {
 	r := j.removal
 	if j.host == nil {
-		path := "/api/content/" + url.PathEscape(j.CID)
+		route := "/api/content/" + url.PathEscape(j.CID)
 		if j.Filename != "" {
-			path += "?filename=" + url.QueryEscape(j.Filename)
+			route += "?filename=" + url.QueryEscape(j.Filename)
 		}
-		err := c.Call(cmd.Context(), http.MethodDelete, path, nil, &r)
+		err := c.Call(cmd.Context(), http.MethodDelete, route, nil, &r)
 		return r, err
 	}
 	request := client.Request{Method: http.MethodDelete, Path: "/delete/" + j.Paste, Once: true}

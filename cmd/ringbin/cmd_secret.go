@@ -22,7 +22,7 @@ func secretCommand() *cobra.Command {
 		Long: "Make a new cluster secret, and print it or write it to a file that only this user can read.\n" +
 			"Whoever has the secret controls the cluster.",
 	}
-	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default: standard output")
+	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := cluster.NewSecret()
@@ -39,6 +39,9 @@ func secretCommand() *cobra.Command {
 func writeSecret(path, secret string, force bool) (err error) {
 	name := path
 	if force {
+		if path, err = replaceableFile(path); err != nil {
+			return err
+		}
 		name = filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text())
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -57,4 +60,13 @@ func writeSecret(path, secret string, force bool) (err error) {
 		return errors.Join(err, os.Remove(name))
 	}
 	return nil
+}
+
+// replaceableFile returns the file that path leads to through symbolic links. It rejects a device or a pipe, which
+// must be neither replaced nor deleted.
+func replaceableFile(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is not a regular file", path)
+	}
+	return followLinks(path)
 }

@@ -197,6 +197,18 @@ func TestNamesStayInTheFolder(t *testing.T) {
 	}
 }
 
+// uploadServer is serverOf for an account without files. h gets only the uploads.
+func uploadServer(t *testing.T, h http.HandlerFunc) (url string) {
+	t.Helper()
+	return serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			_, _ = io.WriteString(w, `{"items":[],"next_cursor":null}`)
+			return
+		}
+		h(w, r)
+	})
+}
+
 // acceptUpload answers an upload as a node does that knows no names.
 func acceptUpload(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
@@ -208,7 +220,7 @@ func TestPutSendsSeveralAtATime(t *testing.T) {
 	t.Parallel()
 	var arrived sync.WaitGroup
 	arrived.Add(3)
-	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+	url := uploadServer(t, func(w http.ResponseWriter, r *http.Request) {
 		arrived.Done()
 		arrived.Wait()
 		acceptUpload(w, r)
@@ -226,7 +238,7 @@ func TestPutOfAGrowingFile(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("a line\n", expectFrom)
 	file := fileSet{"log": text}.write(t) + "/log"
-	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+	url := uploadServer(t, func(w http.ResponseWriter, r *http.Request) {
 		f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
 			t.Error(err)
@@ -253,7 +265,7 @@ func TestPutIsRefused(t *testing.T) {
 		{413, `<html>413 Request Entity Too Large</html>`, "a proxy in front of the node refuses 1 B", 3},
 	} {
 		var requests atomic.Int32
-		url := serverOf(t, func(w http.ResponseWriter, _ *http.Request) {
+		url := uploadServer(t, func(w http.ResponseWriter, _ *http.Request) {
 			requests.Add(1)
 			http.Error(w, c.body, c.status)
 		})
@@ -278,7 +290,7 @@ func TestKeyOfAPasteIsNoName(t *testing.T) {
 func TestPutGivesANameOnce(t *testing.T) {
 	t.Parallel()
 	first, second := fileSet{"a": "first"}.write(t), fileSet{"a": "second"}.write(t)
-	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+	url := uploadServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		name := r.URL.Query().Get("filename")
 		if name != "" && string(body) != "first" {

@@ -45,6 +45,7 @@ type localFiles struct {
 	files   []localFile
 	bytes   int64
 	folders bool              // an argument is a folder
+	roots   []string          // the names of the arguments in the cluster
 	paths   map[string]string // local paths, by name in the cluster
 }
 
@@ -62,7 +63,7 @@ func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 		case err != nil:
 			l.add(localFile{path: arg, err: err})
 		case info.IsDir():
-			l.folders = true
+			l.folders, l.roots = true, append(l.roots, cmp.Or(name, nameOf(arg)))
 			l.addFolder(arg, cmp.Or(name, nameOf(arg)))
 		case !info.Mode().IsRegular():
 			l.add(localFile{path: arg, name: name, stream: true})
@@ -103,6 +104,9 @@ func (l *localFiles) add(f localFile) {
 	default:
 		warn(l.cmd, "%s is stored without its name, which %s has: --name gives it another", printable(f.path), printable(first))
 		f.name = ""
+	}
+	if f.name != "" && !f.inFolder {
+		l.roots = append(l.roots, f.name)
 	}
 	l.files, l.bytes = append(l.files, f), l.bytes+f.size
 }

@@ -22,6 +22,9 @@ type logins []storedLogin
 
 const formerLogins = "former"
 
+// publicURL is the key under which a login at an admin port stores the URL of the same node's public port.
+const publicURL = "public-url"
+
 // readLogins reads the file of logins. A missing file has none.
 func readLogins(path string) (logins, error) {
 	latest, err := readOptions(path)
@@ -69,6 +72,22 @@ func (all logins) split(urls []string) (same storedLogin, others logins) {
 	return same, others
 }
 
+// forClients returns the logins for commands that need a public port: first those at public ports, then the others,
+// each with its public URL.
+func (all logins) forClients() logins {
+	var public, admin logins
+	for _, l := range all {
+		if at, ok := l[publicURL].(string); ok {
+			l = maps.Clone(l)
+			l["url"] = []any{at}
+			admin = append(admin, l)
+		} else {
+			public = append(public, l)
+		}
+	}
+	return append(public, admin...)
+}
+
 func (l storedLogin) urls() (urls []string) {
 	list, _ := l["url"].([]any)
 	for _, u := range list {
@@ -88,6 +107,9 @@ func (l storedLogin) with(given login) (merged storedLogin, kept, replaced []str
 	maps.Copy(merged, l)
 	if merged["url"] = given.URL; given.CAFile != "" {
 		merged["ca-file"] = given.CAFile
+	}
+	if given.PublicURL != "" {
+		merged[publicURL] = given.PublicURL
 	}
 	for _, kind := range []struct {
 		name    string

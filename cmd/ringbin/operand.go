@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"ringbin/api/client"
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
@@ -50,8 +52,9 @@ func downloadOf(cid storage.CID) download {
 // resolveOperand resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
 // name looks like a CID, the user must write ./NAME.
 func (o *clientOptions) resolveOperand(arg string) (operand, error) {
-	if strings.HasPrefix(arg, "http://") || strings.HasPrefix(arg, "https://") {
-		return o.resolveURL(arg)
+	link, key := cutKey(arg)
+	if link = strings.Trim(link, linkPunctuation); strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
+		return o.resolveURL(link, key)
 	}
 	c, err := o.client()
 	if err != nil {
@@ -63,7 +66,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	}
 	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
 	// which would send the decryption key after the # to the node.
-	if link, key, _ := strings.Cut(arg, "#"); encrypted.IsKey(key) && !strings.HasPrefix(arg, "./") {
+	if key != "" && !strings.HasPrefix(arg, "./") {
 		return operand{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
 	}
 	if c.Key == "" {
@@ -79,18 +82,35 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 // likeCID matches text that was probably meant as a CID. CIDs of content below 1 GiB begin with AAA.
 var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
 
+// linkPunctuation is what surrounds a link that was copied from a text.
+const linkPunctuation = " \t\r\n<>()[]\"'.,;!"
+
+// keyInLink matches the key of an encrypted paste, or a large part of it. Mail filters encode the # before it,
+// sometimes repeatedly.
+var keyInLink = regexp.MustCompile(`(?:#|%(?:25)*23)([A-Za-z0-9_-]{16,})`)
+
+// cutKey splits a link into the part that may be sent to a node and the decryption key, which is "" if it is missing
+// or damaged. It drops whatever follows the key, such as a tracking parameter or a bracket.
+func cutKey(arg string) (link, key string) {
+	at := keyInLink.FindStringSubmatchIndex(arg)
+	if at == nil {
+		return arg, ""
+	}
+	if found := arg[at[2]:at[3]]; encrypted.IsKey(found) {
+		key = found
+	}
+	return arg[:at[0]], key
+}
+
 // resolveURL resolves an argument that is a URL. The result has a client for the host in that URL.
-func (o *clientOptions) resolveURL(link string) (operand, error) {
+func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
 		return operand{}, exitcode.Usagef("%q is no URL", link)
 	}
-	t := operand{download: download{path: u.EscapedPath()}, link: u}
+	t := operand{download: download{path: u.EscapedPath(), key: key}, link: u}
 	if u.RawQuery != "" {
 		t.path += "?" + u.RawQuery
-	}
-	if encrypted.IsKey(u.Fragment) {
-		t.key = u.Fragment
 	}
 	name, _, _ := strings.Cut(path.Base(u.Path), ".")
 	if cid, err := storage.ParseCID(name); err == nil {
@@ -126,23 +146,31 @@ func (t operand) paste() (id, deleteKey string, err error) {
 }
 
 // resolveName resolves a name to one of the account's files, or else to the files in the folder with
-// that name. A name that ends in a slash always means the folder.
+// that name. A name that ends in a slash always means the folder. If nothing has the name, resolveName tries its
+// other Unicode spellings, because macOS stores accents decomposed and keyboards compose them.
 func resolveName(ctx context.Context, c *client.Client, arg string) (operand, error) {
+	t, err := resolveSpelling(ctx, c, arg)
+	for _, other := range []string{norm.NFC.String(arg), norm.NFD.String(arg)} {
+		if other != arg && exitcode.Of(err) == exitcode.NotFound {
+			t, err = resolveSpelling(ctx, c, other)
+		}
+	}
+	return t, err
+}
+
+func resolveSpelling(ctx context.Context, c *client.Client, arg string) (operand, error) {
 	t, name := operand{client: c}, path.Clean(arg)
 	if arg == "" || name != "." && !meta.ValidFilename(name) {
 		return t, exitcode.Usagef("%q: %w", arg, errBadName)
 	}
 	if name != "." && !strings.HasSuffix(arg, "/") {
-		var first struct {
-			Items []metadata `json:"items"`
-		}
-		err := c.Call(ctx, http.MethodGet, filesPath(name)+"&limit=1", nil, &first)
+		file, err := findFile(ctx, c, name)
 		if err != nil {
 			return t, withoutNames(err, arg)
 		}
-		if len(first.Items) > 0 && first.Items[0].Filename == name {
-			cid, err := storage.ParseCID(first.Items[0].CID)
-			t.download, t.files = downloadOf(cid), first.Items
+		if file != nil {
+			cid, err := storage.ParseCID(file[0].CID)
+			t.download, t.files = downloadOf(cid), file
 			return t, err
 		}
 	}
@@ -159,12 +187,24 @@ func resolveName(ctx context.Context, c *client.Client, arg string) (operand, er
 	return t, nil
 }
 
+// findFile returns the one file that has exactly this name, or nil.
+func findFile(ctx context.Context, c *client.Client, name string) ([]metadata, error) {
+	var first struct {
+		Items []metadata `json:"items"`
+	}
+	err := c.Call(ctx, http.MethodGet, filesPath(name)+"&limit=1", nil, &first)
+	if err != nil || len(first.Items) == 0 || first.Items[0].Filename != name {
+		return nil, err
+	}
+	return first.Items[:1], nil
+}
+
 func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
 
 // withoutNames replaces a 404 error with one that says that the node is too old to look up files by name.
 // It returns other errors unchanged.
 func withoutNames(err error, arg string) error {
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && !e.NoRoute() {
 		return exitcode.With(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))
 	}
 	return err

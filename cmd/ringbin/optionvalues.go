@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,15 +28,21 @@ func normalizeInput(cmd *cobra.Command) {
 		if namesFile(f) || namesDirectory(f) {
 			option.MarkPath(f)
 		}
+		if f.Shorthand == "o" {
+			option.MarkOutput(f)
+		}
 	})
-	// The DIR of a backup may be a URL with a secret, so the backup commands check it themselves.
-	if checkCount := cmd.Args; checkCount != nil && strings.HasSuffix(cmd.Use, " DIR") && cmd.Parent().Name() != "backup" {
+	if checkCount := cmd.Args; checkCount != nil && strings.HasSuffix(cmd.Use, " DIR") {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := checkCount(cmd, args); err != nil {
 				return err
 			}
 			dir := args[len(args)-1]
-			if err := option.CheckPath(dir); err != nil {
+			if dir == stdinName {
+				return errors.New(`"-": DIR is a directory, and can't be standard input or output`)
+			}
+			// The DIR of a backup may be a URL with a secret, so the backup commands check it themselves.
+			if err := option.CheckPath(dir); err != nil && cmd.Parent().Name() != "backup" {
 				return fmt.Errorf("%q %w", dir, err)
 			}
 			return nil

@@ -95,6 +95,16 @@ func MarkPath(f *pflag.Flag) {
 	f.Value = checked{f.Value, func(path string) (string, error) { return path, CheckPath(path) }}
 }
 
+// MarkOutput makes a flag that names an output file read "-" as "", which stands for standard output.
+func MarkOutput(f *pflag.Flag) {
+	f.Value = checked{f.Value, func(path string) (string, error) {
+		if path == "-" {
+			return "", nil
+		}
+		return path, nil
+	}}
+}
+
 // CheckPath returns an error for a path that only a shell could interpret, such as ~/data.
 func CheckPath(path string) error {
 	if want := optionfile.PathFault(path); want != "" {
