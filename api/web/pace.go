@@ -10,11 +10,16 @@ import (
 
 // Limits for slow clients. A transfer has no overall timeout, but it must make progress. Its deadline starts at
 // rateGrace and moves by one second for every rateMin bytes, but is never more than rateGrace ahead. Each write
-// of a response gets one extra second for every rateMin bytes in it.
+// of a response gets one extra second for every rateMin bytes in it, and for those that may still be queued
+// before it.
 const (
 	rateMin   = 10 << 10 // bytes a second
 	rateGrace = 30 * time.Second
 	drainMax  = 5 * time.Second // for the short rest of a body that net/http reads before a response
+
+	// queuedMax is how many bytes a client may have to receive before a blocked write continues. Linux wakes the
+	// writer only when a third of the send buffer is free, and that buffer grows to 4 MiB by default.
+	queuedMax = 2 << 20
 )
 
 // pace computes the deadline by which a transfer must make further progress.
@@ -31,6 +36,13 @@ func (p *pace) deadline(now time.Time) time.Time {
 	// nanoseconds could overflow.
 	bought := min(p.bytes/rateMin, int64(now.Sub(p.start)/time.Second))
 	return p.start.Add(time.Duration(bought)*time.Second + rateGrace)
+}
+
+// queued returns how long a client at the minimum rate needs for the bytes that may still be in the send buffer. Only
+// bytes that were written ahead of that rate count, so the allowance does not let a client stay below it.
+func (p *pace) queued(now time.Time) time.Duration {
+	ahead := p.bytes/rateMin - int64(now.Sub(p.start)/time.Second)
+	return time.Duration(min(max(ahead, 0), queuedMax/rateMin)) * time.Second
 }
 
 // Body is a request body that has to arrive at a minimum rate.
@@ -132,7 +144,9 @@ func (w *Response) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.WriteHeader(http.StatusOK)
 	}
-	_ = w.ctl.SetWriteDeadline(w.pace.deadline(time.Now()).Add(time.Duration(len(p)/rateMin) * time.Second))
+	now := time.Now()
+	deadline := w.pace.deadline(now)
+	_ = w.ctl.SetWriteDeadline(deadline.Add(w.pace.queued(now) + time.Duration(len(p)/rateMin)*time.Second))
 	n, err := w.ResponseWriter.Write(p)
 	w.pace.bytes += int64(n)
 	return n, err
@@ -140,7 +154,9 @@ func (w *Response) Write(p []byte) (int, error) {
 
 // Finish renews the write deadline, so that net/http has time to flush what it still buffers. Otherwise the
 // deadline of an earlier write would apply.
-func (w *Response) Finish() { _ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace)) }
+func (w *Response) Finish() {
+	_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace + w.pace.queued(time.Now())))
+}
 
 // Unwrap is for http.ResponseController.
 func (w *Response) Unwrap() http.ResponseWriter { return w.ResponseWriter }

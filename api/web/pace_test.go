@@ -42,6 +42,20 @@ func TestPaceDeadline(t *testing.T) {
 	}
 }
 
+// A write may wait for the bytes before it, but only for those that are ahead of the minimum rate and fit a send buffer.
+func TestPaceQueued(t *testing.T) {
+	t.Parallel()
+	start := time.Unix(1000, 0)
+	for bytes, want := range map[int64]time.Duration{
+		0: 0, 10 * rateMin: 0, 25 * rateMin: 15 * time.Second, 1 << 50: queuedMax / rateMin * time.Second,
+	} {
+		p := pace{start: start, bytes: bytes}
+		if got := p.queued(start.Add(10 * time.Second)); got != want {
+			t.Errorf("%d bytes: %v, want %v", bytes, got, want)
+		}
+	}
+}
+
 // deadlines is a ResponseWriter that records the deadlines set on it.
 type deadlines struct {
 	*httptest.ResponseRecorder
@@ -115,8 +129,12 @@ func TestTrackAnswering(t *testing.T) {
 		t.Fatal(err)
 	}
 	within(t, w.write[len(w.write)-1], rateGrace+long)
+	if _, err := io.WriteString(sent, "6"); err != nil { // a small write waits behind the large one
+		t.Fatal(err)
+	}
+	within(t, w.write[len(w.write)-1], rateGrace+long)
 	sent.Finish()
-	within(t, w.write[len(w.write)-1], drainMax+rateGrace)
+	within(t, w.write[len(w.write)-1], drainMax+rateGrace+long)
 	if sent.Unwrap() != http.ResponseWriter(w) {
 		t.Error("unwraps to something else")
 	}
