@@ -2413,12 +2413,13 @@ components:
         plain_uploads: {type: boolean, description: Uploads may lack both X-Content-Hash and X-Retention-Days}
     S3Settings:
       type: object
-      required: [upload_days, lock_days, encrypted_volumes]
+      required: [upload_days, lock_days, encrypted_volumes, require_signature_v4]
       additionalProperties: false
       properties:
         upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an upload in parts ends that was not completed; 0: 7 days"}
         lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days for which a version of an object can be locked at most; 0: 3650 days"}
         encrypted_volumes: {type: boolean, description: "The volumes of all nodes are encrypted, by the operator's word"}
+        require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
     S3Patch:
       type: object
       additionalProperties: false
@@ -2426,6 +2427,7 @@ components:
         upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an upload in parts ends that was not completed; 0: 7 days"}
         lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days for which a version of an object can be locked at most; 0: 3650 days"}
         encrypted_volumes: {type: boolean, description: "The volumes of all nodes are encrypted, by the operator's word"}
+        require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
     JSONBinSettings:
       type: object
       required: [access_keys_max, name_max, bin_name_max, versions_max, record_max_bytes, xl_max_bytes, schema_max_bytes, page_size, versioning, public_update, allow_blank, requests_per_month, requests_per_minute, pricing_url, upgrade_url, log_retention_days]

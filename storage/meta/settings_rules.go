@@ -87,6 +87,7 @@ var settingRules = []settingRule{
 	{name: "s3.lock_days", unit: unitDays, maximum: daysAheadMax, level: Level3, text: "Days for which a version of an object can be locked at most. 0: 3650 days."},
 	{name: "s3.upload_days", unit: unitDays, maximum: daysAheadMax, level: Level2, text: "Days after which an upload in parts ends that was not completed. 0: 7 days."},
 	{name: "s3.encrypted_volumes", level: Level3, text: "Whether the volumes of all nodes are encrypted, by your word. Answers then say that objects are encrypted (AES256), and clients can ask for it."},
+	{name: "s3.require_signature_v4", level: Level4, text: "Whether S3 rejects requests, presigned URLs and forms that use AWS Signature Version 2."},
 
 	{name: "paste69.max_upload", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Largest paste without a key."},
 	{name: "paste69.max_upload_key", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Largest paste with a key."},

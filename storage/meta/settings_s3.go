@@ -10,6 +10,8 @@ type S3Settings struct {
 	LockDays int64 `cbor:"2,keyasint,omitempty" json:"lock_days"`
 	// EncryptedVolumes is the operator's declaration that the volumes of all nodes are encrypted.
 	EncryptedVolumes bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes"`
+	// RequireSignatureV4 rejects requests, presigned URLs and forms that use AWS Signature Version 2.
+	RequireSignatureV4 bool `cbor:"11,keyasint,omitempty" json:"require_signature_v4"`
 }
 
 const uploadDaysDefault = 7
@@ -22,5 +24,6 @@ type S3Patch struct {
 	UploadDays *int64 `cbor:"1,keyasint,omitempty" json:"upload_days,omitempty"`
 	LockDays   *int64 `cbor:"2,keyasint,omitempty" json:"lock_days,omitempty"`
 
-	EncryptedVolumes *bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes,omitempty"`
+	EncryptedVolumes   *bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes,omitempty"`
+	RequireSignatureV4 *bool `cbor:"11,keyasint,omitempty" json:"require_signature_v4,omitempty"`
 }
