@@ -222,7 +222,8 @@ func allowListed(h http.Header, r *http.Request, origins []string) bool {
 	return allowed
 }
 
-// pageWriter adds CORS headers to a response, including an error response. It delays looking up the bucket's
+// pageWriter adds CORS headers to a response, including an error response, and respells header names.
+// It delays looking up the bucket's
 // CORS rules until the status is written. By then the handler has waited for this node's copy of the metadata to
 // be up to date, so the rules are not stale.
 type pageWriter struct {
@@ -239,6 +240,7 @@ func (w *pageWriter) WriteHeader(status int) {
 	if !w.begun && status >= http.StatusOK {
 		w.begun = true
 		w.allow()
+		respellHeaders(w.Header())
 	}
 	w.ResponseWriter.WriteHeader(status)
 }

@@ -134,6 +134,7 @@ type errorBody struct {
 	XMLName          xml.Name `xml:"Error"`
 	Code             string
 	Message          string
+	Condition        string `xml:",omitempty"` // the header that caused a 412
 	Resource         string
 	RequestID        string `xml:"RequestId"`
 	StringToSign     string `xml:",omitempty"`
@@ -174,6 +175,9 @@ func errorResponseFor(err error) errorResponse {
 
 // WriteError writes an error in S3's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
+	if isAdminPath(r) && (storage.CodeOf(err) == "no_such_bucket" || errors.Is(err, web.ErrMethodNotAllowed)) {
+		err = noAdminAPI()
+	}
 	response := errorResponseFor(err)
 	h := w.Header()
 	setRequestID(h)
@@ -186,6 +190,9 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		return
 	}
 	out := errorBody{Code: response.code, Message: response.text, Resource: r.URL.Path, RequestID: h.Get("X-Request-Id")}
+	if response.status == http.StatusPreconditionFailed {
+		out.Condition = failedCondition(r)
+	}
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeMismatch {
 		out.StringToSign, _ = e.Details[detailStringToSign].(string)
 		out.CanonicalRequest, _ = e.Details[detailRequest].(string)

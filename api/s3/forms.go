@@ -7,6 +7,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"html"
 	"io"
 	"maps"
 	"math"
@@ -75,8 +76,10 @@ func (c *call) postObject(now time.Time) error {
 	if err := c.admit(); err != nil {
 		return err
 	}
-	c.key = strings.ReplaceAll(values["key"], "${filename}", file.Filename[strings.LastIndexAny(file.Filename, `/\`)+1:])
-	values["key"], values["bucket"] = c.key, c.bucket
+	if err := expandFilename(values, file.Filename); err != nil {
+		return err
+	}
+	c.key, values["bucket"] = values["key"], c.bucket
 	policy, err := parseFormPolicy(values["policy"])
 	if err == nil {
 		err = policy.check(values, now)
@@ -140,25 +143,64 @@ func readForm(r *http.Request) (values map[string]string, file *fields.Field, er
 	}
 }
 
+// expandFilename replaces ${filename} in all fields of a form with the name of its file.
+func expandFilename(values map[string]string, path string) error {
+	const variable = "${filename}"
+	name, left := path[strings.LastIndexAny(path, `/\`)+1:], formBytesMax
+	for field, value := range values {
+		text := name
+		switch field {
+		case "success_action_redirect":
+			text = encode(name, "")
+		case "tagging":
+			text = html.EscapeString(name)
+		}
+		if left -= len(value) + strings.Count(value, variable)*(len(text)-len(variable)); left < 0 {
+			return refused(codeFormTooLarge)
+		}
+		values[field] = strings.ReplaceAll(value, variable, text)
+	}
+	return nil
+}
+
+// parseFormSignature extracts the signature from the fields of a form.
+func parseFormSignature(values map[string]string) (*signature, error) {
+	s := &signature{given: values["x-amz-signature"], payload: unsignedPayload, date: values["x-amz-date"]}
+	if s.given == "" && values["awsaccesskeyid"] != "" {
+		s.keyID, s.given, s.v2 = values["awsaccesskeyid"], values["signature"], true
+	}
+	switch {
+	case s.given == "" || values["policy"] == "":
+		return nil, refuse(storage.KindForbidden, codeUnsigned, "A form needs the fields policy and x-amz-signature before its file")
+	case s.v2:
+		return s, nil
+	case values["x-amz-algorithm"] != algorithm:
+		return nil, refuse(storage.KindInvalid, codeVersion, "x-amz-algorithm must be "+algorithm)
+	}
+	return s, s.setCredential(values["x-amz-credential"], "policy")
+}
+
 // authenticateForm finds the key that signed the policy of a form, and verifies the signature.
 func (c *call) authenticateForm(ctx context.Context, values map[string]string) error {
-	s := &signature{given: values["x-amz-signature"], payload: unsignedPayload, date: values["x-amz-date"]}
-	switch {
-	case values["awsaccesskeyid"] != "":
-		return refuse(storage.KindInvalid, codeVersion, "Only forms with signatures of version 4 ("+algorithm+") are accepted")
-	case s.given == "" || values["policy"] == "":
-		return refuse(storage.KindForbidden, codeUnsigned, "A form needs the fields policy and x-amz-signature before its file")
-	case values["x-amz-algorithm"] != algorithm:
-		return refuse(storage.KindInvalid, codeVersion, "x-amz-algorithm must be "+algorithm)
+	s, err := parseFormSignature(values)
+	if err == nil {
+		err = c.checkSignatureVersion(s)
 	}
-	if err := s.setCredential(values["x-amz-credential"], "policy"); err != nil {
+	if err != nil {
 		return err
 	}
 	caller, secret, err := c.s.Keys.Key(ctx, s.keyID)
 	if err != nil {
 		return err
 	}
-	if s.derive(secret); !s.matches(values["policy"]) {
+	var valid bool
+	if s.v2 {
+		valid = s.matchesV2(secret, values["policy"])
+	} else {
+		s.derive(secret)
+		valid = s.matches(values["policy"])
+	}
+	if !valid {
 		return mismatch(values["policy"], "")
 	}
 	c.sign, c.caller = s, caller
@@ -176,6 +218,18 @@ type formPolicy struct {
 type formCondition struct {
 	field, value string
 	begins       bool
+}
+
+// isPrefixOf reports whether a field's value starts with that of the condition. A Content-Type can be a list, of which
+// browsers use the last entry, so each entry must match.
+func (cond formCondition) isPrefixOf(value string) bool {
+	rest, ok := strings.CutPrefix(value, cond.value)
+	if !ok || cond.field != "content-type" {
+		return ok
+	}
+	return !slices.ContainsFunc(strings.Split(rest, ",")[1:], func(entry string) bool {
+		return !strings.HasPrefix(strings.TrimSpace(entry), cond.value)
+	})
 }
 
 func badPolicy(text string, err error) error {
@@ -264,7 +318,7 @@ func (t *formText) UnmarshalJSON(b []byte) error {
 
 // freeFields are the form fields that need no condition in the policy. Fields that begin with x-ignore-
 // need none either.
-var freeFields = []string{"policy", "x-amz-signature"}
+var freeFields = []string{"awsaccesskeyid", "policy", "signature", "x-amz-signature"}
 
 // check verifies that the fields of a form satisfy its policy. It rejects any field that the policy does not
 // mention, except freeFields and names that begin with x-ignore-.
@@ -280,7 +334,7 @@ func (p *formPolicy) check(values map[string]string, now time.Time) error {
 		named[cond.field] = true
 		value := values[cond.field]
 		switch {
-		case cond.begins && !strings.HasPrefix(value, cond.value):
+		case cond.begins && !cond.isPrefixOf(value):
 			return refusal(fmt.Sprintf("The policy of the form wants that %s begins with %q", cond.field, cond.value))
 		case !cond.begins && value != cond.value:
 			return refusal(fmt.Sprintf("The policy of the form wants that %s is %q", cond.field, cond.value))

@@ -26,6 +26,7 @@ type testForm struct {
 	secret     string            // "": the right one
 	fields     map[string]string // in place of the usual ones
 	file       string
+	v2         bool   // sign with Signature Version 2
 	host       string // "": that of the rig, with the bucket in the path
 }
 
@@ -49,6 +50,9 @@ func (f testForm) send(t *testing.T, r *rig) received {
 	values := map[string]string{
 		"key": "up/a", "policy": policy, "x-amz-algorithm": algorithm, "x-amz-credential": "KEY/" + s.scope, "X-Amz-Date": s.date,
 		"X-Amz-Signature": hex.EncodeToString(mac(s.key, policy)),
+	}
+	if f.v2 {
+		values["X-Amz-Signature"], values["AWSAccessKeyId"], values["signature"] = "", "KEY", signV2(f.secret, policy)
 	}
 	maps.Copy(values, f.fields)
 	var body bytes.Buffer
@@ -79,34 +83,39 @@ func (f testForm) send(t *testing.T, r *rig) received {
 func TestForms(t *testing.T) {
 	t.Parallel()
 	type values = map[string]string
+	const images = `,["starts-with","$Content-Type","image/"]`
 	for name, tt := range map[string]struct {
 		form   testForm
 		status int
 		want   string // in the response; for status 204 the key of the object
 	}{
-		"plain":                 {testForm{file: "hello"}, 204, "up/a"},
-		"name of the file":      {testForm{file: "hello", fields: values{"key": "up/${filename}"}}, 204, "up/f.txt"},
-		"status 201":            {testForm{file: "hello", conditions: `,{"success_action_status":"201"}`, fields: values{"success_action_status": "201"}}, 201, "<Key>up/a</Key><ETag>&#34;5d41402abc4b2a76b9719d911017c592&#34;</ETag></PostResponse>"},
-		"status 200":            {testForm{file: "hello", conditions: `,{"success_action_status":200}`, fields: values{"success_action_status": "200"}}, 200, ""},
-		"ignored field":         {testForm{file: "hello", fields: values{"x-ignore-me": "x"}}, 204, "up/a"},
-		"size at the limit":     {testForm{file: "hello", conditions: `,["content-length-range",5,"5"]`}, 204, "up/a"},
-		"checksum":              {testForm{file: "hello", conditions: `,["eq","$x-amz-checksum-crc32","NhCmhg=="]`, fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 204, "up/a"},
-		"wrong checksum":        {testForm{file: "hellO", conditions: `,["eq","$x-amz-checksum-crc32","NhCmhg=="]`, fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 400, "BadDigest"},
-		"too large":             {testForm{file: "hello!", conditions: `,["content-length-range",1,5]`}, 400, "EntityTooLarge"},
-		"too small":             {testForm{file: "hell", conditions: `,["content-length-range",5,9]`}, 400, "EntityTooSmall"},
-		"elsewhere":             {testForm{file: "hello", fields: values{"key": "else"}}, 403, `wants that key begins with &#34;up/&#34;`},
-		"expired":               {testForm{file: "hello", lifetime: -time.Minute}, 403, "has expired"},
-		"field without a word":  {testForm{file: "hello", fields: values{"Content-Type": "text/html"}}, 403, "no condition for the field content-type"},
-		"condition is not met":  {testForm{file: "hello", conditions: `,{"acl":"private"}`}, 403, `wants that acl is &#34;private&#34;`},
-		"wrong secret":          {testForm{file: "hello", secret: "other"}, 403, "SignatureDoesNotMatch"},
-		"no signature":          {testForm{file: "hello", fields: values{"X-Amz-Signature": ""}}, 403, "AccessDenied"},
-		"version 2":             {testForm{file: "hello", fields: values{"AWSAccessKeyId": "KEY", "signature": "x"}}, 400, "InvalidRequest"},
-		"unknown key":           {testForm{file: "hello", fields: values{"x-amz-credential": "RB/20260101/ringbin/s3/aws4_request"}}, 403, "InvalidAccessKeyId"},
-		"policy is no JSON":     {testForm{file: "hello", fields: values{"policy": "e30"}}, 400, "InvalidPolicyDocument"},
-		"policy without an end": {testForm{file: "hello", fields: values{"policy": "e30="}}, 400, "InvalidPolicyDocument"},
-		"unknown condition":     {testForm{file: "hello", conditions: `,["ends-with","$key","a"]`}, 400, "InvalidPolicyDocument"},
-		"large fields":          {testForm{file: "hello", fields: values{"x-ignore-me": strings.Repeat("x", formBytesMax)}}, 400, "MaxPostPreDataLengthExceeded"},
-		"encryption":            {testForm{file: "hello", conditions: `,["starts-with","$x-amz-server-side-encryption",""]`, fields: values{"x-amz-server-side-encryption": "aws:kms"}}, 501, "NotImplemented"},
+		"plain":                   {testForm{file: "hello"}, 204, "up/a"},
+		"name of the file":        {testForm{file: "hello", fields: values{"key": "up/${filename}"}}, 204, "up/f.txt"},
+		"status 201":              {testForm{file: "hello", conditions: `,{"success_action_status":"201"}`, fields: values{"success_action_status": "201"}}, 201, "<Key>up/a</Key><ETag>&#34;5d41402abc4b2a76b9719d911017c592&#34;</ETag></PostResponse>"},
+		"status 200":              {testForm{file: "hello", conditions: `,{"success_action_status":200}`, fields: values{"success_action_status": "200"}}, 200, ""},
+		"ignored field":           {testForm{file: "hello", fields: values{"x-ignore-me": "x"}}, 204, "up/a"},
+		"size at the limit":       {testForm{file: "hello", conditions: `,["content-length-range",5,"5"]`}, 204, "up/a"},
+		"checksum":                {testForm{file: "hello", conditions: `,["eq","$x-amz-checksum-crc32","NhCmhg=="]`, fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 204, "up/a"},
+		"wrong checksum":          {testForm{file: "hellO", conditions: `,["eq","$x-amz-checksum-crc32","NhCmhg=="]`, fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 400, "BadDigest"},
+		"too large":               {testForm{file: "hello!", conditions: `,["content-length-range",1,5]`}, 400, "EntityTooLarge"},
+		"too small":               {testForm{file: "hell", conditions: `,["content-length-range",5,9]`}, 400, "EntityTooSmall"},
+		"elsewhere":               {testForm{file: "hello", fields: values{"key": "else"}}, 403, `wants that key begins with &#34;up/&#34;`},
+		"expired":                 {testForm{file: "hello", lifetime: -time.Minute}, 403, "has expired"},
+		"field without a word":    {testForm{file: "hello", fields: values{"Content-Type": "text/html"}}, 403, "no condition for the field content-type"},
+		"condition is not met":    {testForm{file: "hello", conditions: `,{"acl":"private"}`}, 403, `wants that acl is &#34;private&#34;`},
+		"wrong secret":            {testForm{file: "hello", secret: "other"}, 403, "SignatureDoesNotMatch"},
+		"no signature":            {testForm{file: "hello", fields: values{"X-Amz-Signature": ""}}, 403, "AccessDenied"},
+		"version 2":               {testForm{file: "hello", v2: true}, 204, "up/a"},
+		"version 2, wrong secret": {testForm{file: "hello", v2: true, secret: "other"}, 403, "SignatureDoesNotMatch"},
+		"version 2, elsewhere":    {testForm{file: "hello", v2: true, fields: values{"key": "else"}}, 403, "AccessDenied"},
+		"list of allowed types":   {testForm{file: "hello", conditions: images, fields: values{"Content-Type": "image/png, image/gif"}}, 204, "up/a"},
+		"list that ends in HTML":  {testForm{file: "hello", conditions: images, fields: values{"Content-Type": "image/png,text/html"}}, 403, "AccessDenied"},
+		"unknown key":             {testForm{file: "hello", fields: values{"x-amz-credential": "RB/20260101/ringbin/s3/aws4_request"}}, 403, "InvalidAccessKeyId"},
+		"policy is no JSON":       {testForm{file: "hello", fields: values{"policy": "e30"}}, 400, "InvalidPolicyDocument"},
+		"policy without an end":   {testForm{file: "hello", fields: values{"policy": "e30="}}, 400, "InvalidPolicyDocument"},
+		"unknown condition":       {testForm{file: "hello", conditions: `,["ends-with","$key","a"]`}, 400, "InvalidPolicyDocument"},
+		"large fields":            {testForm{file: "hello", fields: values{"x-ignore-me": strings.Repeat("x", formBytesMax)}}, 400, "MaxPostPreDataLengthExceeded"},
+		"encryption":              {testForm{file: "hello", conditions: `,["starts-with","$x-amz-server-side-encryption",""]`, fields: values{"x-amz-server-side-encryption": "aws:kms"}}, 501, "NotImplemented"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -126,6 +135,19 @@ func TestForms(t *testing.T) {
 				t.Errorf("stored %v, Location %s", all, response.header.Get("Location"))
 			}
 		})
+	}
+}
+
+// TestFilenameInAllFields checks that ${filename} is escaped as each field requires, and can't inflate a form.
+func TestFilenameInAllFields(t *testing.T) {
+	t.Parallel()
+	values := map[string]string{"x-amz-meta-name": "${filename}", "success_action_redirect": "/?f=${filename}", "tagging": "<Value>${filename}</Value>"}
+	want := map[string]string{"x-amz-meta-name": "a&b", "success_action_redirect": "/?f=a%26b", "tagging": "<Value>a&amp;b</Value>"}
+	if err := expandFilename(values, `C:\files\a&b`); err != nil || !maps.Equal(values, want) {
+		t.Errorf("%v, %v", values, err)
+	}
+	if err := expandFilename(map[string]string{"key": strings.Repeat("${filename}", 100)}, strings.Repeat("a", 1000)); err == nil {
+		t.Error("the fields may grow beyond their limit")
 	}
 }
 

@@ -48,7 +48,7 @@ func checkHeaders(h http.Header) error {
 	if class := h.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
 		return refused(codeStorageClass)
 	}
-	return nil
+	return checkUploadExtensions(h)
 }
 
 // storageClasses lists the classes that an upload may name. All objects are stored as STANDARD, which meets
@@ -160,7 +160,7 @@ func setHeader(h http.Header, kept meta.ObjectHeader) {
 // parseCondition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
 func parseCondition(h http.Header) (objects.Condition, error) {
 	match, none := h.Get("If-Match"), h.Get("If-None-Match")
-	cond := objects.Condition{Absent: none == "*", ETag: unquote(match)}
+	cond := objects.Condition{Absent: none == "*", ETag: unquote(strings.TrimPrefix(match, "W/"))} // compressing proxies add W/
 	switch {
 	case none != "" && none != "*":
 		return cond, unsupported("If-None-Match with an ETag")
@@ -175,6 +175,29 @@ func parseCondition(h http.Header) (objects.Condition, error) {
 		cond.Invocation = id
 	}
 	return cond, nil
+}
+
+// failedCondition returns the name of the header for which a request got 412, or "" if several may be the cause.
+func failedCondition(r *http.Request) string {
+	// In each group, a header makes the later ones irrelevant.
+	groups := [][]string{{"If-Match", "If-Unmodified-Since"}}
+	if r.Method != get && r.Method != head {
+		groups = [][]string{
+			{"If-Match", "If-None-Match"},
+			{"x-amz-copy-source-If-Match", "x-amz-copy-source-If-Unmodified-Since"},
+			{"x-amz-copy-source-If-None-Match", "x-amz-copy-source-If-Modified-Since"},
+		}
+	}
+	var found []string
+	for _, names := range groups {
+		if i := slices.IndexFunc(names, func(name string) bool { return r.Header.Get(name) != "" }); i >= 0 {
+			found = append(found, names[i])
+		}
+	}
+	if len(found) != 1 {
+		return ""
+	}
+	return found[0]
 }
 
 // wantETag is the error text for an empty quoted ETag (""), which a client sends if it has lost the real one.

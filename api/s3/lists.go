@@ -87,6 +87,7 @@ type listedObject struct {
 	Size         int64
 	StorageClass string
 	Owner        *owner
+	listedMetadata
 }
 
 // objectList is the response of both versions of ListObjects. Some elements belong to only one of them.
@@ -138,7 +139,11 @@ func (c *call) listObjects() error {
 		EncodingType: encoding, IsTruncated: page.More, CommonPrefixes: listedPrefixes(page.Prefixes, text),
 	}
 	for _, o := range page.Objects {
-		one := listedObject{text(o.Key), date(o.Modified), quote(o.ETag), o.Size, storageClass, nil}
+		metadata, err := c.metadataOf(o.Key, "")
+		if err != nil {
+			return err
+		}
+		one := listedObject{text(o.Key), date(o.Modified), quote(o.ETag), o.Size, storageClass, nil, metadata}
 		if c.caller.Account != "" && (!second || q.Get("fetch-owner") == "true") { // not for anonymous callers
 			one.Owner = &owner{page.Owner, page.Owner}
 		}

@@ -88,7 +88,7 @@ func (d *Dialect) SignedURL(ctx context.Context, key, base string, at objects.Na
 		"X-Amz-Expires": {strconv.Itoa(int(life / time.Second))},
 	}
 	path := "/" + at.Bucket + "/" + at.Key
-	request := s.canonicalRequest(&http.Request{Method: get, Host: site.Host, URL: &url.URL{Path: path}}, q, "", isBlank)
+	request, _ := combine(s.canonicalLines(&http.Request{Method: get, Host: site.Host, URL: &url.URL{Path: path}}, q, isBlank), 0)
 	s.derive(secret)
 	q.Set("X-Amz-Signature", s.of(s.stringToSign(request)))
 	return base + encode(path, "/") + "?" + q.Encode(), nil

@@ -60,8 +60,8 @@ func TestAnonymousClientsAreLimited(t *testing.T) {
 func TestOldURLOfHost(t *testing.T) {
 	t.Parallel()
 	q := request(get, "http://photos.s3.test/a%20b?AWSAccessKeyId=A&Signature=x&Expires=1975139620")
-	query := q.URL.Query()
-	if byHost, byPath := stringToSignV2(q, query, "/photos"), "GET\n\n\n1975139620\n/photos/a%20b"; byHost != byPath {
-		t.Errorf("%q, want %q", byHost, byPath)
+	s := signature{hostBucket: "photos"}
+	if got := s.canonicalResourcesV2(q.URL, q.URL.Query()); len(got) != 1 || got[0] != "/photos/a%20b" {
+		t.Errorf("%q", got)
 	}
 }

@@ -114,7 +114,7 @@ func sign(r *http.Request, key, secret, region string) *signature {
 	for part := range strings.SplitSeq(s.scope, "/") {
 		s.key = mac(s.key, part)
 	}
-	request := s.canonicalRequest(r, r.URL.Query(), r.Header.Get("Accept-Encoding"), isBlank)
+	request, _ := combine(s.canonicalLines(r, r.URL.Query(), isBlank), 0)
 	s.given = hex.EncodeToString(mac(s.key, strings.Join([]string{algorithm, s.date, s.scope, hexSHA256(request)}, "\n")))
 	r.Header.Set("Authorization", algorithm+" Credential="+key+"/"+s.scope+",SignedHeaders="+strings.Join(s.headers, ";")+",Signature="+s.given)
 	return s

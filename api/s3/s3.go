@@ -178,6 +178,10 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	if c.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return invalid("query", "must be percent-encoded, semicolons included")
 	}
+	if err := c.checkExtensions(); err != nil {
+		rec.Route = "Unsupported"
+		return c.countRefused(err)
+	}
 	if !Signed(r) && c.hasForm() {
 		rec.Route = "PostObject"
 		return c.postObject(d.now())
@@ -221,6 +225,9 @@ func (c *call) run(op operation) error {
 // authenticate finds the key that signed a request, and verifies the signature.
 func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	sign, err := parseSignature(c.r, c.query)
+	if err == nil {
+		err = c.checkSignatureVersion(sign)
+	}
 	if err != nil {
 		return err
 	}

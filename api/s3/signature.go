@@ -4,6 +4,8 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"iter"
+	"maps"
 	"net/http"
 	"net/mail"
 	"net/url"
@@ -26,6 +28,8 @@ const (
 	presignedMax     = 7 * 24 * time.Hour // lifetime of a signed URL
 	signedHeadersMax = 200                // headers that one signature may cover
 	shownMax         = 16 << 10           // bytes of a canonical request that a response repeats
+	variantsMax      = 64                 // spellings of one canonical request that are tried
+	variedMax        = 32 << 10           // bytes of a canonical request for which more than one spelling is tried
 )
 
 // Codes of errors about signatures.
@@ -58,9 +62,10 @@ func Signed(r *http.Request) bool {
 type signature struct {
 	keyID     string
 	given     string   // the signature itself
-	headers   []string // names of the signed headers, in lower case; nil in version 2
+	headers   []string // names of the signed headers, in lower case; version 4 only
 	payload   string   // how the body is signed and framed: X-Amz-Content-Sha256
 	presigned bool     // it is in the query
+	v2        bool     // it is a Signature Version 2
 
 	hostBucket string // the bucket that the host names, or ""; counts in version 2 only
 
@@ -85,15 +90,18 @@ func parseSignature(r *http.Request, q url.Values) (*signature, error) {
 	case q.Has("X-Amz-Signature"):
 		return parseQuery(r, q)
 	case q.Has("AWSAccessKeyId"):
-		return &signature{keyID: q.Get("AWSAccessKeyId"), given: q.Get("Signature"), payload: unsignedPayload, presigned: true}, nil
+		return &signature{keyID: q.Get("AWSAccessKeyId"), given: q.Get("Signature"), payload: payloadV2(r.Header), presigned: true, v2: true}, nil
 	}
 	return nil, refuse(storage.KindForbidden, codeMalformed, "The request is not signed")
 }
 
 func parseHeader(r *http.Request, header string) (*signature, error) {
+	if credential, ok := strings.CutPrefix(header, "AWS "); ok {
+		return parseHeaderV2(r, credential)
+	}
 	rest, ok := strings.CutPrefix(header, algorithm)
 	if !ok {
-		return nil, refuse(storage.KindInvalid, codeVersion, "Only signatures of version 4 ("+algorithm+") are accepted: switch legacy signatures off in the client")
+		return nil, refuse(storage.KindInvalid, codeVersion, "The signature algorithm is not supported: configure the client to sign with "+algorithm)
 	}
 	fields := map[string]string{}
 	for field := range strings.SplitSeq(rest, ",") {
@@ -105,15 +113,23 @@ func parseHeader(r *http.Request, header string) (*signature, error) {
 		s.payload = emptySHA256
 	}
 	if s.date == "" {
-		t, err := http.ParseTime(r.Header.Get("Date"))
-		if err != nil {
-			t, err = mail.ParseDate(r.Header.Get("Date")) // boto3 ends it with -0000
-		}
-		if err == nil {
+		if t, ok := parseDate(r.Header.Get("Date")); ok {
 			s.date = t.UTC().Format(stampFormat)
 		}
 	}
 	return s, s.setCredential(fields["Credential"], fields["SignedHeaders"])
+}
+
+// parseDate parses a date header in any of the formats that clients send.
+func parseDate(text string) (time.Time, bool) {
+	t, err := http.ParseTime(text)
+	if err != nil {
+		t, err = mail.ParseDate(text) // boto3 ends it with -0000
+	}
+	if err != nil {
+		t, err = time.Parse(stampFormat, text)
+	}
+	return t, err == nil
 }
 
 func parseQuery(r *http.Request, q url.Values) (*signature, error) {
@@ -146,7 +162,7 @@ func (s *signature) setCredential(credential, headers string) error {
 // verify checks the signature of a request at the time now. Afterwards s can verify the chunks of
 // the body.
 func (s *signature) verify(r *http.Request, q url.Values, secret string, now time.Time) error {
-	if s.headers == nil {
+	if s.v2 {
 		return s.verifyV2(r, q, secret, now)
 	}
 	if err := s.checkTime(q, now); err != nil {
@@ -156,27 +172,14 @@ func (s *signature) verify(r *http.Request, q url.Values, secret string, now tim
 		return err
 	}
 	s.derive(secret)
-	// Some clients sign Accept-Encoding, and proxies rewrite it. So the usual original values are tried as
-	// well. That is safe, because no answer depends on this header.
-	encodings := []string{strings.Join(r.Header.Values("Accept-Encoding"), ",")}
-	if slices.Contains(s.headers, "accept-encoding") {
-		encodings = append(encodings, "identity", "gzip")
-	}
 	var wrong error
-	var tried []string
-	for _, isSpace := range []func(rune) bool{isBlank, unicode.IsSpace} {
-		for _, encoding := range encodings {
-			request := s.canonicalRequest(r, q, encoding, isSpace)
-			if slices.Contains(tried, request) {
-				continue
-			}
-			text := s.stringToSign(request)
-			if s.matches(text) {
-				return nil
-			}
-			if tried = append(tried, request); wrong == nil {
-				wrong = mismatch(text, request)
-			}
+	for request := range s.canonicalRequests(r, q) {
+		text := s.stringToSign(request)
+		if s.matches(text) {
+			return nil
+		}
+		if wrong == nil {
+			wrong = mismatch(text, request)
 		}
 	}
 	return wrong
@@ -194,7 +197,7 @@ func (s *signature) derive(secret string) {
 // signed, so that users can see which header a proxy has changed. They contain no secret.
 func mismatch(stringToSign, canonicalRequest string) error {
 	e := &storage.Error{Op: "s3.mismatch", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
-	if len(canonicalRequest) <= shownMax {
+	if max(len(stringToSign), len(canonicalRequest)) <= shownMax {
 		e.Details[detailStringToSign], e.Details[detailRequest] = stringToSign, canonicalRequest
 	}
 	return e
@@ -218,10 +221,7 @@ func (s *signature) checkTime(q url.Values, now time.Time) error {
 	}
 	age := now.Sub(signed)
 	if !s.presigned {
-		if age.Abs() > skewMax {
-			return refuse(storage.KindForbidden, codeSkewed, "The clocks of client and server differ by more than 15 minutes: set the client's clock")
-		}
-		return nil
+		return checkSkew(age)
 	}
 	seconds, err := strconv.Atoi(q.Get("X-Amz-Expires"))
 	switch {
@@ -235,6 +235,14 @@ func (s *signature) checkTime(q url.Values, now time.Time) error {
 	return nil
 }
 
+// checkSkew rejects a request whose date is too far from the node's time.
+func checkSkew(age time.Duration) error {
+	if age.Abs() > skewMax {
+		return refuse(storage.KindForbidden, codeSkewed, "The clocks of client and server differ by more than 15 minutes: set the client's clock")
+	}
+	return nil
+}
+
 // checkHeaders returns an error unless the signature covers Host and every x-amz- header. Otherwise the holder
 // of a presigned upload URL could add x-amz-copy-source and copy any of the signer's objects.
 func (s *signature) checkHeaders(h http.Header) error {
@@ -242,6 +250,9 @@ func (s *signature) checkHeaders(h http.Header) error {
 		return refuse(storage.KindForbidden, codeUnsigned, "The header host must be signed")
 	}
 	for name := range h {
+		if name == "X-Amz-Content-Sha256" { // always signed, as the last line of the canonical request
+			continue
+		}
 		if lower := strings.ToLower(name); strings.HasPrefix(lower, "x-amz-") && !slices.Contains(s.headers, lower) {
 			return refuse(storage.KindForbidden, codeUnsigned, "The header "+lower+" must be signed")
 		}
@@ -253,27 +264,86 @@ func (s *signature) checkHeaders(h http.Header) error {
 // value before they sign it. Python's and others also collapse Unicode spaces, such as the no-break space.
 func isBlank(r rune) bool { return r == ' ' || r == '\t' }
 
-// canonicalRequest returns the normalised form of a request from which AWS Signature Version 4 is computed. In
-// header values, each run of characters that satisfy isSpace is collapsed to one space.
-func (s *signature) canonicalRequest(r *http.Request, q url.Values, acceptEncoding string, isSpace func(rune) bool) string {
-	var b strings.Builder
-	b.WriteString(r.Method + "\n" + canonicalPath(r.URL) + "\n" + canonicalQuery(q) + "\n")
-	for _, name := range s.headers {
-		value := strings.Join(r.Header.Values(name), ",")
-		switch name { // net/http keeps some headers elsewhere
-		case "host":
-			value = r.Host
-		case "content-length":
-			value = strconv.FormatInt(r.ContentLength, 10)
-		case "transfer-encoding":
-			value = strings.Join(r.TransferEncoding, ",")
-		case "accept-encoding":
-			value = acceptEncoding
+// proxiedHeaders maps headers that clients sign, but proxies rewrite or remove, to their usual original values.
+// Accepting these values is safe, because the headers do not affect what a request does.
+var proxiedHeaders = map[string][]string{
+	"accept-encoding":   {"identity", "gzip"},
+	"connection":        {"keep-alive", "Keep-Alive", "close"},
+	"expect":            {"100-continue", "100-Continue"},
+	"transfer-encoding": {"chunked"},
+}
+
+// canonicalRequests yields the normalised forms of a request from which the client may have computed its signature.
+// The first is the one that Amazon specifies, for the request as it arrived.
+func (s *signature) canonicalRequests(r *http.Request, q url.Values) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, isSpace := range []func(rune) bool{isBlank, unicode.IsSpace} {
+			lines := s.canonicalLines(r, q, isSpace)
+			for n := range variantsMax {
+				request, ok := combine(lines, n)
+				if !ok {
+					break
+				}
+				if !yield(request) {
+					return
+				}
+				if len(request) > variedMax {
+					break
+				}
+			}
 		}
-		b.WriteString(name + ":" + strings.Join(strings.FieldsFunc(value, isSpace), " ") + "\n")
 	}
-	b.WriteString("\n" + strings.Join(s.headers, ";") + "\n" + s.payload)
-	return b.String()
+}
+
+// combine joins one spelling of each line. It returns the nth combination, or false if there are not that many.
+func combine(lines [][]string, n int) (string, bool) {
+	chosen := make([]string, len(lines))
+	for i, spellings := range lines {
+		chosen[i], n = spellings[n%len(spellings)], n/len(spellings)
+	}
+	return strings.Join(chosen, "\n"), n == 0
+}
+
+// canonicalLines returns the possible spellings of each line of the canonical request. In header values, each run of
+// characters that satisfy isSpace is collapsed to one space.
+func (s *signature) canonicalLines(r *http.Request, q url.Values, isSpace func(rune) bool) [][]string {
+	lines := [][]string{{r.Method}, {canonicalPath(r.URL)}, canonicalQueries(q)}
+	for _, name := range s.headers {
+		var spellings []string
+		for _, value := range signedValues(r, name) {
+			if line := name + ":" + strings.Join(strings.FieldsFunc(value, isSpace), " "); !slices.Contains(spellings, line) {
+				spellings = append(spellings, line)
+			}
+		}
+		lines = append(lines, spellings)
+	}
+	return append(lines, []string{""}, []string{strings.Join(s.headers, ";")}, []string{s.payload})
+}
+
+// signedValues returns the value of a header, followed by the other values that the client may have signed for it.
+func signedValues(r *http.Request, name string) []string {
+	value := strings.Join(r.Header.Values(name), ",")
+	switch name { // net/http keeps some headers elsewhere
+	case "host":
+		return hostSpellings(r.Host)
+	case "content-length":
+		value = strconv.FormatInt(r.ContentLength, 10)
+	case "transfer-encoding":
+		value = strings.Join(r.TransferEncoding, ",")
+	}
+	return append([]string{value}, proxiedHeaders[name]...)
+}
+
+// hostSpellings returns a host with and without a default port, because the program that signs a URL and the one
+// that requests it may disagree. Behind a proxy, the node can't tell which scheme the client used.
+func hostSpellings(host string) []string {
+	switch u := (url.URL{Host: host}); u.Port() {
+	case "":
+		return []string{host, host + ":443", host + ":80"}
+	case "80", "443":
+		return []string{host, strings.TrimSuffix(host, ":"+u.Port())}
+	}
+	return []string{host}
 }
 
 // canonicalPath returns the path with all characters percent-encoded, except unreserved ones. A slash that the
@@ -293,20 +363,26 @@ func canonicalPath(u *url.URL) string {
 	return b.String()
 }
 
-func canonicalQuery(q url.Values) string {
-	var pairs []string
+// canonicalQueries returns the query sorted by name and value. If a parameter is repeated, it also returns the query
+// with the values in their original order, which is how minio-go signs it.
+func canonicalQueries(q url.Values) []string {
+	encoded := map[string][]string{}
 	for name, values := range q {
 		if name == "X-Amz-Signature" {
 			continue
 		}
+		name = encode(name, "")
 		for _, value := range values {
-			pairs = append(pairs, encode(name, "")+"="+encode(value, ""))
+			encoded[name] = append(encoded[name], name+"="+encode(value, ""))
 		}
 	}
-	slices.SortFunc(pairs, func(a, b string) int { // by name first: "a-b=" comes after "a="
-		return strings.Compare(strings.Replace(a, "=", "\x00", 1), strings.Replace(b, "=", "\x00", 1))
-	})
-	return strings.Join(pairs, "&")
+	var sorted, asSent []string
+	for _, name := range slices.Sorted(maps.Keys(encoded)) {
+		asSent = append(asSent, encoded[name]...)
+		slices.Sort(encoded[name])
+		sorted = append(sorted, encoded[name]...)
+	}
+	return slices.Compact([]string{strings.Join(sorted, "&"), strings.Join(asSent, "&")})
 }
 
 // encode percent-encodes all bytes, except unreserved characters and those in the argument `keep`.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +74,10 @@ func TestPublishedSignatures(t *testing.T) {
 		"list": {r: request(get, "/?max-keys=2&prefix=J", stamp, emptyPayload,
 			authorization("host;x-amz-content-sha256;x-amz-date", "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"))},
 		"URL": {r: request(get, examplePresigned), now: exampleTime.Add(86400 * time.Second)},
+		"header of version 2": {
+			r:   request(get, "/johnsmith/photos/puppy.jpg", "Date: Tue, 27 Mar 2007 19:36:42 +0000", "Authorization: AWS AKIAIOSFODNN7EXAMPLE:bWq2s1WEIj+Ydj0vQ697zp+IXMU="),
+			now: time.Date(2007, 3, 27, 19, 36, 42, 0, time.UTC),
+		},
 		"URL of version 2": {
 			r:   request(get, "/johnsmith/photos/puppy.jpg?AWSAccessKeyId=AKIAIOSFODNN7EXAMPLE&Signature=NpgCjnDzrM%2BWFzoENXmpNDUsSn8%3D&Expires=1175139620"),
 			now: time.Unix(1175139620, 0),
@@ -144,13 +149,13 @@ func TestRefusedSignatures(t *testing.T) {
 		"host not signed": {
 			r: request(get, "/", "X-Amz-Date: 20130524T000000Z", emptyPayload, authorization("x-amz-content-sha256;x-amz-date", "0")), code: codeUnsigned,
 		},
-		"version 2":    {r: request(get, "/", "Authorization: AWS AKIAIOSFODNN7EXAMPLE:NpgCjnDzrM+WFzoENXmpNDUsSn8="), code: codeVersion},
+		"version 2":    {r: request(get, "/", "Authorization: AWS AKIAIOSFODNN7EXAMPLE:NpgCjnDzrM+WFzoENXmpNDUsSn8="), code: codeUnsigned},
 		"version 4A":   {r: request(get, "/", "Authorization: AWS4-ECDSA-P256-SHA256 Credential=x"), code: codeVersion},
 		"twice":        {r: request(get, examplePresigned, authorization("host", "0")), code: codeVersion},
 		"no service":   {r: request(get, "/", "Authorization: AWS4-HMAC-SHA256 Credential=A/20130524/us-east-1/ec2/aws4_request,SignedHeaders=host,Signature=0"), code: codeMalformed},
 		"nothing":      {r: request(get, "/", "Authorization: AWS4-HMAC-SHA256"), code: codeMalformed},
 		"no date":      {r: request(get, "/", authorization("host", "0")), code: codeMalformed},
-		"upload by V2": {r: request(put, "/a/b?AWSAccessKeyId=A&Signature=x&Expires=1975139620"), code: codeVersion},
+		"upload by V2": {r: request(put, "/a/b?AWSAccessKeyId=A&Signature=x&Expires=1975139620"), code: codeMismatch},
 		"expired V2":   {r: request(get, "/a/b?AWSAccessKeyId=A&Signature=x&Expires=1175139620"), code: codeExpired},
 		"endless V2":   {r: request(get, "/a/b?AWSAccessKeyId=A&Signature=x"), code: codeURLParameter},
 	} {
@@ -163,6 +168,45 @@ func TestRefusedSignatures(t *testing.T) {
 				t.Errorf("%v, want %q", err, tt.code)
 			}
 		})
+	}
+}
+
+// TestHeadersChangedInTransit signs a header with one value, and delivers the request with another one or without it.
+func TestHeadersChangedInTransit(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ name, signed, sent, code string }{
+		{"Expect", "100-continue", "", ""},
+		{"Expect", "100-Continue", "", ""},
+		{"Connection", "keep-alive", "close", ""},
+		{"If-None-Match", "*", "", codeMismatch},
+		{"Host", "store.example", "store.example:443", ""},
+		{"Host", "store.example:80", "store.example", ""},
+		{"Host", "[::1]:443", "[::1]", ""},
+		{"Host", "store.example", "store.example:8443", codeMismatch},
+		{"Host", "store.example:80", "store.example:443", codeMismatch},
+	} {
+		r := request(put, "/a", tt.name+": "+tt.signed, "Accept-Encoding: gzip", "X-Amz-Date: 20130524T000000Z")
+		sign(r, "KEY", exampleSecret, "us-east-1")
+		r.Header.Del("Accept-Encoding")
+		r.Header.Del(tt.name)
+		if tt.name == "Host" {
+			r.Host = tt.sent
+		} else if tt.sent != "" {
+			r.Header.Set(tt.name, tt.sent)
+		}
+		if _, err := verify(r, exampleTime); storage.CodeOf(err) != tt.code {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
+
+// X-Amz-Content-Sha256 need not be among the signed headers, but its value is still protected.
+func TestUnlistedPayloadHeader(t *testing.T) {
+	t.Parallel()
+	for payload, code := range map[string]string{unsignedPayload: "", emptySHA256: codeMismatch} {
+		if _, err := verify(request(get, examplePresigned, "X-Amz-Content-Sha256: "+payload), exampleTime); storage.CodeOf(err) != code {
+			t.Errorf("%s: %v, want %q", payload, err, code)
+		}
 	}
 }
 
@@ -248,8 +292,11 @@ func TestPublishedChunks(t *testing.T) {
 func TestCanonicalQuery(t *testing.T) {
 	t.Parallel()
 	q := url.Values{"x-amz-meta-file-name": {"2"}, "x-amz-meta-file": {"1", "0"}, "a1": {""}, "a": {"="}, "X-Amz-Signature": {"s"}}
-	const want = "a=%3D&a1=&x-amz-meta-file=0&x-amz-meta-file=1&x-amz-meta-file-name=2"
-	if got := canonicalQuery(q); got != want {
+	want := []string{
+		"a=%3D&a1=&x-amz-meta-file=0&x-amz-meta-file=1&x-amz-meta-file-name=2",
+		"a=%3D&a1=&x-amz-meta-file=1&x-amz-meta-file=0&x-amz-meta-file-name=2",
+	}
+	if got := canonicalQueries(q); !slices.Equal(got, want) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

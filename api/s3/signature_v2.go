@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha1" //nolint:gosec // version 2 is defined with it; HMAC does not need collision resistance
 	"encoding/base64"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,53 +12,134 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"ringbin/storage"
 )
 
-// signedParametersV2 lists the parameters that a signature of version 2 covers.
+// This file implements AWS Signature Version 2. boto3 uses it by default for presigned URLs and forms in Amazon's
+// older regions, and git-annex for all requests. It covers neither the host, nor the body, nor most query parameters.
+
+// signedParametersV2 lists the query parameters that a signature covers. It must include every parameter that selects
+// an operation. Otherwise the holder of a presigned upload URL could append ?retention and lock the object.
 var signedParametersV2 = []string{
-	"acl", "cors", "delete", "lifecycle", "location", "logging", "notification", "partNumber", "policy", "requestPayment",
-	"response-cache-control", "response-content-disposition", "response-content-encoding", "response-content-language",
-	"response-content-type", "response-expires", "restore", "tagging", "torrent", "uploadId", "uploads", "versionId",
-	"versioning", "versions", "website",
+	"accelerate", "acl", "analytics", "attributes", "cors", "delete", "encryption", "inventory", "legal-hold", "lifecycle", "location",
+	"logging", "metrics", "notification", "object-lock", "ownershipControls", "partNumber", "policy", "policyStatus", "publicAccessBlock",
+	"replication", "requestPayment", "response-cache-control", "response-content-disposition", "response-content-encoding",
+	"response-content-language", "response-content-type", "response-expires", "restore", "retention", "select", "select-type",
+	"tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
 }
 
-// verifyV2 verifies a presigned URL that uses the old AWS Signature Version 2. Such URLs allow only GET and
-// HEAD. s3cmd creates them, and so does boto3 if it is configured with one of Amazon's regions.
-func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now time.Time) error {
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return refuse(storage.KindInvalid, codeVersion, "URLs with signatures of version 2 can only read: sign with version 4, for which the region must be set to ringbin")
+// parseHeaderV2 parses the "KEY:SIGNATURE" of an Authorization header.
+func parseHeaderV2(r *http.Request, credential string) (*signature, error) {
+	id, given, _ := strings.Cut(strings.TrimSpace(credential), ":")
+	if id == "" || given == "" {
+		return nil, refuse(storage.KindInvalid, codeMalformed, "With Signature Version 2, Authorization must have the form AWS KEY:SIGNATURE")
 	}
-	expires, err := strconv.ParseInt(q.Get("Expires"), 10, 64)
-	if err != nil {
-		return refuse(storage.KindInvalid, codeURLParameter, "Expires must be a time in Unix seconds")
+	return &signature{keyID: id, given: given, payload: payloadV2(r.Header), v2: true}, nil
+}
+
+// payloadV2 returns how the body of a request is framed, as a value of X-Amz-Content-Sha256.
+func payloadV2(h http.Header) string {
+	if payload := h.Get("X-Amz-Content-Sha256"); payload != "" {
+		return payload
 	}
-	if now.Unix() > expires {
-		return refuse(storage.KindForbidden, codeExpired, "The URL has expired")
+	if h.Get("X-Amz-Trailer") != "" {
+		return "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 	}
-	bucketPath := ""
-	if s.hostBucket != "" {
-		bucketPath = "/" + s.hostBucket
-	}
-	text := stringToSignV2(r, q, bucketPath)
-	h := hmac.New(sha1.New, []byte(secret))
-	h.Write([]byte(text))
-	if !hmac.Equal([]byte(base64.StdEncoding.EncodeToString(h.Sum(nil))), []byte(s.given)) {
-		return mismatch(text, "")
+	return unsignedPayload
+}
+
+// checkSignatureVersion rejects Signature Version 2 if the operator has disabled it.
+func (c *call) checkSignatureVersion(s *signature) error {
+	if s.v2 && c.s.Settings().S3.RequireSignatureV4 {
+		return refuse(storage.KindInvalid, codeVersion,
+			"Signature Version 2 is disabled by the setting s3.require_signature_v4: configure the client to sign with "+algorithm)
 	}
 	return nil
 }
 
-// stringToSignV2 returns the text from which AWS Signature Version 2 is computed. bucketPath is "/BUCKET" if the
-// bucket's name is part of the host name, and "" otherwise.
-func stringToSignV2(r *http.Request, q url.Values, bucketPath string) string {
-	var headers, parameters []string
-	for name, values := range r.Header {
-		if lower := strings.ToLower(name); strings.HasPrefix(lower, "x-amz-") {
-			headers = append(headers, lower+":"+strings.Join(values, ",")+"\n")
+// verifyV2 verifies the signature of a request or a presigned URL.
+func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now time.Time) error {
+	date, err := s.checkTimeV2(r.Header, q, now)
+	if err != nil {
+		return err
+	}
+	headers, err := s.canonicalHeadersV2(r.Header, q)
+	if err != nil {
+		return err
+	}
+	start := strings.Join([]string{
+		r.Method, strings.Join(r.Header.Values("Content-Md5"), ","), strings.Join(r.Header.Values("Content-Type"), ","), date, headers,
+	}, "\n")
+	resources := s.canonicalResourcesV2(r.URL, q)
+	if slices.ContainsFunc(resources, func(resource string) bool { return s.matchesV2(secret, start+resource) }) {
+		return nil
+	}
+	return mismatch(start+resources[0], "")
+}
+
+// matchesV2 compares the signature of a text with the given one in constant time.
+func (s *signature) matchesV2(secret, text string) bool {
+	h := hmac.New(sha1.New, []byte(secret))
+	h.Write([]byte(text))
+	return hmac.Equal([]byte(base64.StdEncoding.EncodeToString(h.Sum(nil))), []byte(s.given))
+}
+
+// checkTimeV2 checks that the signature is valid at the time now, and returns the date line of the string to sign.
+func (s *signature) checkTimeV2(h http.Header, q url.Values, now time.Time) (string, error) {
+	if s.presigned {
+		expires, err := strconv.ParseInt(q.Get("Expires"), 10, 64)
+		if err != nil {
+			return "", refuse(storage.KindInvalid, codeURLParameter, "Expires must be a time in Unix seconds")
+		}
+		if now.Unix() > expires {
+			return "", refuse(storage.KindForbidden, codeExpired, "The URL has expired")
+		}
+		return q.Get("Expires"), nil
+	}
+	date, line := h.Get("X-Amz-Date"), "" // X-Amz-Date is signed among the other x-amz- headers
+	if date == "" {
+		date, line = h.Get("Date"), h.Get("Date")
+	}
+	signed, ok := parseDate(date)
+	if !ok {
+		return "", refuse(storage.KindForbidden, codeUnsigned, "The request needs a valid Date or X-Amz-Date header")
+	}
+	return line, checkSkew(now.Sub(signed))
+}
+
+// canonicalHeadersV2 returns a line for each x-amz- header. In a presigned URL, x-amz- query parameters take effect
+// as headers, so they are signed as such.
+func (s *signature) canonicalHeadersV2(h http.Header, q url.Values) (string, error) {
+	signed := map[string][]string{}
+	for parameter, values := range q {
+		name := strings.ToLower(parameter)
+		if !s.presigned || !strings.HasPrefix(name, "x-amz-") {
+			continue
+		}
+		// A line break or a second spelling would let two different requests share one string to sign.
+		if signed[name] != nil || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(strings.Join(values, ",")) {
+			return "", refuse(storage.KindInvalid, codeURLParameter, "Each x-amz- query parameter must be a valid HTTP header, with only one spelling")
+		}
+		signed[name] = values
+	}
+	for header, values := range h {
+		if name := strings.ToLower(header); strings.HasPrefix(name, "x-amz-") {
+			signed[name] = values
 		}
 	}
-	slices.Sort(headers)
+	var b strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(signed)) {
+		b.WriteString(name + ":" + strings.TrimSpace(strings.Join(signed[name], ",")) + "\n")
+	}
+	return b.String(), nil
+}
+
+// canonicalResourcesV2 returns the path with its signed parameters. Clients sign a bucket with or without a final
+// slash, whichever they send, so a bucket has both spellings.
+func (s *signature) canonicalResourcesV2(u *url.URL, q url.Values) []string {
+	var parameters []string
 	for _, name := range signedParametersV2 {
 		switch {
 		case !q.Has(name):
@@ -67,10 +149,15 @@ func stringToSignV2(r *http.Request, q url.Values, bucketPath string) string {
 			parameters = append(parameters, name+"="+q.Get(name))
 		}
 	}
-	text := strings.Join([]string{r.Method, r.Header.Get("Content-Md5"), r.Header.Get("Content-Type"), q.Get("Expires"), ""}, "\n") +
-		strings.Join(headers, "") + bucketPath + r.URL.EscapedPath()
-	if len(parameters) > 0 {
-		text += "?" + strings.Join(parameters, "&")
+	path, query := u.EscapedPath(), ""
+	if s.hostBucket != "" {
+		path = "/" + s.hostBucket + path
 	}
-	return text
+	if len(parameters) > 0 {
+		query = "?" + strings.Join(parameters, "&")
+	}
+	if name, key, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/"); name != "" && key == "" {
+		return []string{"/" + name + "/" + query, "/" + name + query}
+	}
+	return []string{path + query}
 }

@@ -121,6 +121,7 @@ type listedVersion struct {
 	Size         *int64
 	StorageClass string `xml:",omitempty"`
 	Owner        owner
+	listedMetadata
 }
 
 func (c *call) listVersions() error {
@@ -169,6 +170,9 @@ func (c *call) listVersions() error {
 		}
 		if !v.Marker {
 			one.XMLName.Local, one.ETag, one.Size, one.StorageClass = "Version", quote(v.ETag), new(v.Size), storageClass
+			if one.listedMetadata, err = c.metadataOf(v.Key, v.Version); err != nil {
+				return err
+			}
 		}
 		out.Versions = append(out.Versions, one)
 	}

@@ -235,6 +235,36 @@ var Corrections = []Correction{
 		Reason: "a version that is not there counts as deleted, like an object",
 	},
 	{"s3/objects.txtar", "<Message>This server does not have this function: x-amz-server-side-encryption</Message>", "<Message><any></Message>", "the answer named no way to have encryption"},
+	{
+		File: "s3/objects.txtar", Old: "\nIf-Match: \"0\"\n\n=> 412\nX-Amz-Meta-Colour:\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Resource>",
+		New:    "\nIf-Match: \"0\"\n\n=> 412\nX-Amz-Meta-Colour:\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>If-Match</Condition><Resource>",
+		Reason: unnamedCondition,
+	},
+	{
+		File: "s3/objects.txtar", Old: "\nIf-None-Match: *\n\nother\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Resource>",
+		New:    "\nIf-None-Match: *\n\nother\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>If-None-Match</Condition><Resource>",
+		Reason: unnamedCondition,
+	},
+	{
+		File: "s3/objects.txtar", Old: "\nIf-Match: *\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Resource>",
+		New:    "\nIf-Match: *\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>If-Match</Condition><Resource>",
+		Reason: unnamedCondition,
+	},
+	{
+		File: "s3/objects.txtar", Old: "\nIf-Match: \"5d41402abc4b2a76b9719d911017c592\"\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Resource>",
+		New:    "\nIf-Match: \"5d41402abc4b2a76b9719d911017c592\"\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>If-Match</Condition><Resource>",
+		Reason: unnamedCondition,
+	},
+	{
+		File: "s3/copies.txtar", Old: "\nX-Amz-Copy-Source-If-Unmodified-Since: Thu, 01 Jan 2026 00:00:00 GMT\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Resource>",
+		New:    "\nX-Amz-Copy-Source-If-Unmodified-Since: Thu, 01 Jan 2026 00:00:00 GMT\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>x-amz-copy-source-If-Unmodified-Since</Condition><Resource>",
+		Reason: unnamedCondition,
+	},
+	{
+		File: "s3/copies.txtar", Old: "\nX-Amz-Copy-Source-If-None-Match: 5d41402abc4b2a76b9719d911017c592\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Resource>",
+		New:    "\nX-Amz-Copy-Source-If-None-Match: 5d41402abc4b2a76b9719d911017c592\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>x-amz-copy-source-If-None-Match</Condition><Resource>",
+		Reason: unnamedCondition,
+	},
 	{"s3/objects.txtar", "X-Amz-Tagging: a=b", "X-Amz-Grant-Read: a=b", "objects can have tags now"},
 	{"s3/uploads.txtar", "Content-Type: video/quicktime\nX-Amz-Checksum-Algorithm: CRC32\n", "Content-Type: video/quicktime\n", "lists left out the checksum that the client had chosen"},
 	{"s3/uploads.txtar", "\nX-Amz-Checksum-Crc32: AAAAAA==\nX-Amz-Mp-Object-Size: 5242885\n", "\nX-Amz-Mp-Object-Size: 5242885\n", "a wrong checksum of the whole object was accepted"},
@@ -254,6 +284,9 @@ const (
 	policies   = "policies of buckets were missing"
 	objectACLs = "programs that choose the ACL of each upload could not use a bucket with another one"
 )
+
+// unnamedCondition explains why a 412 response of the S3 API has one more element than in older releases.
+const unnamedCondition = "clients such as fsspec need the element Condition to tell which precondition failed"
 
 // pastDate explains why a hard-coded expiry date in an older release's test file is replaced. The
 // date was in the future when that release was made.

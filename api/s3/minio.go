@@ -1,0 +1,136 @@
+package s3
+
+import (
+	"encoding/xml"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ringbin/node/service/objects"
+	"ringbin/storage"
+)
+
+// This file handles what MinIO's clients expect beyond Amazon's API.
+
+// minioSpellings lists the response headers that MinIO does not spell in Go's canonical form. Some clients, such as
+// Fluent Bit, compare header names case-sensitively.
+var minioSpellings = map[string]string{
+	"Etag":                         "ETag",
+	"X-Amz-Copy-Source-Version-Id": "x-amz-copy-source-version-id",
+	"X-Amz-Delete-Marker":          "x-amz-delete-marker",
+	"X-Amz-Expiration":             "x-amz-expiration",
+	"X-Amz-Mp-Parts-Count":         "x-amz-mp-parts-count",
+	"X-Amz-Tagging-Count":          "x-amz-tagging-count",
+	"X-Amz-Version-Id":             "x-amz-version-id",
+}
+
+// respellHeaders applies minioSpellings. It must run last, because Header.Get does not find the new names.
+func respellHeaders(h http.Header) {
+	for canonical, name := range minioSpellings {
+		if values, ok := h[canonical]; ok {
+			h[name] = values
+			delete(h, canonical)
+		}
+	}
+}
+
+// notImplemented returns a 501 error for a feature, with advice on what to use instead.
+func notImplemented(feature, advice string) error {
+	return &storage.Error{Op: "s3.notImplemented", Kind: storage.KindInvalid, Code: codeUnsupported, Text: "ringbin does not support " + feature + ". " + advice}
+}
+
+// checkExtensions rejects requests for MinIO extensions that would otherwise be mistaken for S3 operations. It
+// depends only on the request, so it can run before authentication.
+func (c *call) checkExtensions() error {
+	h := c.r.Header
+	switch {
+	case isSTS(c.r, c.query) && c.bucket == "":
+		return notImplemented("STS or IAM", "Create an access key with 'ringbin key create --api s3', or use presigned URLs")
+	case isAdminPath(c.r) && strings.Contains(c.r.UserAgent(), "madmin"):
+		return noAdminAPI()
+	case c.key == "" && c.query.Has("events") && Signed(c.r):
+		return notImplemented("listening for bucket events", "Register a webhook with 'ringbin s3 target add', or run 'mc mirror' without --watch")
+	case c.key != "" && strings.EqualFold(h.Get("X-Minio-Extract"), "true"):
+		return notImplemented("reading files inside ZIP archives", "Download the whole archive")
+	case c.key != "" && strings.EqualFold(h.Get("X-Minio-Force-Delete"), "true"):
+		return notImplemented("forced deletion of a prefix", "Use 'mc rm --recursive --versions --force'")
+	case c.query.Has("lambdaArn"):
+		return notImplemented("object lambdas", "Download the object and transform it in the client")
+	}
+	return nil
+}
+
+// checkUploadExtensions rejects uploads that MinIO would store as several objects.
+func checkUploadExtensions(h http.Header) error {
+	if strings.EqualFold(h.Get(metaHeader+"Snowball-Auto-Extract"), "true") || h.Get("X-Minio-Fanout-List") != "" {
+		return notImplemented("snowball or fan-out uploads", "Upload each object separately, for example with 'mc mirror'")
+	}
+	return nil
+}
+
+func isSTS(r *http.Request, q url.Values) bool {
+	authorization := r.Header.Get("Authorization")
+	return strings.Contains(authorization, "/sts/aws4_request") || strings.Contains(authorization, "/iam/aws4_request") ||
+		strings.HasPrefix(q.Get("Action"), "AssumeRole")
+}
+
+// isAdminPath reports whether a request has a path of MinIO's admin API. The same path names an object if there is a
+// bucket called "minio".
+func isAdminPath(r *http.Request) bool {
+	return hasPrefix(r.URL.Path, []string{"/minio/admin/", "/minio/kms/", "/minio/metrics/", "/minio/prometheus/", "/minio/v2/metrics/"})
+}
+
+func noAdminAPI() error {
+	return notImplemented("MinIO's admin API",
+		"Use 'ringbin key create' for users and policies, 'ringbin account quota' for quotas, and /metrics on the admin port for monitoring")
+}
+
+// listedMetadata is what a listing with metadata=true adds to each object. "mc find --tags" and "mc mirror --preserve"
+// depend on it.
+type listedMetadata struct {
+	UserMetadata *listedHeaders
+	UserTags     string `xml:",omitempty"`
+}
+
+type listedHeaders struct{ Headers []listedHeader }
+
+type listedHeader struct {
+	XMLName xml.Name
+	Value   string `xml:",chardata"`
+}
+
+// elementName matches the header names that are also valid as names of XML elements.
+var elementName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
+
+// metadataOf returns the headers and tags of a listed object, if the request asks for them. Permission to list does
+// not include them, so it looks the object up and returns nothing if the caller may not read it.
+func (c *call) metadataOf(key, version string) (listedMetadata, error) {
+	if c.query.Get("metadata") != "true" || c.caller.Account == "" {
+		return listedMetadata{}, nil
+	}
+	o, err := c.s.Objects.Object(c.r.Context(), c.caller, objects.Name{Bucket: c.bucket, Key: key, Version: version})
+	if kind := storage.KindOf(err); kind == storage.KindForbidden || kind == storage.KindNotFound {
+		return listedMetadata{}, nil
+	}
+	if err != nil {
+		return listedMetadata{}, err
+	}
+	h, headers, tags := http.Header{}, &listedHeaders{}, url.Values{}
+	setHeader(h, o.Header)
+	for _, name := range slices.Sorted(maps.Keys(h)) {
+		element := strings.ToLower(name)
+		if canonical := http.CanonicalHeaderKey(name); strings.HasPrefix(canonical, metaHeader) {
+			element = canonical
+		}
+		if elementName.MatchString(element) {
+			headers.Headers = append(headers.Headers, listedHeader{xml.Name{Local: element}, h[name][0]})
+		}
+	}
+	for _, tag := range o.Traits.Tags {
+		tags.Set(tag.Key, tag.Value)
+	}
+	return listedMetadata{UserMetadata: headers, UserTags: tags.Encode()}, nil
+}

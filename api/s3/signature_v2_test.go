@@ -1,0 +1,98 @@
+package s3
+
+import (
+	"crypto/hmac"
+	"crypto/sha1"
+	"encoding/base64"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/storage"
+)
+
+func signV2(secret, text string) string {
+	h := hmac.New(sha1.New, []byte(secret))
+	h.Write([]byte(text))
+	return base64.StdEncoding.EncodeToString(h.Sum(nil))
+}
+
+// TestSignatureV2 checks what a signature covers, and that the holder of a presigned URL can't extend it.
+func TestSignatureV2(t *testing.T) {
+	t.Parallel()
+	const date, old = "Fri, 24 May 2013 00:00:00 GMT", "Thu, 23 May 2013 00:00:00 GMT"
+	header := func(text string) string { return "Authorization: AWS KEY:" + signV2(exampleSecret, text) }
+	link := func(headers string) string {
+		return "/b/k?AWSAccessKeyId=KEY&Expires=1975139620&Signature=" + url.QueryEscape(signV2(exampleSecret, "PUT\n\n\n1975139620\n"+headers+"/b/k"))
+	}
+	private := link("x-amz-acl:private\n") + "&x-amz-acl=private"
+	for name, tt := range map[string]struct {
+		r    *http.Request
+		code string
+	}{
+		"header":             {request(put, "/b/k?uploadId=u&partNumber=1", "Date: "+date, "Content-Type: a/b", header("PUT\n\na/b\n"+date+"\n/b/k?partNumber=1&uploadId=u")), ""},
+		"x-amz-date":         {request(get, "/b/k", "Date: "+old, "X-Amz-Date: "+date, header("GET\n\n\n\nx-amz-date:"+date+"\n/b/k")), ""},
+		"sorted by name":     {request(put, link("x-amz-meta-a:1\nx-amz-meta-a-b:2\n"), "X-Amz-Meta-A-B: 2", "X-Amz-Meta-A: 1"), ""},
+		"bucket with slash":  {request(get, "/b?prefix=a", "Date: "+date, header("GET\n\n\n"+date+"\n/b/")), ""},
+		"object with slash":  {request(get, "/b/k/", "Date: "+date, header("GET\n\n\n"+date+"\n/b/k")), codeMismatch},
+		"replayed":           {request(get, "/b/k", "Date: "+old, header("GET\n\n\n"+old+"\n/b/k")), codeSkewed},
+		"no signature":       {request(get, "/b/k", "Authorization: AWS KEY"), codeMalformed},
+		"URL":                {request(put, link("")), ""},
+		"header in the URL":  {request(put, private), ""},
+		"added header":       {request(put, link(""), "X-Amz-Copy-Source: /b/secret"), codeMismatch},
+		"added parameter":    {request(put, link("")+"&X-Amz-Copy-Source=/b/secret"), codeMismatch},
+		"added subresource":  {request(put, link("")+"&retention"), codeMismatch},
+		"added content type": {request(put, link(""), "Content-Type: ", "Content-Type: text/html"), codeMismatch},
+		"overriding header":  {request(put, private, "X-Amz-Acl: public-read"), codeMismatch},
+		"second spelling":    {request(put, private+"&X-Amz-Acl=public-read"), codeURLParameter},
+		"merged headers":     {request(put, link("x-amz-meta-a:1\nx-amz-tagging:a\n")+"&x-amz-meta-a=1%0Ax-amz-tagging:a"), codeURLParameter},
+	} {
+		if _, err := verify(tt.r, exampleTime); storage.CodeOf(err) != tt.code {
+			t.Errorf("%s: %v, want %q", name, err, tt.code)
+		}
+	}
+}
+
+func TestSignatureV2CoversAllSubresources(t *testing.T) {
+	t.Parallel()
+	if !slices.IsSorted(signedParametersV2) {
+		t.Error("the parameters must be sorted, because they are signed in this order")
+	}
+	for _, op := range table {
+		if op.subresource != "" && !slices.Contains(signedParametersV2, op.subresource) {
+			t.Errorf("a presigned URL can be turned into %s", op.name)
+		}
+	}
+}
+
+// TestRequireSignatureV4 uploads with a header, a presigned URL and a form, with and without the setting.
+func TestRequireSignatureV4(t *testing.T) {
+	t.Parallel()
+	for _, required := range []bool{false, true} {
+		r, _ := newBucket(t)
+		r.settings.S3.RequireSignatureV4 = required
+		upload := func(query string, header http.Header) received {
+			q, err := http.NewRequestWithContext(t.Context(), put, r.url+"/photos/a"+query, strings.NewReader("hello"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			q.Header = header
+			return roundTrip(t, q)
+		}
+		signed := func(date string) string { return signV2(testSecret, "PUT\n\n\n"+date+"\n/photos/a") }
+		date, expires := time.Now().UTC().Format(http.TimeFormat), strconv.FormatInt(time.Now().Add(time.Hour).Unix(), 10)
+		for name, got := range map[string]received{
+			"header": upload("", http.Header{"Date": {date}, "Authorization": {"AWS KEY:" + signed(date)}}),
+			"URL":    upload("?AWSAccessKeyId=KEY&Expires="+expires+"&Signature="+url.QueryEscape(signed(expires)), http.Header{}),
+			"form":   testForm{file: "hello", v2: true}.send(t, r),
+		} {
+			if got.status >= 300 != required || strings.Contains(got.text, "s3.require_signature_v4") != required {
+				t.Errorf("%s, required %t: %d %s", name, required, got.status, got.text)
+			}
+		}
+	}
+}
