@@ -88,7 +88,8 @@ func (f *formBody) next() (*fields.Field, error) {
 	return part, nil
 }
 
-// readField reads a form part other than the content. It records retention_months and ignores all other fields.
+// readField reads a form part other than the content. It records retention_months, rejects protections,
+// and ignores all other fields.
 func (f *formBody) readField(part *fields.Field) error {
 	b, err := io.ReadAll(io.LimitReader(part.Value, fields.ValueMax+1))
 	switch {
@@ -100,6 +101,8 @@ func (f *formBody) readField(part *fields.Field) error {
 		return &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
 	case part.Name == "retention_months":
 		return f.keep.addMonths(string(b))
+	case fields.Protects(part.Name, string(b)):
+		return fields.UnsupportedProtection(part.Name)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -30,6 +31,9 @@ const rawType = "application/octet-stream"
 // of the original HashBin service really send. A multipart form, or retention_months in the query, selects the second
 // format. So does the lack of both X-Content-Hash and X-Retention-Days, if the setting hashbin.plain_uploads is on.
 func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	if err := fields.RejectProtections(r); err != nil {
+		return err
+	}
 	mediaType, _ := web.MediaType(r.Header.Get("Content-Type"))
 	if r.URL.Query().Has("retention_months") || mediaType == formType {
 		return d.uploadSecondForm(w, r, c, mediaType)

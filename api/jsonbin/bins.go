@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/jsonbin/jsonpath"
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -80,6 +81,9 @@ func (c *call) createBin() error {
 		return err
 	}
 	if err := c.requireRight(meta.ScopeCreate); err != nil {
+		return err
+	}
+	if err := fields.RejectProtections(c.r, "X-Bin-Private"); err != nil {
 		return err
 	}
 	record, release, err := c.record("Record", c.settings.RecordMaxBytes, blankBin, c.settings.AllowBlank)

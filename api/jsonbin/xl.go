@@ -36,6 +36,9 @@ func (c *call) createXLBin() error {
 	if err := c.requireMaster(); err != nil {
 		return err
 	}
+	if err := fields.RejectProtections(c.r, "X-Bin-Private"); err != nil {
+		return err
+	}
 	name, sent := c.name("X-Bin-Name")
 	if sent && (isBlankName(name) || isLonger(name, c.settings.BinNameMax)) {
 		return c.wrongBinName()

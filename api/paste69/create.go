@@ -32,6 +32,9 @@ var createFields = []string{
 	contentField, urlField, "filename", "extension", "ext", "expires_in", "expires", "expires_at", "private",
 }
 
+// appliedOptions are the query parameters and headers that request a protection which this API supports.
+var appliedOptions = []string{"expires_in", "expires", "expires_at", "private", "X-Expires-In", "X-Expires-At", "X-Private"}
+
 // contentAliases are alternative names of the content field, as sent by scripts written for other paste services.
 // They count only in multipart forms. A body in any other format that uses them is stored verbatim as the paste.
 var contentAliases = []string{"sprunge", "f:1", "clbin", "text"}
@@ -82,6 +85,9 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	if r.ContentLength > o.Limit+framingMax {
 		return nil, tooLarge(o.Limit)
 	}
+	if err := fields.RejectProtections(r, appliedOptions...); err != nil {
+		return nil, err
+	}
 	decompressed, compressed, err := web.Decompress(r, o.Limit+framingMax)
 	if err != nil {
 		return nil, err
@@ -119,10 +125,11 @@ func (c *create) open(r *http.Request, body io.Reader) error {
 	}
 	if src != nil {
 		c.src = src
+		c.options.takeHeaders(r.Header, "expires_in", "expires_at", "private") // a protection is never ignored
 		return c.find()
 	}
 	c.value, c.declared = body, c.length
-	c.options.takeHeaders(r.Header)
+	c.options.takeHeaders(r.Header, createFields...)
 	if err := c.queryBesideRaw(); err != nil {
 		return err
 	}
@@ -157,11 +164,11 @@ func (c *create) formOf(r *http.Request, body io.Reader) (fields.Reader, io.Read
 
 var (
 	createXMLTest = fields.Test{
-		Names: createFields, Once: true,
+		Names: slices.Concat(createFields, fields.Protections()), Once: true,
 		Enough: func(seen, _ fields.Set) bool { return seen[contentField] || seen[urlField] },
 	}
 	createJSONTest = fields.Test{
-		Names:  createFields,
+		Names:  slices.Concat(createFields, fields.Protections()),
 		Enough: func(_, filled fields.Set) bool { return filled[contentField] || filled[urlField] },
 	}
 )
@@ -275,7 +282,7 @@ func (c *create) readField(f *fields.Field) error {
 	case slices.Contains(createFields, f.Name):
 		return c.options.take(f)
 	}
-	return nil // unknown fields are ignored
+	return f.RejectProtection() // other unknown fields are ignored
 }
 
 func (c *create) isParts() bool {

@@ -58,16 +58,17 @@ func (w *options) take(f *fields.Field) error {
 	return nil
 }
 
-// optionHeaders maps each option to the header that can set it, in a request whose body is the raw content.
+// optionHeaders maps each option to the header that can set it.
 var optionHeaders = map[string]string{
 	"filename": "X-Filename", "extension": "X-Extension",
 	"expires_in": "X-Expires-In", "expires_at": "X-Expires-At", "private": "X-Private",
 }
 
-func (w *options) takeHeaders(h http.Header) {
+// takeHeaders adds the named options from the headers.
+func (w *options) takeHeaders(h http.Header, names ...string) {
 	w.header = map[string]option{}
-	for name, header := range optionHeaders {
-		for _, text := range h.Values(header) {
+	for _, name := range names {
+		for _, text := range h.Values(optionHeaders[name]) {
 			put(w.header, name, option{text: web.HeaderText(text)})
 		}
 	}

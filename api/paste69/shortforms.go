@@ -56,6 +56,7 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 		return form, err
 	}
 	form.Title = naming.CleanTitle(form.Title)
+	w.takeHeaders(r.Header, expiryFields...)
 	if _, err := w.private(); err != nil {
 		return form, err
 	}
@@ -151,6 +152,9 @@ func readSmall(r *http.Request, names []string) (*options, error) {
 	if r.ContentLength > smallMax {
 		return nil, tooLarge(smallMax)
 	}
+	if err := fields.RejectProtections(r, appliedOptions...); err != nil {
+		return nil, err
+	}
 	decompressed, _, err := web.Decompress(r, smallMax)
 	if err != nil {
 		return nil, err
@@ -187,10 +191,13 @@ func (w *options) takeAll(src fields.Reader, names []string) error {
 		if f.Name == apiKeyField {
 			return invalid("invalid_api_key_place", textAPIKey, nil)
 		}
-		if !slices.Contains(names, f.Name) {
-			continue
+		switch {
+		case slices.Contains(names, f.Name):
+			err = w.take(f)
+		case !slices.Contains(appliedOptions, f.Name): // clients send back the fields of a response
+			err = f.RejectProtection()
 		}
-		if err := w.take(f); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -246,8 +253,11 @@ const apiKeyField = "api_key"
 // formTest returns the rules that decide whether a body labelled as URL-encoded is really a form or a raw file.
 // By default, curl sends files with that Content-Type too. A file hardly ever satisfies the rules by chance.
 func formTest(names []string) fields.Test {
+	own := append(slices.Clone(names), apiKeyField)
 	return fields.Test{
-		Names: append(slices.Clone(names), apiKeyField), Once: true,
-		Enough: func(seen, _ fields.Set) bool { return len(seen) > 0 },
+		Names: slices.Concat(own, fields.Protections()), Once: true,
+		Enough: func(seen, _ fields.Set) bool {
+			return slices.ContainsFunc(own, func(name string) bool { return seen[name] })
+		},
 	}
 }

@@ -2,9 +2,11 @@ package pastewizard
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 
 	"ringbin/api/web"
+	formfields "ringbin/api/web/fields"
 	"ringbin/node/service/notes"
 )
 
@@ -131,6 +133,7 @@ func (c *call) serveRawPaste() error {
 func (c *call) createPaste() error {
 	in := c.fields.input()
 	n := in.newNote(c.settings.ContentMaxBytes)
+	in.fail(c.rejectProtections())
 	if in.err != nil {
 		return in.err
 	}
@@ -141,11 +144,47 @@ func (c *call) createPaste() error {
 func (c *call) editPaste() error {
 	in := c.fields.input()
 	hash, e := in.noteEdit(c.settings.ContentMaxBytes)
+	in.fail(c.rejectProtections())
 	if in.err != nil {
 		return in.err
 	}
+	if err := c.rejectLateBurn(hash); err != nil {
+		return err
+	}
 	edited, err := c.service().Notes.EditNote(c.r.Context(), c.caller, hash, e)
 	return c.respond(pasteEdited{true, edited.Hash, c.url(edited.Hash)}, err)
+}
+
+// rejectProtections returns an error if a write requests a protection under another API's name, or outside the body.
+func (c *call) rejectProtections() error {
+	var inBody []string
+	for _, name := range formfields.Protections() {
+		v := c.fields[fieldName(name)]
+		if !formfields.Protects(name, v.text+string(v.raw)) {
+			continue
+		}
+		if slices.Contains(foreignProtections, name) {
+			return formfields.UnsupportedProtection(name)
+		}
+		inBody = append(inBody, name)
+	}
+	// X-Paste-Password opens an existing paste, and clients may send it with every request.
+	if c.fields.sent("hash") || c.fields.sent("password") {
+		inBody = append(inBody, "X-Paste-Password")
+	}
+	return formfields.RejectProtections(c.r, inBody...)
+}
+
+// rejectLateBurn returns an error if an edit turns on burn_after_read, which only a new paste can have.
+func (c *call) rejectLateBurn(hash string) error {
+	if !c.fields.input().parseFlag("burn_after_read", false) {
+		return nil
+	}
+	n, err := c.service().Notes.CheckNote(c.r.Context(), notes.NoteReader{Caller: c.caller}, hash)
+	if err == nil && !n.Burn {
+		return formfields.UnsupportedProtection("burn_after_read")
+	}
+	return err
 }
 
 func (c *call) deletePaste() error {

@@ -17,6 +17,7 @@ type Problem struct {
 	Sent      bool   // the request was a form; the browser can restore its fields
 	Unknown   bool   // the form may have been carried out
 	Typed     []Typed
+	Multipart bool   // the form must be sent as multipart/form-data
 	Contact   string // the operator, as in [Site]
 	Operator  string // link to contact the operator; "": none is shown
 	Login     string // path of the login if the visitor has to log in first, else ""

@@ -49,11 +49,16 @@ func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// A paste with a password or burn after reading is stored as a "note", which requires a login. So the
-	// form is a plain paste if the user is anonymous, or if the page's script says so with note=0.
-	// Otherwise we read the body twice, first to find these options, because they may come after the text.
-	if user.Account == "" || r.URL.Query().Get("note") == "0" {
+	if user.Account == "" {
+		return d.composeAnonymously(w, r)
+	}
+	// The page's script marks a plain paste with note=0. Otherwise the body is read twice, first to find a password
+	// or burn after reading, because these options may come after the text.
+	if r.URL.Query().Get("note") == "0" {
 		return d.s.CreatePaste(w, r, user)
+	}
+	if err := fields.RejectProtections(r); err != nil {
+		return err
 	}
 	limit := d.s.Pastes.UploadLimit(user)
 	body := web.Limited(r.Body, limit+1<<20, tooLarge(limit))
@@ -139,17 +144,21 @@ func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
 		n.Language = pages.LanguageOf(text)
 	case "private":
 		n.Privacy = meta.PrivacyUnlisted
-		if text == "true" {
+		if fields.Protects(f.Name, text) {
 			n.Privacy = meta.PrivacyPrivate
 		}
 	case "password":
 		n.Password = text
 	case "burn":
-		n.Burn = true
+		n.Burn = n.Burn || fields.Protects(f.Name, text)
 	case "expires_in":
 		e, err := expiry.ParseDuration(text, time.UnixMilli(d.s.Now()).UTC())
 		n.Expiry = noteExpiry(e)
 		return err
+	default:
+		if fields.Protects(f.Name, text) {
+			return fields.UnsupportedProtection(f.Name)
+		}
 	}
 	return nil
 }

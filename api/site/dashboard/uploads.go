@@ -91,6 +91,9 @@ func readUploadOption(f *fields.Field, u *content.Upload) error {
 	if err != nil {
 		return err
 	}
+	if fields.Protects(f.Name, text) {
+		return fields.UnsupportedProtection(f.Name)
+	}
 	n, wrong := strconv.ParseInt(text, 10, 64)
 	switch f.Name {
 	case "days":

@@ -246,6 +246,14 @@ func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 }
 
+// ShowProblem responds with the error page for a form that the caller has read itself.
+func (h *Handler) ShowProblem(w http.ResponseWriter, r *http.Request, err error, p site.Problem) error {
+	web.RecordOf(r).Err = err
+	v := h.NewVisit(w, r, nil)
+	_, _ = h.o.Enter(v) // on failure, the page is shown without the user's name
+	return h.showProblem(v, err, p)
+}
+
 func (h *Handler) showProblem(v *Visit, err error, p site.Problem) error {
 	p.Status, p.Message = Explain(err)
 	switch {

@@ -1,0 +1,82 @@
+package dashboard
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+
+	"ringbin/api/paste69/pages"
+	"ringbin/api/site"
+	"ringbin/api/site/forms"
+	"ringbin/api/web"
+	"ringbin/api/web/fields"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+// composeFields are the fields of the form for new pastes that an error page repeats.
+var composeFields = []string{"content", "filename", "extension", "expires_in", "private", "password", "burn"}
+
+// composeAnonymously creates a paste for a visitor without a session. The form offers protections only after a
+// login, so if it has one, the session has expired since: the visitor is asked to log in, and keeps the text.
+func (d *Dashboard) composeAnonymously(w http.ResponseWriter, r *http.Request) error {
+	if forms.WantsJSON(r) { // the page's script keeps the form
+		err := d.s.CreatePaste(w, r, accounts.Caller{})
+		if needsLogin(err) {
+			return loginExpired()
+		}
+		return err
+	}
+	kept := d.s.Pastes.Keep(r.Context(), r.Body)
+	defer kept.Close()
+	r.Body = io.NopCloser(kept)
+	if err := d.s.CreatePaste(w, r, accounts.Caller{}); !needsLogin(err) {
+		return err
+	}
+	release, err := d.s.Notes.ReserveMemory(r.Context(), pages.DraftMax)
+	if err != nil {
+		return err
+	}
+	defer release()
+	again, err := kept.Again()
+	if err != nil {
+		return err
+	}
+	typed := readTyped(web.Limited(again, pages.DraftMax, tooLarge(pages.DraftMax)), r.Header.Get("Content-Type"))
+	return d.ShowProblem(w, r, loginExpired(), site.Problem{Typed: typed, Login: "/login?to=%2F", Multipart: true})
+}
+
+func needsLogin(err error) bool {
+	return errors.Is(err, fields.ErrUnsupportedProtection) || storage.KindOf(err) == storage.KindUnauthenticated
+}
+
+func loginExpired() error {
+	return &storage.Error{Op: "dashboard.loginExpired", Kind: storage.KindUnauthenticated}
+}
+
+// readTyped returns the filled-in fields of the form for new pastes. It returns nil if an error page can't repeat
+// all of them, because the form is too large or has a file. The visitor then goes back to the original form.
+func readTyped(body io.Reader, contentType string) (typed []site.Typed) {
+	parts, err := fields.Multipart(body, contentType)
+	if err != nil {
+		return nil
+	}
+	for len(typed) <= len(composeFields) {
+		f, err := parts.Next()
+		if err == io.EOF { //nolint:errorlint // never wrapped
+			return typed
+		}
+		if err != nil || f.Filename != "" {
+			break
+		}
+		text, err := io.ReadAll(f.Value)
+		if err != nil {
+			break
+		}
+		if len(text) > 0 && slices.Contains(composeFields, f.Name) {
+			typed = append(typed, site.Typed{Name: f.Name, Text: string(text)})
+		}
+	}
+	return nil
+}
