@@ -24,7 +24,7 @@ import (
 func TestVectorsInBrowser(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	vectors, err := os.ReadFile("paste69/encrypted/testdata/vectors.json")
+	vectors, err := os.ReadFile("web/encrypted/testdata/vectors.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -135,6 +135,9 @@ func (d *Dialect) handle(rt route) {
 		if rt.page != "" && isBrowser(r) && c.apiKey() == "" {
 			return site.Redirect(w, http.StatusFound, d.site(r).Path(rt.page))
 		}
+		if link := restoredLink(r); link != "" && rt.html {
+			return site.Redirect(w, http.StatusFound, link)
+		}
 		if err := c.enter(rt.who, rt.rate); err != nil {
 			return err
 		}

@@ -78,12 +78,21 @@ func (rt *Router) Handle(method, pattern string, h Handler) {
 		rec := RecordOf(r)
 		rec.Route = pattern
 		if !secret {
-			rec.Path = r.URL.Path
+			rec.Path = withoutFragment(r.URL.Path)
 		}
 		if err := h(w, r, p); err != nil {
 			rt.fail(w, r, err)
 		}
 	})
+}
+
+// withoutFragment cuts a decoded path at a "#" that was escaped once or several times. Mail filters do that to
+// links, and the fragment of an encrypted paste's link is its key.
+func withoutFragment(path string) string {
+	if i := strings.IndexAny(path, "#%"); i >= 0 {
+		return path[:i+1]
+	}
+	return path
 }
 
 func tier(pattern string) int {

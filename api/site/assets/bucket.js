@@ -60,6 +60,8 @@ function uploads(form) {
       const answer = await once(item, method, query, body);
       if (answer.status >= 200 && answer.status < 300) return answer;
       if (item.stopped) throw new Error("Cancelled");
+      const unread = answer.status === 0 && await unreadable(item.file);
+      if (unread) throw new Error(unread);
       if (n === tries || ![0, 429, 502, 503, 504].includes(answer.status)) {
         let text = answer.status ? "Error " + answer.status : "The node can't be reached";
         try { text = JSON.parse(answer.responseText).error || text; } catch { /* a proxy may answer with anything */ }

@@ -165,7 +165,8 @@ window.addEventListener("pageshow", () => document.querySelectorAll("[data-sent]
 // Encrypted pastes, in the format of package encrypted. The key is behind the # of the link, and never sent.
 
 const encryptedAs = "ringbin-encrypted:1:";
-const keyOf = (link) => (link.match(/#([\w-]{43})$/) || [])[1] || "";
+// Mail and chat programs append brackets and tracking parameters to links.
+const keyOf = (link) => (link.match(/#([\w-]{43})(?![\w-])/) || [])[1] || "";
 const bytesOf = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
 const cipher = (iv) => ({name: "AES-GCM", iv, additionalData: new TextEncoder().encode(encryptedAs)});
 
@@ -246,6 +247,12 @@ function withKey() {
     byID("keyless").hidden = Boolean(key) && window.isSecureContext;
   }
   if (key) document.querySelectorAll("form").forEach((form) => { if (new URL(form.action).pathname === location.pathname) form.action = whole(form.action); });
+  // A link with a key promises encrypted content. The stored paste must not decide whether that is checked.
+  if (key && document.querySelector("[data-paste]") && !byID("encrypted") && !byID(key)) {
+    const warning = make("p", "wrong", "This link has a key, but the paste is not encrypted. It may have been replaced, so it is not shown.");
+    warning.setAttribute("role", "alert");
+    byID("main").replaceChildren(warning);
+  }
   if (!byID("encrypted")) return;
   document.querySelectorAll(".head [data-copy]").forEach((button) => { button.dataset.copy = whole(button.dataset.copy); });
   reveal(byID("encrypted"));
@@ -262,6 +269,11 @@ function sizeText(n) {
   for (; n >= 1024; unit++) n /= 1024;
   return Math.round(n * 10) / 10 + " " + ["KiB", "MiB", "GiB", "TiB"][unit];
 }
+
+// unreadable resolves to the reason why the browser can't read a chosen file, or to "". An upload of such a file
+// fails like a lost connection.
+const unreadable = (file) => (file.size ? file.slice(0, 1) : file).arrayBuffer().then(() => "",
+  () => "The file can't be read. If it was changed or moved after you chose it, choose it again");
 
 // onDrop calls take with the files that are dropped anywhere on the page.
 function onDrop(take) {
@@ -389,7 +401,6 @@ function compose(form) {
   function transmit(url, body, item, again) {
     return new Promise((resolve) => {
       const request = new XMLHttpRequest();
-      const lost = (error) => () => resolve({error});
       request.open("POST", url);
       request.setRequestHeader("Accept", "application/json");
       request.onload = () => {
@@ -398,8 +409,8 @@ function compose(form) {
         if (request.status >= 300) answer = {error: answer.error || "Error " + request.status};
         resolve(answer);
       };
-      request.onerror = lost("The connection was lost. What you typed is still here: try again. " + again);
-      request.onabort = lost("Cancelled");
+      request.onerror = async () => resolve({error: item && await unreadable(item.file) || "The connection was lost. What you typed is still here: try again. " + again});
+      request.onabort = () => resolve({error: "Cancelled"});
       if (item) {
         const bar = make("progress", "", "");
         bar.setAttribute("aria-label", item.name);
@@ -504,8 +515,13 @@ function compose(form) {
   document.addEventListener("keydown", (event) => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) form.requestSubmit();
   });
-  onDrop((data) => add(data.files));
-  document.addEventListener("paste", (event) => add(event.clipboardData.files));
+  onDrop((data) => {
+    const folders = Array.from(data.items, (item) => item.webkitGetAsEntry?.()).filter((entry) => entry?.isDirectory).map((entry) => entry.name);
+    add(Array.from(data.files).filter((file) => !folders.includes(file.name)));
+    if (folders.length > 0) fault("A folder can't be a paste: " + folders.join(", ") + ". Drop the files in it, or upload it to a bucket");
+  });
+  // Office programs copy a picture of the text along with the text.
+  document.addEventListener("paste", (event) => { if (!event.clipboardData.getData("text/plain")) add(event.clipboardData.files); });
   tell();
 }
 

@@ -1,0 +1,90 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// No API stores content without a protection that the request asked for.
+func TestProtectionIsAppliedOrRejected(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	const form, object, raw = "application/x-www-form-urlencoded", "application/json", "application/octet-stream"
+	const parts = "multipart/form-data; boundary=b"
+	multipart := func(first, second string) string {
+		const part = "--b\r\nContent-Disposition: form-data; name="
+		return part + first + "\r\n\r\nyes\r\n" + part + second + "\r\n\r\nyes\r\n--b--\r\n"
+	}
+	for _, tt := range []struct{ key, path, contentType, body, header, rejected string }{
+		{"paste69", "/p", parts, multipart("content", "password"), "", "password"},
+		{"paste69", "/p", form, "content=x&password=0", "", "password"},
+		{"paste69", "/p", object, `{"content": "x", "burn_after_read": true}`, "", "burn_after_read"},
+		{"paste69", "/p", "", `{"content": "x", "privacy": "private"}`, "", "privacy"},
+		{"paste69", "/p", "text/xml", `<paste><content>x</content><burn>1</burn></paste>`, "", "burn"},
+		{"paste69", "/p?expiry=1h", raw, "x", "", "expiry"},
+		{"paste69", "/documents", raw, "x", "X-Password", "X-Password"},
+		{"paste69", "/u", object, `{"url": "https://example.com/", "password": "x"}`, "", "password"},
+		{"paste69", "/p", object, `{"content": "x", "password": "", "burn": false, "privacy": "public"}`, "", ""},
+		{"paste69", "/p", form, "password=a file of one line", "", ""},
+		{"writer", "/api/v1/paste_create.php", object, `{"content": "x", "private": true}`, "", "private"},
+		{"writer", "/api/v1/paste_create.php", form, "content=x&expires_in=1h", "", "expires_in"},
+		{"writer", "/api/v1/paste_create.php?burn_after_read=1", form, "content=x", "", "burn_after_read"},
+		{"writer", "/api/v1/paste_create.php", form, "content=x", "X-Paste-Password", "X-Paste-Password"},
+		{"writer", "/api/v1/paste_create.php", form, "content=x&private=0", "", ""},
+		{"hashbin", "/api/content?retention_months=1&private=true", raw, "x", "", "private"},
+		{"hashbin", "/api/content?retention_months=1", parts, multipart("content", "password"), "", "password"},
+		{"master", "/v3/b?expires_in=1h", object, `{"a": 1}`, "", "expires_in"},
+	} {
+		header := []string{"Accept", object, "Authorization", "Bearer " + d.keys[tt.key]}
+		if tt.key == "master" {
+			header[2], header[3] = "X-Master-Key", d.keys[tt.key]
+		}
+		if tt.header != "" {
+			header = append(header, tt.header, "yes")
+		}
+		a := d.send(http.MethodPost, tt.path, tt.contentType, tt.body, "", header...)
+		rejected := a.status == http.StatusBadRequest && strings.Contains(a.body, "protection "+tt.rejected+",")
+		if tt.rejected != "" && !rejected || tt.rejected == "" && a.status != http.StatusOK {
+			t.Errorf("%s %q: %d %s", tt.path, tt.body, a.status, a.body)
+		}
+	}
+	a := d.send(http.MethodPost, "/p", parts, multipart("content", "filename"), "", "Accept", object, "X-Api-Key", d.keys["paste69"], "X-Private", "true")
+	if !strings.Contains(a.body, `"private":true`) {
+		t.Errorf("X-Private with a form: %d %s", a.status, a.body)
+	}
+}
+
+// The form for new pastes comes back with its text if the session expired while it was open.
+func TestSecretAfterSessionExpired(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	for _, protection := range [][2]string{{"password", "tulip-42"}, {"burn", "1"}, {"private", "true"}} {
+		a := d.compose("__Host-ringbin=over", "content", "door code <4711>", protection[0], protection[1])
+		if a.status != http.StatusForbidden || strings.Contains(a.body, "tulip-42") {
+			t.Errorf("%s: %d %s", protection[0], a.status, a.body)
+		}
+		for _, want := range []string{"door code &lt;4711&gt;", `name="` + protection[0] + `"`, `enctype="multipart/form-data"`, `href="/login?to=%2F"`} {
+			if !strings.Contains(a.body, want) {
+				t.Errorf("%s: the page lacks %q: %s", protection[0], want, a.body)
+			}
+		}
+	}
+}
+
+// A link whose "#" was escaped leads to the paste with its key in the fragment.
+func TestEscapedKeyIsRestored(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	key := strings.Repeat("k", 43)
+	for path, want := range map[string]string{
+		"/abcd1234.txt%23" + key:      "./abcd1234.txt#" + key,
+		"/p/abcd1234%23" + key + ")":  "./abcd1234#" + key,
+		"/abcd1234.txt%2523" + key:    "./abcd1234.txt#" + key,
+		"/abcd1234.txt%23short-words": "",
+	} {
+		if a := d.get(path, ""); a.header.Get("Location") != want {
+			t.Errorf("%s: %d %v", path, a.status, a.header)
+		}
+	}
+}
