@@ -2,6 +2,7 @@ package api
 
 import (
 	"archive/zip"
+	"fmt"
 	"html"
 	"io"
 	"net/http"
@@ -10,6 +11,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // rowNames finds the names that the page of a folder lists.
@@ -70,7 +74,7 @@ func TestMoveOnPages(t *testing.T) {
 	b.has("first day/b", "text of 2026/day 1/b")
 	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "first day/b", "to", "B.txt")
 	b.has("B.txt", "text of 2026/day 1/b")
-	if a := b.fill(http.StatusConflict, b.page, "do", "move", "pick", "2026/a", "to", "2025/"); !strings.Contains(a.body, "There is a file 2025/a already") || !strings.Contains(a.body, `value="2025/"`) {
+	if a := b.fill(http.StatusConflict, b.page, "do", "move", "pick", "2026/a", "to", "2025/"); !strings.Contains(a.body, "A file named 2025/a already exists") || !strings.Contains(a.body, `value="2025/"`) {
 		t.Errorf("a name that is taken: %s", a.body)
 	}
 	b.has("2026/a", "text of 2026/a")
@@ -109,7 +113,7 @@ func TestZipOnPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, err := io.ReadAll(r)
-		if expected, found := want[f.Name]; err != nil || !found || string(text) != expected || f.Method != zip.Store {
+		if expected, found := want[f.Name]; err != nil || !found || string(text) != expected || f.Method != zip.Deflate {
 			t.Errorf("%q is %q, %v", f.Name, text, err)
 		}
 		delete(want, f.Name)
@@ -118,4 +122,100 @@ func TestZipOnPages(t *testing.T) {
 		t.Errorf("missing: %q", want)
 	}
 	b.fill(http.StatusBadRequest, b.page, "do", "zip")
+}
+
+// A move with a collision changes nothing, even if only the headers of the two files differ.
+func TestMoveIsCheckedFirst(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	for _, name := range []string{"inbox/1", "inbox/2", "inbox/3", "done/2"} {
+		b.put(name, "same")
+	}
+	b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: "inbox/2", Header: meta.ObjectHeader{Meta: map[string]string{"by": "ann"}}}, "same")
+	b.fill(http.StatusSeeOther, b.page+"?folder=inbox/", "do", "share")
+	b.fill(http.StatusConflict, b.page, "do", "move", "pick", "inbox/", "to", "done")
+	b.fill(http.StatusBadRequest, b.page, "do", "move", "pick", "inbox/", "to", strings.Repeat("x", meta.ObjectKeyMax-1))
+	b.lists("?folder=inbox/", "inbox/1", "inbox/2", "inbox/3")
+	if a := b.get(b.page+"?folder=inbox/", b.cookie); !strings.Contains(a.body, "Stop sharing inbox/") {
+		t.Errorf("a rejected move revoked the share: %s", a.body)
+	}
+	b.put("inbox/2", "same") // now done/2 is a copy, as after an interrupted move
+	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "inbox/", "to", "done")
+	b.lists("", "done/")
+}
+
+// A folder that is deleted or renamed leaves no share behind, nor do its subfolders.
+func TestShareIsRevokedWithItsFolder(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	for _, folder := range []string{"party/", "trip/day 1/", "trips/"} {
+		b.put(folder+"a", "x")
+		b.fill(http.StatusSeeOther, b.page, "do", "share", "folder", folder)
+	}
+	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "party/")
+	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "trip/", "to", "holiday")
+	got, err := b.n.Service().Objects.Bucket(t.Context(), b.caller(b.cookie), "photos")
+	if err != nil || len(got.Grants) != 1 || got.Grants[0].Prefix != "trips/" {
+		t.Errorf("grants: %+v, %v", got.Grants, err)
+	}
+}
+
+// A private bucket's page names the objects that are public by their own ACL.
+func TestPublicObjectsOnPages(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.put("a", "x")
+	if a := b.get(b.page, b.cookie); !strings.Contains(a.body, "Only you can read") {
+		t.Errorf("a private bucket: %s", a.body)
+	}
+	b.put("2026/payslip", "x", meta.ObjectProperties{Access: meta.AccessPublic, AnyHost: true})
+	for _, query := range []string{"", "?folder=2026/"} {
+		a := b.get(b.page+query, b.cookie)
+		if strings.Contains(a.body, "Only you can read") || !strings.Contains(a.body, "partly public") || !strings.Contains(a.body, "<code>2026/payslip</code>") {
+			t.Errorf("%q: %s", query, a.body)
+		}
+	}
+}
+
+// The depth of a folder does not multiply the size of its page or ZIP file.
+func TestDeepFolders(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	for _, page := range []string{b.page + "?folder=", b.page + "/versions?folder=", b.page + "/versions?file="} {
+		for depth, want := range map[int]int{meta.ObjectKeyMax: http.StatusOK, 30_000: http.StatusBadRequest} {
+			if a := b.get(page+strings.Repeat("/", depth), b.cookie); a.status != want || len(a.body) > 100<<10 {
+				t.Errorf("%s with %d slashes: %d, %d bytes", page, depth, a.status, len(a.body))
+			}
+		}
+	}
+	for i := range 151 {
+		b.put(fmt.Sprintf("deep/%d%sx", i, strings.Repeat("/", 1000)), "")
+	}
+	b.fill(http.StatusRequestEntityTooLarge, b.page, "do", "zip", "pick", "deep/")
+}
+
+// Downloads have names that every system can create, and that show a Content-Encoding.
+func TestNamesOfDownloads(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.put("c/Ltd./aux.txt", "x")
+	b.put("c/empty/", "")
+	for _, key := range []string{"c/visits.csv", "c/x.tgz"} {
+		b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: key, Header: meta.ObjectHeader{ContentEncoding: "gzip"}}, "x")
+	}
+	if got := b.get(b.page+"/object?key=c/visits.csv", b.cookie).header.Get("Content-Disposition"); got != "attachment; filename=visits.csv.gz" {
+		t.Errorf("Content-Disposition: %s", got)
+	}
+	a := b.post(b.page, url.Values{"do": {"zip"}, "pick": {"c/", "c/x.tgz", "c/"}}.Encode(), b.cookie)
+	z, err := zip.NewReader(strings.NewReader(a.body), int64(len(a.body)))
+	if err != nil {
+		t.Fatal(a.status, err)
+	}
+	var got []string
+	for _, f := range z.File {
+		got = append(got, f.Name)
+	}
+	if want := []string{"c/Ltd._/_aux.txt", "c/empty/", "c/visits.csv.gz", "c/x.tgz"}; !slices.Equal(got, want) {
+		t.Errorf("names %q, want %q", got, want)
+	}
 }

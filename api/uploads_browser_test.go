@@ -51,7 +51,7 @@ func TestPeopleUploadFiles(t *testing.T) {
 	r.until("both files", `!document.querySelector("#sending li") && document.querySelector("table").textContent.includes("taken.txt")`)
 	b.has("2026/taken.txt", "dropped")
 
-	r.do("tick", chromedp.Click(`[aria-label="Tick taken.txt"]`), chromedp.Click(`.picked summary`))
+	r.do("tick", chromedp.Click(`[aria-label="Select taken.txt"]`), chromedp.Click(`.picked summary`))
 	r.eval(`document.getElementById("to").value = "2026/new name.txt"`)
 	r.do("rename with the Enter key", chromedp.SendKeys("#to", "\r"))
 	r.until("the new name", `document.querySelector("table").textContent.includes("new name.txt")`)

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"mime"
 	"net/url"
+	"path"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -135,6 +137,23 @@ func (d *Dashboard) linkFile(v *forms.Visit) error {
 	return d.showFile(v, link, v.Field("life"))
 }
 
+// encodingExtensions maps content codings to their file extensions. The first is the usual one.
+var encodingExtensions = map[string][]string{
+	"gzip": {".gz", ".tgz", ".svgz"}, "x-gzip": {".gz", ".tgz", ".svgz"}, "br": {".br"}, "zstd": {".zst"}, "deflate": {".zz"}, "compress": {".Z"},
+}
+
+// savedName returns the name under which an object's bytes are downloaded. They are sent as stored, so the name of
+// an object with a Content-Encoding gets the extension that tells the user how to decompress it.
+func savedName(name, contentEncoding string) string {
+	for coding := range strings.SplitSeq(contentEncoding, ",") {
+		extensions := encodingExtensions[strings.ToLower(strings.TrimSpace(coding))]
+		if len(extensions) > 0 && !slices.ContainsFunc(extensions, func(e string) bool { return strings.EqualFold(e, path.Ext(name)) }) {
+			name += extensions[0]
+		}
+	}
+	return name
+}
+
 // sendObject sends the bytes of an object, or of one of its versions. It sends them as an attachment,
 // unless the file's page embeds them as a preview. Scripts in the content are blocked, because they
 // would run with the origin of this site.
@@ -153,7 +172,7 @@ func (d *Dashboard) sendObject(v *forms.Visit) error {
 		mediaType, _ := web.MediaType(o.Header.ContentType) // the type that previewOf checked, without any that follow it
 		h.Set("Content-Type", mediaType)
 	} else {
-		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": lastName(o.Key)}))
+		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": savedName(lastName(o.Key), o.Header.ContentEncoding)}))
 	}
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("X-Content-Type-Options", "nosniff")

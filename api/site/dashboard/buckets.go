@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -55,6 +57,18 @@ type folderView struct {
 
 type folder struct{ Name, Path string }
 
+// breadcrumbsMax is how many parent folders a page names. Each link repeats the path of its folder, so a link for
+// every level would grow quadratically.
+const breadcrumbsMax = 8
+
+// checkPrefix returns an error for a folder or file name that is too long to be the start of any object key.
+func checkPrefix(field, prefix string) error {
+	if len(prefix) > meta.ObjectKeyMax {
+		return storage.Invalid("dashboard.checkPrefix", "invalid_parameter", field, "at most 1,024 bytes")
+	}
+	return nil
+}
+
 // folderPath returns the URL path and query that open the folder with the given key prefix on a bucket's page.
 func folderPath(page, prefix string) string {
 	return page + "?" + url.Values{"folder": {prefix}}.Encode()
@@ -68,8 +82,15 @@ func folderViewOf(v *forms.Visit, page, bucket, prefix string, prefixes []string
 	if prefix != "" {
 		p.Above = []folder{{bucket, v.Path(page)}}
 	}
+	skipped := strings.Count(prefix, "/") - 1 - breadcrumbsMax
 	for i, c := range prefix {
-		if above := prefix[:i+1]; c == '/' && above != prefix {
+		above := prefix[:i+1]
+		if c != '/' || above == prefix {
+			continue
+		}
+		if skipped--; skipped == 0 {
+			p.Above = append(p.Above, at(above, "…"))
+		} else if skipped < 0 {
 			p.Above = append(p.Above, at(above, path.Base(above)))
 		}
 	}
@@ -97,6 +118,46 @@ func (p *folderPage) findShared(v *forms.Visit) {
 			p.SharedFolders = append(p.SharedFolders, folder{g.Prefix, v.Path(folderPath(bucketPath(p.Name), g.Prefix))})
 		}
 	}
+}
+
+// exposedScanMax is how many objects a folder's page reads to find public ones.
+const exposedScanMax = 1000
+
+// findExposed counts the public objects in and below a folder that is not public itself. An object's own ACL
+// overrides that of its bucket, so the bucket's settings alone don't tell whether the folder is private.
+func (d *Dashboard) findExposed(v *forms.Visit, b meta.Bucket, p *folderPage) error {
+	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: p.Folder, Limit: exposedScanMax})
+	for _, o := range found.Objects {
+		if d.s.Objects.IsOpen(b, o) {
+			p.Exposed++
+			p.FirstExposed = cmp.Or(p.FirstExposed, o.Key)
+		}
+	}
+	p.Unchecked = found.More
+	return err
+}
+
+// unshareFolders revokes public access to the folders among `names`, and to everything that the policy names below
+// them. Otherwise the next folder of such a name would be public.
+func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
+	folders := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasSuffix(name, "/") })
+	if len(folders) == 0 {
+		return nil
+	}
+	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	if err != nil {
+		return err
+	}
+	for _, g := range b.Grants {
+		inside := slices.ContainsFunc(folders, func(folder string) bool { return strings.HasPrefix(g.Prefix, folder) })
+		if !inside || g.Account != "" || g.Acts&meta.ActionGet == 0 {
+			continue
+		}
+		if err := d.s.ShareFolder(v.R, v.Caller, b.Name, g.Prefix, false); err != nil {
+			return about(g.Prefix+" is public, and must be made private first", err)
+		}
+	}
+	return nil
 }
 
 // publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public.

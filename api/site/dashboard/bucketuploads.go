@@ -56,7 +56,7 @@ func (d *Dashboard) uploadForm(v *forms.Visit) error {
 	switch {
 	case stored+refused == 0:
 		return storage.Invalid("dashboard.uploadForm", "invalid_parameter", "file", "a file")
-	case refused > 1:
+	case refused > 0 && stored+refused > 1:
 		return about(fmt.Sprintf("%d files were stored, and %d were not", stored, refused), first)
 	}
 	return first

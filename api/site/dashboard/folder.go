@@ -38,6 +38,10 @@ type folderPage struct {
 	Listed        bool     // everybody can list the folder
 	SharedFolders []folder // all shared folders of the bucket
 	SharedFiles   []string // keys and patterns that the policy makes public
+
+	Exposed      int64  // number of public objects found in a folder that is not public
+	FirstExposed string // key of the first of them
+	Unchecked    bool   // the folder has more objects than were checked
 }
 
 // Everybody reports whether everybody can read the folder.
@@ -112,6 +116,9 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 		return err
 	}
 	prefix, o := folderOf(v), parseOrder(v)
+	if err := checkPrefix("folder", prefix); err != nil {
+		return err
+	}
 	o.Limit = filesPerPage
 	if o.Sort != "size" && o.Sort != "modified" {
 		o.Sort = ""
@@ -125,8 +132,11 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
+	ticked := picked(v)
 	for _, e := range entries {
-		page.Rows = append(page.Rows, d.row(v, b, prefix, e))
+		r := d.row(v, b, prefix, e)
+		r.Ticked = v.Wrong != "" && slices.Contains(ticked, e.Key)
+		page.Rows = append(page.Rows, r)
 	}
 	a, err := d.s.Accounts.Account(ctx, v.Caller)
 	if err != nil {
@@ -136,6 +146,11 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	page.Free = max(0, page.Quota-a.UsedBytes)
 	if page.Open != "" {
 		page.findShared(v)
+	}
+	if page.Open != "" && !page.Blocked && !page.Everybody() {
+		if err := d.findExposed(v, b, &page); err != nil {
+			return err
+		}
 	}
 	v.Script = "bucket.js"
 	return v.Show("bucket", b.Name, &page)
@@ -179,7 +194,7 @@ func nextPage(v *forms.Visit, name, value string) string {
 }
 
 func (d *Dashboard) row(v *forms.Visit, b meta.Bucket, prefix string, e objects.Entry) row {
-	r := row{Entry: e, Name: strings.TrimPrefix(e.Key, prefix), Ticked: v.Wrong != "" && slices.Contains(picked(v), e.Key)}
+	r := row{Entry: e, Name: strings.TrimPrefix(e.Key, prefix)}
 	own := v.Path(bucketPath(b.Name))
 	if e.IsFolder() {
 		r.Path = folderPath(own, e.Key)

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -16,6 +17,9 @@ import (
 
 // deletedMax is how many files one request deletes. If more are selected, the page asks the user to delete again.
 const deletedMax = 100_000
+
+// pickedMax is how many files and folders one form can name.
+const pickedMax = 1000
 
 // createFolder creates a folder as other S3 clients do: it stores an empty object whose key ends
 // with a slash. This placeholder makes the folder appear in listings even when it has no files.
@@ -52,82 +56,122 @@ func picked(v *forms.Visit) []string {
 // selected returns the files that are ticked, and those in ticked folders.
 func (d *Dashboard) selected(v *forms.Visit, limit int) (all []objects.Object, more bool, err error) {
 	names := picked(v)
-	if len(names) == 0 {
-		return nil, false, &storage.Error{Op: "dashboard.selected", Kind: storage.KindInvalid, Text: "Tick the files first"}
+	if len(names) == 0 || len(names) > pickedMax {
+		return nil, false, &storage.Error{Op: "dashboard.selected", Kind: storage.KindInvalid, Text: "Select between 1 and " + site.Count(pickedMax) + " files or folders"}
 	}
 	return d.s.Objects.Selected(v.R.Context(), v.Caller, v.Params.ByName("name"), names, limit)
 }
 
 // deleteSelected deletes the ticked files and folders. In a bucket with versioning, it only adds delete markers.
 func (d *Dashboard) deleteSelected(v *forms.Visit) error {
+	if err := d.unshareFolders(v, picked(v)); err != nil {
+		return err
+	}
 	for deleted := 0; deleted < deletedMax; {
-		const atOnce = 1000
-		found, more, err := d.selected(v, atOnce)
-		if err != nil {
-			return err
-		}
-		all := make([]meta.ObjectDeletion, len(found))
-		for i, o := range found {
-			all[i].Key = o.Key
-		}
-		results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, v.Params.ByName("name"), all, false)
-		if err != nil {
-			return err
-		}
-		for _, r := range results {
-			if r.Err != nil {
-				return about(r.Key, r.Err)
-			}
-		}
-		if deleted += len(found); !more {
-			return nil
+		n, more, err := d.deleteBatch(v)
+		if deleted += n; err != nil || !more {
+			return partly("deleted", deleted, err)
 		}
 	}
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.Count(deletedMax))}
 }
 
-// moveSelected moves the ticked files and folders to the destination in the form field "to". A destination that
-// is empty or ends with a slash is a folder. Any other destination is the new name of a single ticked item.
+// deleteBatch deletes the first of the selected files. It returns how many it deleted, also after an error.
+func (d *Dashboard) deleteBatch(v *forms.Visit) (deleted int, more bool, err error) {
+	const batchSize = 1000
+	found, more, err := d.selected(v, batchSize)
+	if err != nil {
+		return 0, false, err
+	}
+	all := make([]meta.ObjectDeletion, len(found))
+	for i, o := range found {
+		all[i].Key = o.Key
+	}
+	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, v.Params.ByName("name"), all, false)
+	for _, r := range results {
+		if r.Err == nil {
+			deleted++
+		} else if err == nil {
+			err = about(r.Key, r.Err)
+		}
+	}
+	return deleted, more, err
+}
+
+// partly returns the error of an operation that failed after it had handled `done` files. Its kind is always
+// KindConflict, because pages report some other kinds as having changed nothing.
+func partly(verb string, done int, err error) error {
+	if err == nil || done == 0 {
+		return err
+	}
+	_, cause := forms.Explain(err)
+	text := fmt.Sprintf("Only some files were %s (%s). The others failed: %s", verb, site.Count(int64(done)), cause)
+	return &storage.Error{Op: "dashboard.partly", Kind: storage.KindConflict, Text: text, Err: err}
+}
+
+// moveSelected moves the ticked files and folders to the destination in the form field "to".
 func (d *Dashboard) moveSelected(v *forms.Visit) error {
-	invalid := func(text string) error {
-		return &storage.Error{Op: "dashboard.moveSelected", Kind: storage.KindInvalid, Text: text}
-	}
-	to, names := strings.TrimPrefix(v.Field("to"), "/"), picked(v)
-	intoFolder := to == "" || strings.HasSuffix(to, "/")
-	if !intoFolder && len(names) > 1 {
-		return invalid("To move several things, end the name of the folder with a slash")
-	}
 	found, more, err := d.selected(v, objects.MovedMax)
 	if err != nil {
 		return err
 	}
 	if more {
-		return invalid(fmt.Sprintf("More than %s files can't be moved at once: tick fewer, or use an S3 client", site.Count(objects.MovedMax)))
+		return invalidMove(fmt.Sprintf("A move is limited to %s files: select fewer, or use an S3 client", site.Count(objects.MovedMax)))
 	}
-	// target returns the new name of a ticked file or folder.
-	destination := func(name string) string {
-		switch {
-		case intoFolder:
-			return to + lastName(name)
-		case strings.HasSuffix(name, "/"):
-			return to + "/"
-		}
-		return to
+	targets, err := destinations(picked(v), strings.TrimPrefix(v.Field("to"), "/"))
+	if err != nil {
+		return err
 	}
-	for _, name := range names {
-		if strings.HasSuffix(name, "/") && strings.HasPrefix(destination(name), name) && destination(name) != name {
-			return invalid("A folder can't be moved into itself")
-		}
-	}
-	err = d.s.Objects.Move(v.R.Context(), v.Caller, found, func(key string) string {
+	names := slices.Sorted(maps.Keys(targets))
+	rename := func(key string) string {
 		for _, name := range names {
 			if key == name || strings.HasSuffix(name, "/") && strings.HasPrefix(key, name) {
-				return destination(name) + strings.TrimPrefix(key, name)
+				return targets[name] + strings.TrimPrefix(key, name)
 			}
 		}
 		return key
-	})
-	return explainNameError(err)
+	}
+	if err := d.s.Objects.CheckMove(v.Caller, found, rename); err != nil { // a rejected move must not revoke a share
+		return explainNameError(err)
+	}
+	if err := d.unshareFolders(v, names); err != nil {
+		return err
+	}
+	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, found, rename)
+	return partly("moved", moved, err)
+}
+
+// destinations maps the names that a move changes to their new names. A destination `to` that is empty or ends with
+// a slash is a folder. Any other destination is the new name of a single file or folder.
+func destinations(names []string, to string) (map[string]string, error) {
+	intoFolder := to == "" || strings.HasSuffix(to, "/")
+	if !intoFolder && len(names) > 1 {
+		return nil, invalidMove("To move several items, end the name of the destination folder with a slash")
+	}
+	if err := checkPrefix("to", to); err != nil {
+		return nil, err
+	}
+	targets := map[string]string{}
+	for _, name := range names {
+		target, isFolder := to, strings.HasSuffix(name, "/")
+		if intoFolder {
+			target += lastName(name)
+		} else if isFolder {
+			target += "/"
+		}
+		if target == name {
+			continue
+		}
+		if isFolder && strings.HasPrefix(target, name) {
+			return nil, invalidMove("A folder can't be moved into itself")
+		}
+		targets[name] = target
+	}
+	return targets, nil
+}
+
+func invalidMove(text string) error {
+	return &storage.Error{Op: "dashboard.invalidMove", Kind: storage.KindInvalid, Text: text}
 }
 
 // lastName returns the name of a file or folder without the folders that contain it. The name of a folder keeps

@@ -60,6 +60,9 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	if page.File == "" {
 		list.Prefix, list.Delimiter = v.Field("folder"), "/"
 	}
+	if err := cmp.Or(checkPrefix("file", page.File), checkPrefix("folder", list.Prefix)); err != nil {
+		return err
+	}
 	found, err := d.s.Objects.Versions(ctx, v.Caller, list)
 	if err != nil {
 		return err

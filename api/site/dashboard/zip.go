@@ -3,69 +3,124 @@ package dashboard
 import (
 	"archive/zip"
 	"cmp"
+	"compress/flate"
 	"fmt"
 	"io"
 	"mime"
 	"net/http"
-	"path"
 	"strings"
 	"time"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
+	"ringbin/api/web/portable"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 
 // Limits of a ZIP file.
 const (
-	zipFilesMax = 10_000
-	zipBytesMax = 10 << 30
+	zipFilesMax  = 10_000
+	zipBytesMax  = 10 << 30
+	zipLevelsMax = 150_000 // folder levels in the paths of all files together
 )
 
-// zipSelected responds with a ZIP file of the ticked files and folders. It writes the file while it
-// reads the objects, and does not compress them: most large files are compressed already.
+// What a ZIP file reserves in the node's memory budget, in bytes.
+const (
+	zipPlanMemory   = 64 << 20 // while its files are listed and named
+	zipWriterMemory = 2 << 20  // while it is sent
+	zipEntryMemory  = 512      // for each file while it is sent, in addition to key and name
+)
+
+// zipEntry is an object and its path in a ZIP file.
+type zipEntry struct{ key, name string }
+
+// zipSelected responds with a ZIP file of the selected files and folders, which it writes while it reads the objects.
 func (d *Dashboard) zipSelected(v *forms.Visit) error {
-	found, more, err := d.selected(v, zipFilesMax)
+	entries, err := d.planZip(v)
 	if err != nil {
 		return err
 	}
-	size := int64(0)
-	for _, o := range found {
-		size += o.Size
+	memory := int64(zipWriterMemory)
+	for _, e := range entries {
+		memory += int64(zipEntryMemory + len(e.key) + len(e.name))
 	}
-	if more || size > zipBytesMax {
-		return &storage.Error{
-			Op: "dashboard.zipSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("A ZIP file can have %s files and %s: tick fewer", site.Count(zipFilesMax), site.Size(zipBytesMax)),
-		}
+	release, err := d.s.Content.ReserveMemory(v.R.Context(), "dashboard.zipSelected", memory, zipPlanMemory)
+	if err != nil {
+		return err
 	}
+	defer release()
 	v.Next = ""
-	folder := folderOf(v)
-	name := cmp.Or(strings.Trim(lastName(folder), "/"), v.Params.ByName("name")) + ".zip"
+	name := cmp.Or(strings.Trim(lastName(folderOf(v)), "/"), v.Params.ByName("name")) + ".zip"
 	h := v.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	h.Set("Cache-Control", site.CacheSecret)
-	out, names := zip.NewWriter(v.W), zipNames{map[string]string{}, map[string]bool{}}
-	for _, o := range found {
-		if err = d.addToZip(v, out, o, names.of(strings.TrimPrefix(o.Key, folder))); err != nil {
-			break
-		}
-	}
-	if err == nil {
-		err = out.Close()
-	}
-	if err != nil { // cut the connection, so that the client can't mistake a partial ZIP file for a complete one
+	if err := d.writeZip(v, entries); err != nil { // cut the connection, so that the client can't mistake a partial ZIP file for a complete one
 		web.RecordOf(v.R).Err = err
 		panic(http.ErrAbortHandler)
 	}
 	return nil
 }
 
+// planZip lists the selected objects, checks the limits, and gives each object a portable path.
+func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
+	const op = "dashboard.planZip"
+	release, err := d.s.Content.ReserveMemory(v.R.Context(), op, zipPlanMemory, zipPlanMemory)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	found, more, err := d.selected(v, zipFilesMax)
+	if err != nil {
+		return nil, err
+	}
+	folder, size, levels := folderOf(v), int64(0), 0
+	for _, o := range found {
+		size += o.Size
+		levels += strings.Count(strings.TrimPrefix(o.Key, folder), "/")
+	}
+	if more || size > zipBytesMax || levels > zipLevelsMax {
+		return nil, &storage.Error{Op: op, Kind: storage.KindTooLarge, Text: fmt.Sprintf(
+			"A ZIP file is limited to %s files, %s, and %s folder levels in all paths together: select fewer files",
+			site.Count(zipFilesMax), site.Size(zipBytesMax), site.Count(zipLevelsMax))}
+	}
+	names, entries := portable.New(), make([]zipEntry, 0, len(found))
+	for _, o := range found {
+		wish := strings.TrimPrefix(o.Key, folder)
+		if inner, isFolder := strings.CutSuffix(wish, "/"); isFolder {
+			entries = append(entries, zipEntry{o.Key, names.Folder(inner)})
+		} else if wish != "" { // "" is the placeholder of the page's own folder
+			entries = append(entries, zipEntry{o.Key, names.File(savedName(wish, o.Header.ContentEncoding))})
+		}
+	}
+	return entries, nil
+}
+
+// writeZip sends a ZIP file. It does not compress, because most large files are compressed already. It still uses the
+// method Deflate: an entry's size follows its bytes, and streaming readers can't find the end of a stored entry.
+func (d *Dashboard) writeZip(v *forms.Visit, entries []zipEntry) error {
+	deflate, err := flate.NewWriter(io.Discard, flate.NoCompression)
+	if err != nil {
+		return err
+	}
+	out := zip.NewWriter(v.W)
+	out.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
+		deflate.Reset(w)
+		return deflate, nil
+	})
+	for _, e := range entries {
+		if err := d.addToZip(v, out, e); err != nil {
+			return err
+		}
+	}
+	return out.Close()
+}
+
 // addToZip adds an object to the ZIP file. It skips an object that was deleted after it was listed.
-func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, o objects.Object, name string) error {
-	o, content, err := d.s.Objects.Open(v.R.Context(), v.Caller, objects.Name{Bucket: o.Bucket, Key: o.Key})
+func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, e zipEntry) error {
+	o, content, err := d.s.Objects.Open(v.R.Context(), v.Caller, objects.Name{Bucket: v.Params.ByName("name"), Key: e.key})
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil
 	}
@@ -73,8 +128,8 @@ func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, o objects.Object, 
 		return err
 	}
 	defer func() { _ = content.Close() }() // only read
-	w, err := out.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store, Modified: time.UnixMilli(o.Modified).UTC()})
-	if err != nil || strings.HasSuffix(name, "/") {
+	w, err := out.CreateHeader(&zip.FileHeader{Name: e.name, Method: zip.Deflate, Modified: time.UnixMilli(o.Modified).UTC()})
+	if err != nil || strings.HasSuffix(e.name, "/") {
 		return err
 	}
 	n, err := io.Copy(w, content)
@@ -82,42 +137,4 @@ func (d *Dashboard) addToZip(v *forms.Visit, out *zip.Writer, o objects.Object, 
 		err = io.ErrUnexpectedEOF
 	}
 	return err
-}
-
-// zipNames chooses the names of the files and folders in a ZIP file. The names are valid and distinct on all
-// operating systems. None of them escapes the folder into which the file is unpacked.
-type zipNames struct {
-	given map[string]string // the name chosen for each key of an object or folder
-	taken map[string]bool   // names in use: in lower case, without a slash at the end
-}
-
-// of returns the name in the ZIP file for the key of an object or a folder.
-func (z zipNames) of(key string) string {
-	if key == "" {
-		return ""
-	}
-	if name, found := z.given[key]; found {
-		return name
-	}
-	last := lastName(key)
-	folder, isFolder := z.of(strings.TrimSuffix(key, last)), strings.HasSuffix(last, "/")
-	last = strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f || strings.ContainsRune(`\:*?"<>|`, r) {
-			return '_'
-		}
-		return r
-	}, strings.TrimSuffix(last, "/"))
-	if strings.Trim(last, ". ") == "" {
-		last = "_"
-	}
-	name, extension := folder+last, path.Ext(last)
-	for n := 2; z.taken[strings.ToLower(name)]; n++ {
-		name = fmt.Sprintf("%s%s (%d)%s", folder, strings.TrimSuffix(last, extension), n, extension)
-	}
-	z.taken[strings.ToLower(name)] = true
-	if isFolder {
-		name += "/"
-	}
-	z.given[key] = name
-	return name
 }

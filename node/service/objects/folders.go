@@ -2,7 +2,10 @@ package objects
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -82,9 +85,10 @@ func forEachListed(page meta.ObjectPage, folder string, each func(meta.Listed)) 
 }
 
 // Selected returns the objects with the given names. A name that ends with a slash selects all objects below that
-// folder. Selected returns at most limit objects. The result `more` reports whether there are further ones.
+// folder. Selected returns at most limit objects, each once and [abridged]. The result `more` reports whether there
+// are further ones.
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
-	for _, name := range names {
+	for _, name := range outermost(names) {
 		if !strings.HasSuffix(name, "/") {
 			o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: name})
 			if storage.KindOf(err) == storage.KindNotFound { // it was deleted in the meantime
@@ -96,46 +100,118 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 			if len(all) == limit {
 				return all, true, nil
 			}
-			all = append(all, o)
+			all = append(all, abridged(o))
 			continue
 		}
-		for after := ""; ; {
-			page, err := s.List(ctx, c, List{Bucket: bucket, Prefix: name, After: after, Limit: min(listMax, limit-len(all)+1)})
-			if err != nil {
-				return nil, false, err
-			}
-			if all = append(all, page.Objects...); len(all) > limit {
-				return all[:limit], true, nil
-			}
-			if after = page.Last; !page.More {
-				break
-			}
+		if all, err = s.appendFolder(ctx, c, all, List{Bucket: bucket, Prefix: name}, limit+1); err != nil {
+			return nil, false, err
+		}
+		if len(all) > limit {
+			return all[:limit], true, nil
 		}
 	}
 	return all, false, nil
 }
 
-// Move renames objects within their bucket. The function `rename` maps an old key to the new one, which
-// must be unused. Old versions stay under the old keys. After an error, some objects may already be
-// renamed; call Move again for the rest.
-func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, rename func(key string) string) error {
+// appendFolder appends the objects that l lists, until `all` has `limit` entries.
+func (s *Service) appendFolder(ctx context.Context, c accounts.Caller, all []Object, l List, limit int) ([]Object, error) {
+	for more := true; more && len(all) < limit; {
+		l.Limit = min(listMax, limit-len(all))
+		page, err := s.List(ctx, c, l)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range page.Objects {
+			all = append(all, abridged(o))
+		}
+		l.After, more = page.Last, page.More
+	}
+	return all, nil
+}
+
+// outermost returns the names in order, without duplicates and without those inside a folder that is also named.
+func outermost(names []string) []string {
+	var kept []string
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if n := len(kept); n == 0 || !strings.HasSuffix(kept[n-1], "/") || !strings.HasPrefix(name, kept[n-1]) {
+			kept = append(kept, name)
+		}
+	}
+	return kept
+}
+
+// abridged returns o without its tags and with only the start of one header, Content-Encoding. The rest can take
+// kilobytes per object.
+func abridged(o Object) Object {
+	const encodingMax = 64
+	encoding := o.Header.ContentEncoding
+	o.Header = meta.ObjectHeader{ContentEncoding: strings.Clone(encoding[:min(len(encoding), encodingMax)])}
+	o.Traits.Tags = nil
+	return o
+}
+
+// CheckMove returns the error that would stop a part of [Service.Move] now: a missing permission, an invalid key, or
+// KindConflict (name_taken).
+func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key string) string) error {
+	const op = "objects.CheckMove"
+	sources, targets := map[string]bool{}, map[string]bool{}
+	for _, o := range all {
+		sources[o.Key] = true
+	}
+	for _, o := range all {
+		key := rename(o.Key)
+		if key == o.Key {
+			continue
+		}
+		if sources[key] || targets[key] {
+			return nameTaken(key)
+		}
+		targets[key] = true
+		if err := s.may(op, c, meta.ActionDelete, o.Bucket, o.Key); err != nil {
+			return err
+		}
+		if err := s.checkWrite(op, c, Write{Bucket: o.Bucket, Key: key}); err != nil {
+			return err
+		}
+		if _, err := s.findCopy(o, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Move renames objects within their bucket, and returns how many it renamed. The function `rename` maps an old key to
+// the new one, which must be unused. Old versions stay under the old keys. Move is not atomic: call
+// [Service.CheckMove] first, and after an error call Move again for the rest.
+func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, rename func(key string) string) (moved int, err error) {
 	var group errgroup.Group // one that fails does not stop the others
+	var count atomic.Int64
 	group.SetLimit(movesAtOnce)
 	for _, o := range all {
-		group.Go(func() error { return s.move(ctx, c, o, rename(o.Key)) })
+		key := rename(o.Key)
+		if key == o.Key {
+			continue
+		}
+		group.Go(func() error {
+			err := s.move(ctx, c, o, key)
+			if err == nil {
+				count.Add(1)
+			}
+			return err
+		})
 	}
-	return group.Wait()
+	err = group.Wait()
+	return int(count.Load()), err
 }
 
 // move copies an object and deletes the old one, unless somebody has replaced it in the meantime.
 func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key string) error {
-	if key == o.Key {
-		return nil
-	}
 	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
 	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: o.ETag}, to, false)
 	if storage.KindOf(err) == storage.KindPrecondition {
-		err = s.checkMoved(o, key)
+		if copied, findErr := s.findCopy(o, key); copied || findErr != nil {
+			err = findErr
+		}
 	}
 	if err == nil {
 		_, err = s.Delete(ctx, c, Name{Bucket: o.Bucket, Key: o.Key}, Condition{ETag: o.ETag})
@@ -143,20 +219,26 @@ func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key str
 	return err
 }
 
-// checkMoved lets an interrupted rename continue. It returns nil if the object at the new key already has
-// o's content, as after an earlier attempt. Otherwise it returns KindConflict (name_taken).
-func (s *Service) checkMoved(o Object, key string) error {
+// findCopy reports whether `key` already holds a copy of o, as after an interrupted move. A copy has the same content,
+// headers, tags and ACL, so that deleting o loses nothing. Any other object there gives KindConflict (name_taken).
+func (s *Service) findCopy(o Object, key string) (found bool, err error) {
 	now := s.state.ClusterTime()
+	to, err := s.state.Applied.Object(o.Bucket, key, "", now)
+	if err != nil || !to.Found {
+		return false, err
+	}
 	from, err := s.state.Applied.Object(o.Bucket, o.Key, "", now)
 	if err != nil {
-		return err
+		return false, err
 	}
-	to, err := s.state.Applied.Object(o.Bucket, key, "", now)
-	if err != nil {
-		return err
+	a, b := from.Object, to.Object
+	if !from.Found || a.CID != b.CID || a.Upload != b.Upload || a.Traits.Access != b.Traits.Access ||
+		!slices.Equal(a.Traits.Tags, b.Traits.Tags) || !reflect.DeepEqual(a.Header, b.Header) {
+		return false, nameTaken(key)
 	}
-	if !from.Found || !to.Found || from.Object.CID != to.Object.CID || from.Object.Upload != to.Object.Upload {
-		return &storage.Error{Op: "objects.checkMoved", Kind: storage.KindConflict, Code: "name_taken", Text: "There is a file " + key + " already"}
-	}
-	return nil
+	return true, nil
+}
+
+func nameTaken(key string) error {
+	return &storage.Error{Op: "objects.nameTaken", Kind: storage.KindConflict, Code: "name_taken", Text: "A file named " + key + " already exists"}
 }
