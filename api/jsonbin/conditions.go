@@ -13,7 +13,8 @@ import (
 )
 
 // parseIfMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is
-// absent. It skips weak ETags and ETags that hold no revision number, since they can never match.
+// absent. It skips ETags that hold no revision number. It accepts weak ETags, unlike RFC 9110, because proxies
+// that compress a response weaken its ETag, and the revision in it is still exact.
 func (c *call) parseIfMatch() *bins.IfMatch {
 	values := c.r.Header.Values("If-Match")
 	if len(values) == 0 {
@@ -24,7 +25,7 @@ func (c *call) parseIfMatch() *bins.IfMatch {
 		if tag == "*" {
 			m.Any = true
 		}
-		if revision, ok := revisionOf(tag); ok { // ignores the hash suffix that setFormETag may add
+		if revision, ok := revisionOf(strings.TrimPrefix(tag, "W/")); ok { // ignores the hash suffix that setFormETag may add
 			m.Revisions = append(m.Revisions, revision)
 		}
 	}
