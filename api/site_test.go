@@ -498,7 +498,7 @@ func TestAdminShowsDates(t *testing.T) {
 	d := &desk{t: t, n: n, base: "https://" + n.Addresses().HTTP, client: lender.Client().Transport}
 	operator := d.asOperator()
 	page := d.get("/admin", operator).body
-	for _, want := range []string{"<small>of ", "Certificate ends", lender.Certificate().NotAfter.UTC().Format("2 Jan 2006") + ", on n0", "<dt>Last backup</dt><dd>none"} {
+	for _, want := range []string{"<small>of ", "Certificate expires", lender.Certificate().NotAfter.UTC().Format("2 Jan 2006") + ", on n0", "<dt>Last backup</dt><dd>none"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q: %s", want, page)
 		}

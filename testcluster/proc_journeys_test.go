@@ -158,7 +158,7 @@ func TestProcessShortLinkRows(t *testing.T) {
 	u.do("change the target", chromedp.Click(`[aria-label^="Edit "]`), chromedp.SetValue("#target", "example.org/video"), chromedp.Click(`button[value="lead"]`))
 	u.sees("the new target", "It leads to https://example.org/video")
 	follow(far, "https://example.org/video")
-	u.reloads(near+"/dashboard/links", strings.TrimPrefix(near, "http://")+"/u/my-talk", "example.org/video", "2\nclicks", "no end")
+	u.reloads(near+"/dashboard/links", strings.TrimPrefix(near, "http://")+"/u/my-talk", "example.org/video", "2\nclicks", "never expires")
 	if rows := u.eval(`document.querySelectorAll("tbody tr .spark").length`); rows != "1" {
 		t.Errorf("%s rows have bars", rows)
 	}
