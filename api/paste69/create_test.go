@@ -219,7 +219,7 @@ var createTests = []struct {
 		sent{contentType: partsType, query: "filename=q&expires_in=2h", body: parts("expires_in: 1h", "file; filename=\"a.go\": x", "private: on", "filename: b.md")},
 		parsedPaste{Content: "x", Name: "b.md", Extension: "md", Type: "text/markdown", UTF8: true, Private: true, Expiry: hourly},
 	},
-	{"parts, headers are none", sent{contentType: partsType, body: parts("content: x"), headers: map[string]string{"X-Private": "yes"}}, text("x")},
+	{"parts, headers name nothing", sent{contentType: partsType, body: parts("content: x"), headers: map[string]string{"X-Filename": "a.py"}}, text("x")},
 	{"parts, content", sent{contentType: partsType, body: parts("content: x", "ext: c")}, parsedPaste{Content: "x", Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
 	{"parts, extension beats ext", sent{contentType: partsType, body: parts("content: x", "ext: c", "extension: d")}, parsedPaste{Content: "x", Name: "paste.d", Extension: "d", Type: "text/plain", UTF8: true}},
 	{"parts, body's ext beats the query's extension", sent{contentType: partsType, query: "extension=d", body: parts("content: x", "ext: c")}, parsedPaste{Content: "x", Name: "paste.c", Extension: "c", Type: "text/plain", UTF8: true}},
