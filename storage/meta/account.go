@@ -157,7 +157,7 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
 	t.requireKeyFree(k)
-	keys.put(t, k)
+	t.addKey(k)
 	return k
 }
 

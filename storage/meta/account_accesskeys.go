@@ -120,7 +120,7 @@ func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 	if int64(len(accessKeys(liveKeys(t, c.Account, APIJSONBin, 0)))) >= limit {
 		refuse(storage.KindForbidden, "access_key_limit", map[string]any{"limit": limit})
 	}
-	keys.put(t, k)
+	t.addKey(k)
 	t.putBinAccount(c.Account, has)
 	return k
 }

@@ -16,6 +16,9 @@ const APIIdentity = "oidc"
 // identityTextMax is the size in bytes of the longest issuer or subject.
 const identityTextMax = 255
 
+// identitiesMax is how many identities an account can have from Level4 on, including revoked ones.
+const identitiesMax = 100
+
 // Identity links a user of an OpenID Connect provider to an account. The link is revoked by revoking its Key, but this
 // record stays. Without the record, the user's next login would simply create the link again.
 type Identity struct {
@@ -66,9 +69,9 @@ const (
 
 func identityID(issuer, subject string) string { return issuer + "\x00" + subject }
 
-func identitiesOf(account, issuer string) keyBuilder {
-	return key(tableIdentitiesOf).str(account).str(issuer)
-}
+func identitiesOfAccount(account string) keyBuilder { return key(tableIdentitiesOf).str(account) }
+
+func identitiesOf(account, issuer string) keyBuilder { return identitiesOfAccount(account).str(issuer) }
 
 var identities = declare(records[Identity]{
 	Table: table.Table[Identity]{
@@ -134,12 +137,16 @@ func (t *tx) accountForIdentity(c AdmitIdentity) string {
 }
 
 func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
+	if old, _ := identities.Get(t, identityID(c.Issuer, c.Subject)); t.level() >= Level4 && old.Account != account {
+		own := identitiesOfAccount(account)
+		requireWithinCount(int64(len(table.Keys(t, own, table.Past(own), identitiesMax))), identitiesMax)
+	}
 	k := Key{
 		ID: c.KeyID, Account: account, API: APIIdentity, Name: c.KeyName, Hash: c.KeyHash, Created: t.wholeSeconds(),
 		Scopes: []string{TokenRead, TokenWrite}, CreatedWith: t.creator(h), Index: t.keyIndex(),
 	}
 	t.requireKeyFree(k)
-	keys.put(t, k)
+	t.addKey(k)
 	identities.put(t, Identity{Issuer: c.Issuer, Subject: c.Subject, Account: account, Key: k.ID})
 	return k
 }

@@ -103,7 +103,7 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 		t.addAccount(a)
 	}
 	keyRequests.remove(t, string(c.Token[:]))
-	keys.put(t, k)
+	t.addKey(k)
 	return Redeemed{Key: k, Account: a}
 }
 

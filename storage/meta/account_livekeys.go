@@ -6,7 +6,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// Revoked and expired keys are kept for ever, so an account can accumulate any number of them. The commands that
+// Revoked and expired keys are kept, and before Level4 an account could accumulate any number of them. The commands that
 // count or replace an account's keys must not read all those. They use rows of the local index instead:
 //
 //	key    tableKeys, account, API, expiry, id

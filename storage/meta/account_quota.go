@@ -45,7 +45,7 @@ type Usage struct { //nolint:recvcheck // readers get copies, counters are chang
 	Bytes        int64 `cbor:"2,keyasint,omitempty"` // stored bytes of the referenced content
 	Deleted      int64 `cbor:"3,keyasint,omitempty"` // number of deleted CIDs that nodes must not erase yet
 	DeletedBytes int64 `cbor:"4,keyasint,omitempty"`
-	Answers      int64 `cbor:"5,keyasint,omitempty"` // answers that are stored under Idempotency-Keys, from Level3 on
+	Answers      int64 `cbor:"5,keyasint,omitempty"` // results stored under Idempotency-Keys (from Level3 on) or a [Call] (from Level4 on)
 	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished multipart uploads, if begun at Level3 or above
 }
 
@@ -188,6 +188,11 @@ func (t *tx) checkResultQuota(h Header) {
 	if !ok {
 		return // the Idempotency-Key belongs to the operator, who has no account and no quota
 	}
+	t.requireResultRoom(a)
+}
+
+// requireResultRoom refuses the command if the account's quota allows no more stored responses.
+func (t *tx) requireResultRoom(a Account) {
 	for _, q := range t.cache.settings.quotas(a, true) {
 		if q.bytes != 0 && q.used.Answers >= q.references() {
 			table.Ensure(labelRefusal(opResultQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
@@ -388,6 +393,12 @@ func (a *audit) countDeleted(r table.Reader) {
 
 // countResults counts the responses that are stored under each account's Idempotency-Keys.
 func (a *audit) countResults(r table.Reader) {
+	table.Scan(r, []byte{tableCalls}, func(k, v []byte) bool {
+		if account := table.Decode[callRecord](k, v).Account; account != "" {
+			a.countUsage(account, func(u *Account) { u.Free.Answers++ })
+		}
+		return true
+	})
 	table.Scan(r, []byte{tableIdemAge}, func(k, v []byte) bool {
 		if len(v) > 0 {
 			a.countUsage(scopeOfAge(k), func(u *Account) { u.Free.Answers++ })

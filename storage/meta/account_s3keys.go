@@ -48,9 +48,14 @@ type CreateS3Key struct {
 	// Chosen is true if a person chose the key's id or secret, instead of having it generated. Hash then covers both id
 	// and secret, so that several keys can share a secret. Nodes of older versions can't use such keys.
 	Chosen bool `cbor:"9,keyasint,omitempty"`
+	// Reassign lets the key take the id of a revoked S3 key of any account. It is set only for the operator.
+	Reassign bool `cbor:"10,keyasint,omitempty"`
 }
 
 func (c CreateS3Key) needs() Level {
+	if c.Reassign {
+		return Level4
+	}
 	later := []string{S3Get, S3List, S3Put, S3Delete, S3Bypass}
 	if c.Chosen || len(c.Buckets) > 0 || slices.ContainsFunc(c.Scopes, func(s string) bool { return slices.Contains(later, s) }) {
 		return Level3
@@ -85,8 +90,11 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
+	if old, _ := keys.Get(t, c.ID); c.Reassign && old.API == APIS3 && old.Revoked != 0 {
+		t.forgetKey(old.ID)
+	}
 	t.requireKeyFree(k)
-	keys.put(t, k)
+	t.addKey(k)
 	return k
 }
 

@@ -92,7 +92,7 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 	}
 	t.putAccount(a)
 	t.Set(tokenKey(k.Number), []byte(k.ID))
-	keys.put(t, k)
+	t.addKey(k)
 	return k
 }
 

@@ -137,7 +137,8 @@ func (t *tx) removeDue(row []byte, limit int) int {
 	case dueEvents:
 		return t.removeRows(row, limit, key(tableEvents).raw(id))
 	case dueCall:
-		t.Del(key(tableCalls).raw(id))
+		abortDamagedIf(len(id) != len(Call{}), "removal of a result with a wrong id")
+		t.forgetCall(Call(id))
 		t.Del(row)
 		return 1
 	}

@@ -285,6 +285,8 @@ var laterFields = map[string]Command{
 	"BeginUpload.Traits":                     BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Traits: goldenProperties()},
 	"CreateS3Key.Buckets":                    CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Scopes: []string{S3Get}, Buckets: []string{"photos/2026/"}},
 	"CreateS3Key.Chosen":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Scopes: []string{S3Get}, Chosen: true},
+	"CreateS3Key.Reassign":                   CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Scopes: []string{S3Get}, Chosen: true, Reassign: true},
+	"UpdateBucket.Lock.InDays":               UpdateBucket{Name: "photos", Lock: &BucketLock{On: true, Mode: LockGovernance, Days: 365, InDays: true}},
 	"SetBucketText.Grants":                   SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Grants: goldenGrants()},
 	"SetBucketText.Events":                   SetBucketText{Bucket: "photos", Kind: TextEvents, Text: []byte("<a/>"), Events: []EventRule{{Target: "thumbs", Created: true, Removed: true, Prefix: "2026/", Suffix: ".jpg"}}},
 	"CreateBucket.AnyHost":                   CreateBucket{Name: "photos", Account: "acc_1", Public: true, AnyHost: true},
@@ -309,7 +311,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin
 	"Key.CreatedWith": true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
-	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true,
+	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
@@ -324,7 +326,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Free.References": true, "Redeemed.Account.Free.Bytes": true,
 	"Redeemed.Account.Free.Deleted": true, "Redeemed.Account.Free.DeletedBytes": true,
 	"Redeemed.Account.DepositedCents": true, "Redeemed.Account.LastUpload": true, "Key.Index": true, "Redeemed.Key.Index": true,
-	"Key.Buckets": true, "Redeemed.Key.Buckets": true,
+	"Account.NewKeys": true, "Redeemed.Account.NewKeys": true, "Key.Buckets": true, "Redeemed.Key.Buckets": true,
 }
 
 // TestGoldenLaterMembers checks commands with a field that was added later.

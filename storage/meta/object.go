@@ -281,6 +281,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	checkKey(c.Key)
 	checkObject(c.ETag, c.Header, c.Checksum)
 	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	t.checkProperties(h, b, c.Traits)
 	old := currentVersion(t, b, c.Key)
 	seen := t.visible(b, old)
 	if !storage.BugEnabled(storage.BugMatchEarly) {
@@ -294,6 +295,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	o := Object{
 		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
 	}
+	t.checkNewVersion(h, b, o.Key, false)
 	t.lockNew(b, &o)
 	replaced := t.newVersion(b, old, &o)
 	t.checkObjectQuota(b, storedBytes(c.CID), &o, replaced)
@@ -323,7 +325,7 @@ func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, r
 	t.setAside(&b, old, replaced)
 	t.putCurrent(&b, o)
 	t.putBucket(b)
-	t.rememberCall(call, b.written(o))
+	t.rememberCall(b.Account, call, b.written(o))
 	return b.written(o)
 }
 
@@ -338,6 +340,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	}
 	checkKey(c.Key)
 	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	t.checkProperties(h, b, c.Traits)
 	if c.FromVersion == "" {
 		source = t.visible(from, source)
 	}
@@ -359,6 +362,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		o.Checksum = *c.Checksum
 	}
 	checkObject(o.ETag, o.Header, o.Checksum)
+	t.checkNewVersion(h, b, o.Key, false)
 	t.lockNew(b, &o)
 	replaced := t.newVersion(b, old, &o)
 	t.notify(b, o, EventCopy)
@@ -388,21 +392,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	}
 	for i, d := range c.Objects {
 		o := versionAt(t, b, d.Key, d.Version)
-		seen := o
-		if d.Version == "" {
-			seen = t.visible(b, o)
-		}
-		err := table.Try(func() {
-			h.mustHave(b, d.action(), d.Key)
-			ObjectMatch{ETag: d.ETag}.check(seen)
-			t.mayDelete(h, seen)
-			if d.Version != "" && o != nil {
-				t.mayErase(h, *o, c.Bypass)
-			}
-			if versions != nil && d.Version == "" && o == nil { // such a delete marker hides nothing and stays for ever
-				t.requireWithinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
-			}
-		})
+		err := table.Try(func() { t.checkDeletion(h, b, d, o, c.Bypass) })
 		if code := storage.CodeOf(err); code != "" {
 			if refused == nil {
 				refused = map[int64]string{}
@@ -427,8 +417,29 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	if len(refused) > 0 {
 		return ObjectsDeleted{Refused: refused, Versions: versions}
 	}
-	t.rememberCall(c.Call, ObjectWritten{})
+	t.rememberCall(b.Account, c.Call, ObjectWritten{})
 	return ObjectsDeleted{Versions: versions}
+}
+
+// checkDeletion refuses one deletion of a DeleteObjects. o is the version that d names, or nil.
+func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypass bool) {
+	seen := o
+	if d.Version == "" {
+		seen = t.visible(b, o)
+	}
+	h.mustHave(b, d.action(), d.Key)
+	ObjectMatch{ETag: d.ETag}.check(seen)
+	t.mayDelete(h, seen)
+	if d.Version != "" && o != nil {
+		t.mayErase(h, *o, bypass)
+	}
+	if d.Version != "" || b.Versioning == VersionsNever {
+		return
+	}
+	t.checkNewVersion(h, b, d.Key, true)
+	if o == nil { // such a delete marker hides nothing and stays for ever
+		t.requireWithinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
+	}
 }
 
 // furtherReferences returns the extra amount that an object's name, headers and tags add to Usage.References, which

@@ -40,6 +40,10 @@ type Bucket struct {
 	AnyHost bool        `cbor:"22,keyasint,omitempty"` // only with Public; see [Bucket.WithoutDomain]
 
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
+
+	// References is what the bucket's configuration adds to the account's Usage.References, which quotas limit. It is 0
+	// if the configuration has not changed since the cluster reached Level4.
+	References int64 `cbor:"16,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
@@ -73,6 +77,9 @@ type UpdateBucket struct {
 }
 
 func (c UpdateBucket) needs() Level {
+	if c.Lock != nil && c.Lock.InDays {
+		return Level4
+	}
 	old := c.Rules != nil && slices.ContainsFunc(*c.Rules, ExpiryRule.needsVersions)
 	return max(levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
 }
@@ -190,8 +197,9 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	if c.Lock {
 		b.Versioning, b.Lock.On = VersionsEnabled, true
 	}
-	buckets.put(t, b)
 	t.putBucketText(BucketText{Number: b.Number, Kind: TextTags, Text: c.Tags})
+	t.chargeConfiguration(&b, len(c.Tags))
+	buckets.put(t, b)
 	return b
 }
 
@@ -207,7 +215,9 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	}
 	if c.Rules != nil {
 		checkRules(*c.Rules)
+		growth := ruleBytes(*c.Rules) - ruleBytes(b.Rules)
 		b.Rules = *c.Rules
+		t.chargeConfiguration(&b, growth)
 		b.Search = 0
 		if slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled }) {
 			b.Search = t.now.Settled

@@ -14,6 +14,7 @@ type Call [32]byte
 type callRecord struct {
 	Written ObjectWritten `cbor:"1,keyasint"`
 	Expires int64         `cbor:"2,keyasint"`
+	Account string        `cbor:"3,keyasint,omitempty"` // whose Usage.Answers counts the record; empty before Level4
 }
 
 func callKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
@@ -27,16 +28,35 @@ func (t *tx) callResult(c Call) (w ObjectWritten, found bool) {
 	return r.Written, ok && r.Expires > t.now.Settled
 }
 
-// rememberCall stores the result to an S3 request, so that a retry of the request gets the same result.
-func (t *tx) rememberCall(c Call, w ObjectWritten) {
+// rememberCall stores the result to an S3 request, so that a retry of the request gets the same result. It
+// refuses the request if the account's quota allows no more results.
+func (t *tx) rememberCall(account string, c Call, w ObjectWritten) {
 	if c == (Call{}) {
 		return
 	}
-	old, _ := table.Get[callRecord](t, callKey(c))
+	old := t.forgetCall(c)
 	r := callRecord{Written: w, Expires: t.now.Settled + callKept}
+	if t.level() >= Level4 {
+		t.requireResultRoom(t.owner(account))
+		t.countResult(account, 1)
+		r.Account = account
+	}
 	t.cancelRemoval(old.Expires, dueCall, c[:])
 	t.scheduleRemoval(r.Expires, dueCall, c[:])
 	table.Put(t, callKey(c), r)
+}
+
+// forgetCall removes the stored result of a request, if there is one, and returns it. The caller cancels its scheduled
+// removal.
+func (t *tx) forgetCall(c Call) callRecord {
+	r, found := table.Get[callRecord](t, callKey(c))
+	if found {
+		t.Del(callKey(c))
+	}
+	if r.Account != "" {
+		t.countResult(r.Account, -1)
+	}
+	return r
 }
 
 // HasCallResult reports whether an earlier attempt of the S3 request c has a stored result that has not expired.

@@ -172,6 +172,7 @@ func (a *audit) countObjects(r table.Reader) {
 	table.Scan(r, []byte{tableBuckets}, func(k, v []byte) bool {
 		b := table.Decode[Bucket](k, v)
 		owners[b.Number] = b.Account
+		a.countUsage(b.Account, func(u *Account) { u.Free.References += b.References })
 		return true
 	})
 	for _, letter := range []byte{tableObjects, tableVersions} {

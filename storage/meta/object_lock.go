@@ -15,6 +15,8 @@ type BucketLock struct {
 	On   bool     `cbor:"1,keyasint,omitempty"` // versions can be locked; it cannot be switched off again
 	Mode LockMode `cbor:"2,keyasint,omitempty"` // default mode for new versions whose client sets none
 	Days int64    `cbor:"3,keyasint,omitempty"` // default retention period, used with Mode
+	// InDays is true if the owner gave a whole number of years in days, so that it is reported in days. From Level4 on.
+	InDays bool `cbor:"4,keyasint,omitempty"`
 }
 
 const lockDaysDefault = 3650
@@ -124,6 +126,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
 	refuseIf(o.Marker, storage.KindConflict, "is_marker")
 	t.mayReplace(h, o)
+	t.checkProperties(h, b, c.Requested())
 	was := o.Traits.Lock
 	if c.Retention != nil {
 		b.mustHaveLocks()
@@ -153,7 +156,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	return b.written(*o)
 }
 
-// setRetention changes the mode and end date of an object version's lock. Any writer may extend an active lock.
+// setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.
 // Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
 func (t *tx) setRetention(h Header, o *Object, l ObjectLock, bypass bool) {
 	t.checkRetention(l)

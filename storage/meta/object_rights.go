@@ -23,7 +23,7 @@ const (
 	ActionReplace                     // replace objects
 	ActionDelete                      // delete objects
 	ActionLocks                       // replace and delete backup programs' lock files, in folders named "locks"
-	ActionManage                      // delete buckets, and change their settings
+	ActionManage                      // delete buckets and change their settings; publish and lock objects
 	ActionBypass                      // bypass object locks in governance mode
 
 	// The actions below appear only in bucket policies. When the scopes of an API key are checked, the same requests

@@ -87,6 +87,14 @@ func (b Bucket) Shows(account string, o Object, version string) bool {
 	return b.IsPublic(o) && !b.refusesPublic(true) || b.Allows(account, ActionGet, o.Key)
 }
 
+// ShowsTags reports whether an account may read the tags of an object version. Public access opens only the
+// content, so that takes ownership, or a grant that names the account.
+func (b Bucket) ShowsTags(account, name string) bool {
+	return b.grants(account, func(g Grant) bool {
+		return g.Account != "" && g.Acts&(ActionGet|ActionGetVersions) != 0 && g.covers(name)
+	})
+}
+
 // AllowsUpload reports whether a client may do one of `actions` on an unfinished multipart upload. The API key that
 // began the upload may also list its parts and abort it, as long as it has the right to add the object.
 func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {

@@ -23,6 +23,8 @@ const (
 	TextEvents = "events"
 )
 
+var textKinds = []string{TextCORS, TextPolicy, TextTags, TextEvents}
+
 // bucketTextMax is the longest BucketText in bytes.
 const bucketTextMax = 20 << 10
 
@@ -66,16 +68,49 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)
 		b.Grants = c.Grants
-		t.putBucket(b)
 	}
 	refuseInvalidIf((c.Kind == TextEvents && len(c.Text) > 0) != (len(c.Events) > 0), "events", "those of a configuration of events")
 	if c.Kind == TextEvents {
 		t.checkEventRules(c.Events)
 		b.Events = c.Events
-		t.putBucket(b)
 	}
+	growth := len(c.Text) - t.textBytes(b, c.Kind)
 	t.putBucketText(BucketText{Number: b.Number, Kind: c.Kind, Text: c.Text})
+	t.chargeConfiguration(&b, growth)
+	t.putBucket(b)
 	return none{}
+}
+
+func (t *tx) textBytes(b Bucket, kind string) int {
+	v, _ := bucketTexts.Get(t, BucketText{Number: b.Number, Kind: kind}.id())
+	return len(v.Text)
+}
+
+func ruleBytes(rules []ExpiryRule) (n int) {
+	const numberBytes = 32 // about what the other fields of a rule take
+	for _, r := range rules {
+		n += len(r.ID) + len(r.Prefix) + numberBytes
+	}
+	return n
+}
+
+// chargeConfiguration counts a bucket's texts and lifecycle rules toward its account's quota, after a change that made
+// them `growth` bytes longer. The first KiB is free. Only growth can be refused, so that a full account can still
+// remove a policy. The caller must store b.
+func (t *tx) chargeConfiguration(b *Bucket, growth int) {
+	if t.level() < Level4 {
+		return
+	}
+	size := ruleBytes(b.Rules)
+	for _, kind := range textKinds {
+		size += t.textBytes(*b, kind)
+	}
+	more := referencesFor(size) - 1 - b.References
+	if more > 0 && growth > 0 {
+		t.requireWithinQuotas(t.owner(b.Account), 0, more, true)
+	}
+	t.countReferences(b.Account, more)
+	b.References += more
 }
 
 // putBucketText writes a configuration, or removes it if its text is empty.
@@ -88,9 +123,10 @@ func (t *tx) putBucketText(v BucketText) {
 	}
 }
 
-// removeBucketTexts removes all configurations of a bucket.
+// removeBucketTexts removes all configurations of a deleted bucket, and frees their quota.
 func (t *tx) removeBucketTexts(b Bucket) {
-	for _, kind := range []string{TextCORS, TextPolicy, TextTags, TextEvents} {
+	t.countReferences(b.Account, -b.References)
+	for _, kind := range textKinds {
 		t.putBucketText(BucketText{Number: b.Number, Kind: kind})
 	}
 }

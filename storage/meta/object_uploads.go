@@ -198,6 +198,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
 	checkKey(c.Key)
 	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	t.checkProperties(h, b, c.Traits)
 	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 	c.Traits.checkTags()
@@ -304,6 +305,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	c.Match.check(seen)
 	t.mayReplace(h, seen)
+	t.checkNewVersion(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
 	}

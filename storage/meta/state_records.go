@@ -40,6 +40,8 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	// Strangers counts the content that anonymous clients have written to the account's public JSON
 	// documents (bins). It is zero until the cluster is upgraded to feature level Level3.
 	Strangers Usage `cbor:"19,keyasint,omitzero"`
+	// NewKeys counts the keys created since the last cleanup of the account's revoked and expired keys, from Level4 on.
+	NewKeys int64 `cbor:"20,keyasint,omitempty"`
 }
 
 // Key authenticates requests. The state contains the SHA-256 of its secret, and
