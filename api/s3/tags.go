@@ -90,6 +90,9 @@ func (c *call) getTags() error {
 	if err != nil {
 		return err
 	}
+	if o.TagsHidden {
+		return refused("access_denied")
+	}
 	c.setVersion(o.Version)
 	return c.respond(newTagging(o.Traits.Tags))
 }

@@ -95,11 +95,11 @@ var quotaTexts = map[string]string{
 	"quota":                 "The quota is used up: delete something, or ask the operator for more",
 	"quota_references":      "There are as many items as the quota allows: delete some, or ask the operator for more",
 	"quota_deleted":         "What was deleted lately still takes up the quota: try again in some hours",
-	"quota_answers":         "Too many answers to Idempotency-Keys are stored, each for 7 days: wait, or send the request without such a key",
+	"quota_answers":         "Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): wait, or send the request without the key or condition",
 	"free_quota":            "The quota for free content is used up: delete something, or ask the operator for more",
 	"free_quota_references": "There are as many free items as the quota allows: delete some, or ask the operator for more",
 	"free_quota_deleted":    "What was deleted lately still takes up the quota for free content: try again in some hours",
-	"free_quota_answers":    "Too many answers to Idempotency-Keys are stored, each for 7 days: wait, or send the request without such a key",
+	"free_quota_answers":    "Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): wait, or send the request without the key or condition",
 }
 
 // ExplainQuota adds a message for the client to an out-of-quota error. The state machine's errors

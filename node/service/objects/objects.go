@@ -64,7 +64,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 const listMax = 1000
 
 // find looks up an object and its parts in up-to-date metadata, and checks that the caller may read it. It returns
-// access_denied if the operator has taken down any of its content.
+// access_denied if the operator has taken down any of its content. It omits tags that the caller may not read.
 func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
 	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
 		return meta.ObjectState{}, err
@@ -84,6 +84,8 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 		err = notFound(op, n, found)
 	case found.Blocked:
 		err = denied(op)
+	case !found.Bucket.ShowsTags(c.Account, n.Key):
+		found.Object.Traits.Tags = nil
 	}
 	return found, err
 }
@@ -115,7 +117,9 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 	if err != nil {
 		return Object{}, err
 	}
-	return foundObject(found), nil
+	o := foundObject(found)
+	o.TagsHidden = !found.Bucket.ShowsTags(c.Account, n.Key)
+	return o, nil
 }
 
 // Open returns an object and a reader of its bytes, which the caller must close. The reader
@@ -159,6 +163,9 @@ func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
 		return err
 	}
 	if err := checkKey(op, w.Key); err != nil {
+		return err
+	}
+	if err := c.Objects().CheckProperties(w.Bucket, w.Traits); err != nil {
 		return err
 	}
 	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
@@ -244,6 +251,9 @@ func (s *Service) Put(
 		return Object{}, err
 	}
 	defer in.Close()
+	if err := s.checkNewVersion(ctx, c, w.Bucket, w.Key, false); err != nil {
+		return Object{}, err
+	}
 	old, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()) // may be outdated: Apply checks everything again
 	if err != nil {
 		return Object{}, err
@@ -323,22 +333,14 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		if err == nil {
 			err = from.check(op, source)
 		}
+		if err == nil {
+			err = s.checkNewVersion(ctx, c, to.Bucket, to.Key, false)
+		}
 		if err != nil {
 			return Object{}, err
 		}
-		b, _, err := s.state.Applied.Bucket(to.Bucket)
+		cmd, err := s.copyCommand(ctx, from.Name, found, to)
 		if err != nil {
-			return Object{}, err
-		}
-		cmd := meta.CopyObject{
-			FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified,
-			Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Traits: s.propertiesFor(to, b),
-			FromVersion: s.versionIn(found.Bucket, from.Version),
-		}
-		if to.KeepTags {
-			cmd.Traits.Tags = source.Traits.Tags
-		}
-		if cmd.Checksum, err = s.copiedChecksum(ctx, found, to.Sums.Algorithm); err != nil {
 			return Object{}, err
 		}
 		header := source.Header
@@ -353,6 +355,24 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 			return Object{}, denyTakenDown(op, content.ExplainQuota(err))
 		}
 	}
+}
+
+// copyCommand returns the command that copies the object `found`, which has the name `from`, with its header.
+func (s *Service) copyCommand(ctx context.Context, from Name, found meta.ObjectState, to Write) (meta.CopyObject, error) {
+	b, _, err := s.state.Applied.Bucket(to.Bucket)
+	if err != nil {
+		return meta.CopyObject{}, err
+	}
+	cmd := meta.CopyObject{
+		FromBucket: from.Bucket, FromKey: from.Key, FromETag: found.Object.ETag, FromModified: found.Object.Modified,
+		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Traits: s.propertiesFor(to, b),
+		FromVersion: s.versionIn(found.Bucket, from.Version),
+	}
+	if to.KeepTags {
+		cmd.Traits.Tags = found.Object.Traits.Tags
+	}
+	cmd.Checksum, err = s.copiedChecksum(ctx, found, to.Sums.Algorithm)
+	return cmd, err
 }
 
 // check returns precondition_failed unless the source object o meets the conditions of the
@@ -383,7 +403,7 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	if err := s.may(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return Deleted{}, err
 	}
-	if err := checkKey(op, n.Key); err != nil {
+	if err := s.checkDeletion(ctx, op, c, n); err != nil {
 		return Deleted{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(n.Bucket)
@@ -457,7 +477,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 			results[i].Err = limited(op, r)
 			continue
 		}
-		if results[i].Err = checkKey(op, d.Key); results[i].Err != nil {
+		if results[i].Err = s.checkDeletion(ctx, op, c, Name{Bucket: bucket, Key: d.Key, Version: d.Version}); results[i].Err != nil {
 			continue
 		}
 		if size+len(d.Key)+len(d.ETag) > deletionBytes || len(at) == deletionsMax {

@@ -24,6 +24,8 @@ type Object struct {
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
 	Traits  meta.ObjectProperties
+	// TagsHidden is true if the caller may read the object but not its tags. Only [Service.Object] sets it.
+	TagsHidden bool
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so

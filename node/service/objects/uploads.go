@@ -368,6 +368,9 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 // the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
 // parts to drop.
 func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
+	if err := s.checkNewVersion(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
+		return err
+	}
 	const op = "objects.prepare"
 	kept, unnamed, err := checkParts(op, s.partBytesMin, parts, u.Parts)
 	if err != nil {

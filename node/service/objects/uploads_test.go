@@ -37,8 +37,14 @@ func (volume) FloorBytes() int64                         { return 0 }
 // store content of up to 64 bytes, which has no copies on disks.
 func newService(t *testing.T) (*Service, *state.State, accounts.Caller) {
 	t.Helper()
+	return newServiceAt(t, meta.LevelNewest, "")
+}
+
+// newServiceAt is newService for a cluster at a feature level, and a node with an S3 domain.
+func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *state.State, accounts.Caller) {
+	t.Helper()
 	st, _ := statetest.New(t)
-	statetest.Must(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
+	statetest.Must(t, st, meta.RaiseLevel{Level: level})
 	statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	logger := slog.New(slog.DiscardHandler)
 	sealer, err := secrets.New([]cluster.SealKey{{Epoch: 1, Key: make([]byte, 32)}})
@@ -61,7 +67,7 @@ func newService(t *testing.T) (*Service, *state.State, accounts.Caller) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, bodies), "")
+	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, bodies), domain)
 	if _, err := s.CreateBucket(t.Context(), c, NewBucket{Name: "one"}); err != nil {
 		t.Fatal(err)
 	}

@@ -77,6 +77,7 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 // returns KindConflict (bucket_state) unless the bucket keeps versions.
 func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error {
 	l.On = true
+	l.InDays = l.InDays && s.state.Applied.Level() >= meta.Level4 // older nodes can't store it
 	return s.update(ctx, "objects.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
 }
 
@@ -106,9 +107,13 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 			return "", err
 		}
 	}
-	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, meta.UpdateObject{
+	cmd := meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
 		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHost(), Bypass: change.Bypass,
-	})
+	}
+	if err := c.Objects().CheckProperties(n.Bucket, cmd.Requested()); err != nil {
+		return "", err
+	}
+	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
 	return written.Version, err
 }
