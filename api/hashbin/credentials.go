@@ -8,7 +8,6 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/storage"
 )
 
 func (d *dialect) listOwnCredentials(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -19,18 +18,15 @@ func (d *dialect) revokeOwnCredential(w http.ResponseWriter, r *http.Request, p 
 	return rest.RevokeCredential(d.s, w, r, c, c.Account, p.ByName("id"))
 }
 
-// createOwnS3Key makes an S3 key for the caller's account, as the dashboard does. It refuses a
-// request that specifies the access key id or the secret, because only the operator may choose them.
+// createOwnS3Key makes an S3 key for the caller's account, as the dashboard does.
 func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {
 		return err
 	}
-	k := accounts.NewKey{API: accounts.APIS3, Scopes: rest.Or(in.Strings("scopes"), nil), Buckets: rest.Or(in.Strings("buckets"), nil)}
-	for _, chosen := range []string{"access_key", "secret"} {
-		if in.Has(chosen) {
-			return storage.Invalid("hashbin.createOwnS3Key", web.CodeInvalidParameter, chosen, "only the operator chooses it: ask again without it")
-		}
+	k := accounts.NewKey{
+		API: accounts.APIS3, Scopes: rest.Or(in.Strings("scopes"), nil), Buckets: rest.Or(in.Strings("buckets"), nil),
+		AccessKey: rest.Or(in.String("access_key"), ""), Secret: rest.Or(in.String("secret"), ""),
 	}
 	made, err := rest.MakeKey(d.s, r, c, c.Account, in, k)
 	if err != nil {

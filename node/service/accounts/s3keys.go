@@ -67,8 +67,8 @@ func (k NewKey) checkS3Fields(op string) error {
 	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {
 		return invalid("rate_limit_per_minute", "none for a key of S3")
 	}
-	if k.AccessKey != "" && !isS3ID(k.AccessKey) {
-		return invalid("access_key", "3 to 128 letters, digits, dots, hyphens and the characters _ and @; not beginning with "+strings.Join(reservedPrefixes, ", "))
+	if k.AccessKey != "" && (!isS3ID(k.AccessKey) || k.AccessKey[0] == '-') { // commands would take it for a flag
+		return invalid("access_key", "3 to 128 letters, digits, dots, hyphens and the characters _ and @; not beginning with a hyphen or "+strings.Join(reservedPrefixes, ", "))
 	}
 	n := utf8.RuneCountInString(k.Secret)
 	unprintable := func(r rune) bool { return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) }
@@ -87,7 +87,8 @@ func (k NewKey) checkS3Fields(op string) error {
 	return nil
 }
 
-// createS3Key makes a key for S3. Its id is the access key id.
+// createS3Key makes a key for S3. Its id is the access key id. Anybody who can create keys can choose an unused id.
+// The operator can also choose the id of a revoked key, so that no user can block an id.
 func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "accounts.createS3Key"
 	days, err := k.days(op)
@@ -111,6 +112,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	if len(cmd.Scopes) == 0 {
 		cmd.Scopes = []string{meta.S3Read, meta.S3Write}
 	}
+	cmd.Reassign = c.Operator && k.AccessKey != "" && s.state.Applied.Level() >= meta.Level4
 	if cmd.ID == "" {
 		cmd.ID = s3IDPrefix + rand.Text()[:s3IDSymbols]
 	}
@@ -125,7 +127,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	if k.AccessKey != "" && storage.CodeOf(err) == "id_taken" {
 		err = &storage.Error{
 			Op: op, Kind: storage.KindConflict, Code: "id_taken", Field: "access_key",
-			Text: "Another key has this access key id, or had it until it was revoked: choose another id",
+			Text: "Another key has or had this access key id. Choose another id; only the operator can reassign the id of a revoked key",
 		}
 	}
 	return key, secret, err
