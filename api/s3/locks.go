@@ -117,7 +117,7 @@ func (c *call) getBucketLock() error {
 	if b.Lock.Mode != meta.LockNone {
 		out.Rule = &lockRule{}
 		out.Rule.Default.Mode = modeName(b.Lock.Mode)
-		if years := b.Lock.Days / yearDays; b.Lock.Days%yearDays == 0 {
+		if years := b.Lock.Days / yearDays; b.Lock.Days%yearDays == 0 && !b.Lock.InDays {
 			out.Rule.Default.Years = new(strconv.FormatInt(years, 10))
 		} else {
 			out.Rule.Default.Days = new(strconv.FormatInt(b.Lock.Days, 10))
@@ -167,7 +167,7 @@ func (in bucketLock) lock() (l meta.BucketLock, err error) {
 	if n < 1 {
 		return l, refused(codeRetentionDays)
 	}
-	l.Days = n * times
+	l.Days, l.InDays = n*times, d.Days != nil && n%yearDays == 0
 	return l, nil
 }
 
