@@ -190,6 +190,8 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthenticated'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
         "429":
@@ -1965,7 +1967,7 @@ components:
       required: [id, key, name, created, expires]
       additionalProperties: false
       properties:
-        id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
+        id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         key: {type: string}
         name: {type: string}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
@@ -1975,14 +1977,14 @@ components:
       required: [id, revoked]
       additionalProperties: false
       properties:
-        id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
+        id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         revoked: {type: boolean, enum: [true]}
     Credential:
       type: object
       required: [id, kind, name, scopes, token_id, created, expires, last_used, created_with]
       additionalProperties: false
       properties:
-        id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
+        id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "Of PasteWizard's tokens, JSONBin's access keys and keys of S3"}
@@ -2084,7 +2086,7 @@ components:
       required: [id, account_id, kind, name, revoked]
       additionalProperties: false
       properties:
-        id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
+        id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         account_id: {type: string, maxLength: 64, pattern: '^user_', description: "Another account's, if a token with the scope admin created it"}
         kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
         name: {type: string}
@@ -2094,7 +2096,7 @@ components:
       required: [id, revoked, created_keys, more_created_keys]
       additionalProperties: false
       properties:
-        id: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$'}
+        id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         revoked: {type: boolean, enum: [true]}
         created_keys:
           type: array
@@ -2719,6 +2721,8 @@ components:
         name: {type: string, minLength: 1}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: Without it the key does not expire}
         scopes: {type: array, items: {type: string}, description: As in KeyWishOfOperator}
+        access_key: {type: string, description: "As in KeyWishOfOperator, but also 409 for the id of a revoked key"}
+        secret: {type: string, description: As in KeyWishOfOperator}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: As in KeyWishOfOperator}
     KeyWishOfOperator:
       type: object
@@ -2727,7 +2731,7 @@ components:
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Without it 365 for hashbin; keys of paste69 and s3 do not expire, those of jsonbin and pastewizard may not"}
         api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3], default: hashbin, description: "Of jsonbin it is the account's master key, in the place of the one that it had. Of s3 the id is the access key id"}
         scopes: {type: array, items: {type: string}, description: "Of pastewizard: read, write, admin. Of s3: read, write, append, which adds objects but does not replace or delete any, get, list, put, delete, and bypass, which ends locks. Without it read and write"}
-        access_key: {type: string, pattern: '^[A-Za-z0-9._@-]{3,128}$', description: "Only of s3: the access key id. 409 if any key has it, or had it until it was revoked. Without it a random one"}
+        access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "Only of s3: the access key id. 409 if a key has it that is not revoked. It cannot begin with a hyphen. Without it a random one"}
         secret: {type: string, minLength: 8, maxLength: 128, description: "Only of s3: printable characters without spaces. Without it a random one"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "Only of s3: the places that the key is for, each BUCKET or BUCKET/PREFIX. Without it all buckets of the account"}
         rate_limit_per_minute: {type: integer, format: int64, description: "0 for the default; of pastewizard 0 for no limit, and without it the setting's default"}
