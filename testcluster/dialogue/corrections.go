@@ -23,6 +23,12 @@ type Correction struct {
 // rely on released behaviour, so a response may change only if it was wrong, not merely to improve it.
 var Corrections = []Correction{
 	{
+		File:   "hashbin/items.txtar",
+		Old:    "\"access_key\": \"minio-nas\"}\n=> 400\n\nerror invalid_parameter {\"field\": \"access_key\", \"access_key\": \"<text>\"}\n",
+		New:    "\"access_key\": \"my-nas\"}\n=> 200\n\n{\"id\": \"my-nas\", \"key\": \"<text>\", \"name\": \"mine\", \"created\": \"<time>\", \"expires\": null}\n",
+		Reason: "the API rejected a chosen access key id that the dashboard accepted from the same user",
+	},
+	{
 		File:   "s3/public.txtar",
 		Old:    "X-Amz-Checksum-Mode: ENABLED\n\n=> 403\n\n<Error><Code>AccessDenied</Code><Message><any></Message><Resource>/site/index.html</Resource><RequestId><id></RequestId></Error>\n",
 		New:    "X-Amz-Checksum-Mode: ENABLED\n\n=> 200\n\n<p>Hello</p>\n",
