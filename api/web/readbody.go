@@ -74,7 +74,7 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 	body = make([]byte, 0, first)
 	for {
 		if len(body) == cap(body) {
-			grown := max(2*cap(body), BodyStep)
+			grown := int(min(int64(max(2*cap(body), BodyStep)), limit+1)) // one more byte shows that the body is too large
 			free, err := reserve(int64(grown - cap(body)))
 			if err != nil {
 				return nil, release, err

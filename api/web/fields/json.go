@@ -19,7 +19,12 @@ type jsonFields struct {
 	scanner
 
 	value io.Reader // the value of the member that Next returned last; nil unless it is a string
+	seen  int
 }
+
+// membersMax limits the members of an object. Each costs far more than its few bytes, and the body of an upload
+// may be large.
+const membersMax = 10_000
 
 // JSON returns a Reader for the members of a JSON object. It detects the character encoding with [JSONText].
 func JSON(r io.Reader, contentType string) Reader {
@@ -41,6 +46,9 @@ func (j *jsonFields) Next() (*Field, error) {
 			return nil, malformed("JSON", "not an object")
 		case c != '"':
 			continue // a brace, or the comma between two members
+		}
+		if j.seen++; j.seen > membersMax {
+			return nil, malformed("JSON", "more than 10000 members")
 		}
 		if f, err := j.readMember(); f != nil || err != nil {
 			return f, err
