@@ -41,6 +41,12 @@ type desk struct {
 func newDesk(t *testing.T, edits ...func(*node.Config)) *desk {
 	t.Helper()
 	n, _ := openNode(t, edits...)
+	return deskAt(t, n)
+}
+
+// deskAt creates the account and its keys on a running node.
+func deskAt(t *testing.T, n *node.Node) *desk {
+	t.Helper()
 	d := &desk{t: t, n: n, base: "http://" + n.Addresses().HTTP, keys: map[string]string{}}
 	d.account = d.operator("/api/admin/accounts", `{"email":"ann@example.com","name":"Ann","balance_cents":1248}`)["id"]
 	for name, body := range map[string]string{
