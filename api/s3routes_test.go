@@ -87,7 +87,7 @@ func TestMinIOHealth(t *testing.T) {
 					t.Fatal(err)
 				}
 				r.Host, r.Close = host, true
-				resp, err := http.DefaultClient.Do(r)
+				resp, err := (&http.Client{Timeout: time.Minute}).Do(r)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -31,7 +31,7 @@ type BackupSchedule struct {
 // Intervals and limits of scheduled backups. A period is the configured time between two backups.
 const (
 	defaultBackupEvery = 24 * time.Hour
-	backupEveryMin     = time.Second
+	minBackupInterval  = time.Second
 	backupChecks       = 10 // a node checks at least this many times per period whether a backup is due
 	backupCheckMax     = time.Minute
 	backupRetries      = 4 // minimum number of attempts per period while backups fail
@@ -49,8 +49,8 @@ func (b BackupSchedule) fault(dataDir string) (field, want string) {
 	switch wrong := backup.TargetFault(b.To, dataDir); {
 	case b.To != "" && wrong != "":
 		return "backup-to", wrong
-	case every < backupEveryMin:
-		return "backup-every", "at least " + backupEveryMin.String()
+	case every < minBackupInterval:
+		return "backup-every", "at least " + minBackupInterval.String()
 	case b.Keep != 0 && b.Keep < every:
 		return "backup-keep", "at least as long as backup-every, or 0 to keep all backups"
 	}

@@ -28,8 +28,8 @@ import (
 // Times and limits of a request.
 const (
 	responseMax    = 4 << 20
-	retryPauseMin  = 200 * time.Millisecond
-	retryPauseMax  = 5 * time.Second
+	minRetryPause  = 200 * time.Millisecond
+	maxRetryPause  = 5 * time.Second
 	connectWithin  = 5 * time.Second
 	responseWithin = 20 * time.Second // from the end of a request to its response
 	silentMax      = 2 * time.Second  // how long the client retries before it calls Client.Waiting
@@ -181,7 +181,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	if r.Write {
 		idem = rand.Text()
 	}
-	p := pauses{c: c, began: time.Now(), next: retryPauseMin, silent: true, told: c.Waiting == nil}
+	p := pauses{c: c, began: time.Now(), next: minRetryPause, silent: true, told: c.Waiting == nil}
 	var last error // the last failure; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
 		resp, err := c.attempt(ctx, r, idem, limit)
@@ -236,8 +236,8 @@ func (p *pauses) after(ctx context.Context, try int, err error, asks time.Durati
 	if isFinal(err) || p.asked > p.c.Timeout {
 		return 0, true
 	}
-	wait = max(min(p.asked, retryPauseMax), p.next)
-	p.next = min(2*p.next, retryPauseMax)
+	wait = max(min(p.asked, maxRetryPause), p.next)
+	p.next = min(2*p.next, maxRetryPause)
 	if late := time.Since(p.began)+wait >= silentMax; !p.told && (p.silent || late) && ctx.Err() == nil {
 		p.told = true
 		p.c.Waiting(err, (p.c.Timeout - time.Since(p.began)).Round(time.Second))

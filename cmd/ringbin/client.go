@@ -178,17 +178,17 @@ func (o *clientOptions) keyForPastes() (string, error) {
 }
 
 // secretOr returns the argument `secret` if it is not empty, otherwise the trimmed content of the
-// file. The argument `option` is the flag that named the file, for error messages.
-func secretOr(secret, option, file string) (string, error) {
+// file. The argument `flag` is the flag that named the file, for error messages.
+func secretOr(secret, flag, file string) (string, error) {
 	if secret != "" || file == "" {
 		return secret, nil
 	}
 	text, err := optionfile.Read(file)
 	if err != nil {
-		return "", exitcode.Usagef("%s: %w", option, err)
+		return "", exitcode.Usagef("%s: %w", flag, err)
 	}
 	if secret = strings.TrimSpace(text); secret == "" {
-		return "", exitcode.Usagef("%s: %s is empty", option, file)
+		return "", exitcode.Usagef("%s: %s is empty", flag, file)
 	}
 	return secret, nil
 }
@@ -244,8 +244,8 @@ func (o *clientOptions) loadTrust() (*cluster.Trust, error) {
 // withOtherSecret explains an HTTP 401. If the rejected token was derived from a cluster secret, it
 // returns an error that says that the secret is wrong. It returns other errors unchanged.
 func withOtherSecret(cmd *cobra.Command, err error) error {
-	value := func(option string) string {
-		s, _ := cmd.Flags().GetString(option) // "" for a command without the option
+	value := func(flag string) string {
+		s, _ := cmd.Flags().GetString(flag) // "" for a command without the option
 		return s
 	}
 	source := value("cluster-secret-file")

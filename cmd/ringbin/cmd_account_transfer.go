@@ -202,8 +202,8 @@ func accountQuota() *cobra.Command {
 	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a move, to check whether it fits")
 	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins of a move, to check whether they fit")
 	option.SizeVar(f, &own, "set", 0, "quota of the ACCOUNT, in place of those in the settings; 0: those again")
-	for _, option := range []string{"bytes", "items", "set"} {
-		ignoreEnvironment(f, option)
+	for _, name := range []string{"bytes", "items", "set"} {
+		ignoreEnvironment(f, name)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.Changed("set") != (len(args) == 1) {

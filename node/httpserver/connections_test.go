@@ -69,7 +69,7 @@ func TestOneAddressLeavesConnections(t *testing.T) {
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	ll := l //nolint:errcheck // made above
+	ll := l
 	if leave, ok := ll.open.Enter(fairshare.Client(netip.MustParseAddr("192.0.2.1")), ll.each, ll.maximum); !ok {
 		t.Error("a closed connection still counts")
 	} else {

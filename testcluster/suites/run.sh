@@ -97,7 +97,7 @@ cat ./*.ended | awk '
 	/"name":"minio-go: /      { name = $0; sub(".*\"name\":\"", "", name); sub("\".*", "", name); sub(": ", "::", name); passed = /"status":"PASS"/ }
 	!name                     { next }
 	{
-		lacks = /NotImplemented|AccessControlListNotSupported|MalformedPolicy|signatures of version 4|assert 501 |"status":"NA"/
+		lacks = /NotImplemented|AccessControlListNotSupported|MalformedPolicy|assert 501 |"status":"NA"/
 		now = passed ? 2 : lacks ? 1 : 3
 		if (now > end[name]) { end[name] = now; text[name] = substr($0, 1, 300) }
 		name = ""

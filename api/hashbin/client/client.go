@@ -10,12 +10,14 @@ import (
 	"ringbin/api/client"
 )
 
-// The types of [ringbin/api/client].
-type (
-	Client  = client.Client
-	Error   = client.Error
-	Request = client.Request
-)
+// Client is [client.Client].
+type Client = client.Client
+
+// Error is [client.Error].
+type Error = client.Error
+
+// Request is [client.Request].
+type Request = client.Request
 
 // CodeHTTPSOnly is [client.CodeHTTPSOnly].
 const CodeHTTPSOnly = client.CodeHTTPSOnly

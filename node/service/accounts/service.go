@@ -58,4 +58,3 @@ func New(o Options) *Service {
 		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, logger: o.Logger,
 	}
 }
-

@@ -32,4 +32,3 @@ func New(st *state.State, a *accounts.Service, c *content.Service, n *counters.C
 		passwords: newPasswords(), guessLanguage: func(string, []byte) string { return plainLanguage },
 	}
 }
-

@@ -35,7 +35,7 @@ func (k s3Key) makeBucket(ctx context.Context, url string) error {
 	if req.Header, err = k.sign(req.Method, url+bucket); err != nil {
 		return err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := http.DefaultClient.Do(req) //nolint:forbidigo // the context of the request bounds it
 	if err != nil {
 		return err
 	}
