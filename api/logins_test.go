@@ -120,7 +120,7 @@ func ann() claims { return claims{"sub": "ann", "email": "ann@example.com", "ema
 // Parts of messages.
 const (
 	stale     = "Begin it again"
-	unusable  = "The answer of Acme is not valid here"
+	unusable  = "The response from Acme is not valid"
 	noAccount = "No account is connected"
 	noRole    = "does not give you the role"
 	down      = "Acme can't be reached. Try again later. Keys work as usual"
@@ -364,7 +364,7 @@ func TestProviderIsDownOrOdd(t *testing.T) {
 	login := cookieIn(o.through(asUser, ann()), userCookie)
 	o.p.Close()
 	o.refused("a user", o.get(asUser, ""), http.StatusServiceUnavailable, down)
-	o.refused("the operator", o.get(asOperator, ""), http.StatusServiceUnavailable, "The operator's token works as usual")
+	o.refused("the operator", o.get(asOperator, ""), http.StatusServiceUnavailable, "The admin token works as usual")
 	for path, cookie := range map[string]string{"/dashboard": login, "/dashboard/keys": o.login("hashbin"), "/admin": o.asOperator()} {
 		if a := o.get(path, cookie); a.status != http.StatusOK {
 			t.Errorf("%s without the provider: %d", path, a.status)

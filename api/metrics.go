@@ -24,13 +24,13 @@ func newNumbers(r *prometheus.Registry) *numbers {
 	buckets := prometheus.ExponentialBuckets(0.0005, 2, 18)
 	n := &numbers{
 		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-			Namespace: "ringbin", Name: "http_requests_in_flight", Help: "Requests being worked on.",
+			Namespace: "ringbin", Name: "http_requests_in_flight", Help: "HTTP requests in progress.",
 		}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "ringbin", Name: "http_requests_total", Help: "Requests answered; status 0 was cut off before its answer.",
+			Namespace: "ringbin", Name: "http_requests_total", Help: "HTTP requests completed. Status 0 means that the connection closed before the response.",
 		}, []string{"dialect", "route", "method", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Namespace: "ringbin", Name: "http_request_seconds", Help: "Time from a request's header to the end of its answer.",
+			Namespace: "ringbin", Name: "http_request_seconds", Help: "Time from receiving a request's header to the end of its response.",
 			Buckets: buckets,
 		}, []string{"dialect", "route", "method"}),
 		waited: prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -38,7 +38,7 @@ func newNumbers(r *prometheus.Registry) *numbers {
 			Buckets: buckets,
 		}, []string{"dialect", "route", "method"}),
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "ringbin", Name: "http_sent_bytes_total", Help: "Bytes of answers' bodies.",
+			Namespace: "ringbin", Name: "http_sent_bytes_total", Help: "Bytes sent in HTTP response bodies.",
 		}, []string{"dialect"}),
 	}
 	r.MustRegister(n.inFlight, n.requests, n.seconds, n.waited, n.sent)

@@ -40,7 +40,7 @@ func TestOperatorsMorning(t *testing.T) {
 		})
 	}
 	reported := "&lt;b&gt;guard.go was reported as abuse"
-	shows("/admin", "<title>(", "1 thing waits for your decision", `href="/admin/takedowns">Look at it</a>`, `Reports <span class="chip warn">1</span>`, reported, "The operator logged in")
+	shows("/admin", "<title>(", "1 reported item is waiting for your decision", `href="/admin/takedowns">Look at it</a>`, `Reports <span class="chip warn">1</span>`, reported, "The operator logged in")
 
 	if a := d.post("/admin/takedowns", "do=block&reason=reported&link="+made.Data.URL, cookie); a.status != http.StatusSeeOther {
 		t.Fatalf("a takedown: %d %s", a.status, a.body)

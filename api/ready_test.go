@@ -24,7 +24,7 @@ func TestAuthorsGetTheirLink(t *testing.T) {
 		status       int // of the page for others
 		has, lacks   []string
 	}{
-		{"a paste", "", nil, 200, []string{"Your paste is ready", "Everybody with the link can read it", "Erased on ", "keep its delete link", shows}, []string{"Files and pastes"}},
+		{"a paste", "", nil, 200, []string{"Your paste is ready", "Anyone with the link can read it", "Erased on ", "keep its delete link", shows}, []string{"Files and pastes"}},
 		{"a paste of a user", ann, []string{"expires_in", "never"}, 200, []string{"Your paste is ready", "Kept until you delete it", "Files and pastes", shows}, []string{"keep its delete link"}},
 		{"a private paste", ann, []string{"private", "true"}, 404, []string{"Your paste is ready", "Only you can read it", shows}, []string{"Everybody"}},
 		{"a secret that burns", ann, []string{"burn", "1", "expires_in", "7d"}, 200, []string{"Your secret link is ready", "Send it to one person", burns, "If nobody reads it, it is erased on"}, []string{asks, shows}},

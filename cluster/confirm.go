@@ -15,7 +15,7 @@ import (
 
 var (
 	errNewerTerm  = errors.New("a voter is in a newer term")
-	errNoMajority = errors.New("no majority of the voters has confirmed this leader")
+	errNoMajority = errors.New("no quorum of voters has confirmed this leader")
 )
 
 // confirmations asks voters for their current term. At most one request to each voter is in flight,

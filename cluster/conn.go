@@ -94,7 +94,7 @@ func (c *Conn) ReadFrom(r io.Reader) (int64, error) {
 	return n, err // unwrapped, because net/http inspects the error
 }
 
-var errLimit = errors.New("a body goes on after its length")
+var errLimit = errors.New("a body continues after its declared length")
 
 // limitedWriter writes up to left bytes to c, and fails with errLimit after
 // that.

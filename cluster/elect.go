@@ -85,7 +85,7 @@ func (r *Raft) replaceLeader(id storage.NodeID, silence time.Duration) {
 	if !r.pause(wait) || !r.follows(id) || r.silence() < silence {
 		return // another node was faster, or the leader is back
 	}
-	r.opts.Logger.Info("the leader is gone: election at once", "leader", string(id), "silent", r.silence())
+	r.opts.Logger.Info("the leader is gone: starting an election immediately", "leader", string(id), "silent", r.silence())
 	r.elect()
 }
 

@@ -23,7 +23,7 @@ func (tt *tailTest) follower(leader *tailNode) *tailNode {
 	return tt.nodes[i]
 }
 
-// TestFollowerIsBack checks that a follower that was away for a minute, under
+// TestFollowerIsBack checks that a follower that was down for a minute, under
 // load, has all entries within a second after its return.
 func TestFollowerIsBack(t *testing.T) {
 	testenv.Long(t)

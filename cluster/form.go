@@ -234,7 +234,7 @@ func (f *Formation) round(ctx context.Context) (FormResult, bool, error) {
 	case len(promise) > 0:
 		return f.awaitPromises(m, promise)
 	case len(ids) > f.o.Expect:
-		f.logProgress("too many blank nodes: nobody bootstraps", "expected", f.o.Expect, "found", joinIDs(ids))
+		f.logProgress("more new nodes than --bootstrap-expect: not forming a cluster", "expected", f.o.Expect, "found", joinIDs(ids))
 	case len(ids) < f.o.Expect:
 		f.logProgress("waiting for founders", "expected", f.o.Expect, "found", joinIDs(ids), "unreachable", strings.Join(m.failed, "; "))
 	case f.agreed(m, ids):

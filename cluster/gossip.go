@@ -197,7 +197,7 @@ func (g *Gossip) rejoin(ctx context.Context) {
 		missing := g.resolveAddresses(ctx, g.missing())
 		if len(missing) > 0 {
 			if n, err := g.list.Join(missing); err != nil && n == 0 {
-				g.o.Logger.Debug("no other node answered gossip", "tried", len(missing), "err", err)
+				g.o.Logger.Debug("no other node responded to gossip", "tried", len(missing), "err", err)
 			}
 		}
 		every := rejoinEvery

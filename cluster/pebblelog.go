@@ -99,7 +99,7 @@ func (p *pebbleLog) checkVersion() error {
 	case err != nil:
 		return err
 	case len(v) != 1 || v[0] != pebbleLogVersion:
-		return fmt.Errorf("raft log has version %x, this program knows %d", v, pebbleLogVersion)
+		return fmt.Errorf("raft log has version %x, this binary supports %d", v, pebbleLogVersion)
 	}
 	return nil
 }

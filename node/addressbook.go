@@ -91,7 +91,7 @@ func (ab *addressBook) followAddress(ctx context.Context) {
 	if err := ab.reopenGossip(ctx); err != nil {
 		was.GossipIP = "" // never equal to the result of advertise, so the next call tries again
 		ab.advertisedNow.Store(&was)
-		ab.logger.Error("gossip can't go on at the new address yet", "err", err)
+		ab.logger.Error("cannot restart gossip at the new address yet", "err", err)
 	}
 }
 

@@ -148,7 +148,7 @@ func (ab *addressBook) askAddresses(ctx context.Context, addrs []string) {
 	for _, addr := range addrs[:min(len(addrs), discoveryAddrsMax)] {
 		wg.Go(func() {
 			if _, err := ab.sendHello(ctx, addr, q); err != nil {
-				ab.logger.Debug("no answer to hello", "address", addr, "err", err)
+				ab.logger.Debug("no response to hello", "address", addr, "err", err)
 			}
 		})
 	}

@@ -167,7 +167,7 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 // missing blobs, it records nothing and returns an error.
 func (s *scheduledBackups) recordManifest(m backup.Manifest) error {
 	if len(m.Missing) > 0 {
-		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no copy could be read", m.Index, len(m.Missing))
+		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no replica could be read", m.Index, len(m.Missing))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,7 +195,7 @@ func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Con
 
 func (s *scheduledBackups) create(ctx context.Context) error {
 	if full := s.full(); full != "" {
-		return errors.New("the leader has no room for a copy of the metadata: " + full)
+		return errors.New("the leader has too little free space for a copy of the metadata: " + full)
 	}
 	s.logger.Info("backup begins", "to", s.To)
 	s.locked = true

@@ -166,7 +166,7 @@ func (c Config) validate() error {
 		return bad("tls-cert", "tls-cert and tls-key go together")
 	}
 	if field := c.exposedPort(); field != "" {
-		return bad(field, "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls when a TLS terminator stands in front")
+		return bad(field, "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls if a proxy terminates TLS")
 	}
 	if field, want := c.numberFault(); field != "" {
 		return bad(field, want)

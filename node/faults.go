@@ -23,7 +23,7 @@ func newFaults(logger *slog.Logger) *faults {
 // fail records the first fault after which this node must stop. The caller of
 // [Open] receives it from [Node.Failed] and closes the node.
 func (f *faults) fail(what string, err error) {
-	f.logger.Error("node can't go on", "what", what, "err", err)
+	f.logger.Error("node cannot continue", "what", what, "err", err)
 	fault := storage.E("node: "+what, storage.KindInternal, err)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once

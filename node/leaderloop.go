@@ -124,7 +124,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	if next != nil {
 		switch {
 		case !fitsRing(next, nodes):
-			l.logger.Warn("ring change given up: one of its nodes leaves or stays, is no member any more, or came up blank", "version", next.Version)
+			l.logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
 			return l.state.Run(ctx, meta.AbortRing{Version: next.Version})
 		case change.Left == 0:
 			// A ring change normally completes when nodes report that they have fetched their new partitions.
@@ -160,7 +160,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	set := meta.SetRing{Ring: ring}
 	if cur != nil {
 		set.From = cur.Version
-		l.logger.Info("ring change proposed", "version", ring.Version, "nodes", len(nodes), "partitions_moved", layout.CountMoves(cur, &ring))
+		l.logger.Info("rebalance proposed", "version", ring.Version, "nodes", len(nodes), "partitions_moved", layout.CountMoves(cur, &ring))
 	}
 	return l.state.Run(ctx, set)
 }

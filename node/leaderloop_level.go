@@ -185,7 +185,7 @@ func behindLevel(members []meta.Node, statuses map[storage.NodeID]peer.Status, l
 		st, responded := statuses[m.ID]
 		switch {
 		case !responded:
-			behind = append(behind, name+" (does not answer)")
+			behind = append(behind, name+" (unreachable)")
 		case meta.Level(st.Level) < level:
 			behind = append(behind, fmt.Sprintf("%s (version %s, level %d)", name, cmp.Or(st.Version, "unnamed"), st.Level))
 		}

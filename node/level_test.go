@@ -85,7 +85,7 @@ func TestOldMemberHoldsLevel(t *testing.T) {
 		}
 		shut("another one leads", "n2 (version 0.9, level 0)")
 		c.Kill(2)
-		shut("it is down", "n2 (does not answer)")
+		shut("it is down", "n2 (unreachable)")
 		if _, _, err := c.Client(0, key).Put(bytes.Repeat([]byte("x"), 1000), 30); err != nil {
 			t.Error(err)
 		}

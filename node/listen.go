@@ -71,7 +71,7 @@ func (n *Node) serveHTTP(h Handlers) {
 		httpserver.TakeCookies(n.public)
 	}
 	if site := n.cfg.siteSharingDomain(); site != "" {
-		n.logger.Warn("pages in public buckets can set cookies for the site: if strangers have buckets, give s3-domain a registered domain of its own",
+		n.logger.Warn("pages in public buckets can set cookies for the site: if untrusted users have buckets, give s3-domain a registered domain of its own",
 			"s3_domain", n.cfg.S3Domain, "site", site)
 	}
 	public, descriptors := httpserver.Limit(&n.listeners, n.cfg.TrustedProxies)
@@ -90,7 +90,7 @@ func (n *Node) serveHTTP(h Handlers) {
 func (n *Node) runHTTP(ln net.Listener, serve func(net.Listener) error) {
 	n.wg.Go(func() {
 		if err := serve(ln); err != nil && !errors.Is(err, http.ErrServerClosed) && n.ctx.Err() == nil {
-			n.faults.fail("HTTP can't go on", err)
+			n.faults.fail("the HTTP server failed", err)
 		}
 	})
 }

@@ -163,7 +163,7 @@ func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.Nod
 	}
 	return &storage.Error{
 		Op: "node.quorumWithout", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("only %d of the other %d voters answer: without a majority of them nothing could be written", there, left),
+		Text: fmt.Sprintf("only %d of the other %d voters are reachable: without a quorum of them, writes would stop", there, left),
 	}
 }
 

@@ -67,7 +67,7 @@ func (mm *memberManager) leaveConsequences(id storage.NodeID) (warnings, grave [
 	}
 	if cur, _ := mm.fsm.Ring(); cur != nil {
 		if after := min(mm.fsm.Settings().Copies, stay); after < cur.R {
-			grave = append(grave, fmt.Sprintf("content will have %d copies instead of %d", after, cur.R))
+			grave = append(grave, fmt.Sprintf("the replication factor will fall to %d from %d", after, cur.R))
 		}
 	}
 	voters := slices.DeleteFunc(raft.Voters(), func(v storage.NodeID) bool { _, leaves := draining[v]; return leaves && v != id })

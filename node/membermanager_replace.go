@@ -103,7 +103,7 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 		return m, err
 	}
 	if mm.responds(ctx, m.ID) {
-		return m, refuse("the member %s answers: stop it first, or let it leave with \"ringbin cluster leave %s\"", memberText(m), m.ID)
+		return m, refuse("the member %s is running: stop it first, or let it leave with \"ringbin cluster leave %s\"", memberText(m), m.ID)
 	}
 	successor, taken := mm.fsm.Replaced()[m.ID]
 	if taken && successor != q.ID && mm.responds(ctx, successor) {
@@ -112,7 +112,7 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 	if mm.gossips(m.ID) {
 		return m, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
-			Text: fmt.Sprintf("the member %s may be alive: it does not answer, but takes part in gossip or did a moment ago", memberText(m)),
+			Text: fmt.Sprintf("the member %s may be alive: it is unreachable, but has recently taken part in gossip", memberText(m)),
 		}
 	}
 	return m, nil
@@ -128,23 +128,23 @@ func (mm *memberManager) mayTakeName(ctx context.Context, same []meta.Node) erro
 	}
 	for _, m := range same {
 		if mm.responds(ctx, m.ID) {
-			return refuse("the member %s has this name and answers: choose another --name", memberText(m))
+			return refuse("the member %s has this name and is running: choose another --name", memberText(m))
 		}
 	}
 	replaced := mm.fsm.Replaced()
 	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool { _, marked := replaced[m.ID]; return marked })
 	if len(owners) > 1 {
-		return refuse("%d members have the name %q and none of them answers: give the id of one with --replace, %s", len(owners), name, memberIDs(owners))
+		return refuse("%d members have the name %q and none of them is reachable: give the id of one with --replace, %s", len(owners), name, memberIDs(owners))
 	}
 	if m := same[0]; isUnnamed(m) {
-		return refuse("the silent member %s has this name: start with --replace %s to take its place, or choose another --name", memberText(m), m.ID)
+		return refuse("the unreachable member %s has this name: start with --replace %s to take its place, or choose another --name", memberText(m), m.ID)
 	}
 	_, term := mm.leads()
 	for _, m := range same {
 		if left := replaceAfter - mm.unreachable.DeadFor(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
-				Text: fmt.Sprintf("the member %s has this name and is silent: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
+				Text: fmt.Sprintf("the member %s has this name and is unreachable: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
 					memberText(m), left.Round(time.Minute), health.ShellWord(name)),
 			}
 		}
@@ -195,7 +195,7 @@ func (mm *memberManager) replace(ctx context.Context, raft *cluster.Raft) error 
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
 		if mm.responds(ctx, old) {
-			mm.logger.Warn("not replaced: it answers", "node", string(old), "newcomer", string(successor))
+			mm.logger.Warn("not replaced: the member is running", "node", string(old), "newcomer", string(successor))
 			if err := mm.state.Run(ctx, meta.ReplaceNode{Old: old, New: successor, Cancel: true}); err != nil {
 				return err
 			}

@@ -53,7 +53,7 @@ func (ms *membership) settleName() {
 		}
 		same := membersNamed(others, ms.cfg.Name)
 		if len(same) > 0 && !ms.nameConflict {
-			ms.logger.Warn("another member has this node's name: commands need their ids, and nobody takes their places by name", "name", ms.cfg.Name, "other", string(same[0].ID))
+			ms.logger.Warn("another member has this node's name: commands need their ids, and neither can be replaced by name", "name", ms.cfg.Name, "other", string(same[0].ID))
 		}
 		ms.nameConflict = len(same) > 0
 		return

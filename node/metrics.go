@@ -37,8 +37,8 @@ func (n *Node) registerMetrics() {
 		n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "ringbin", Name: name, Help: help}, read))
 	}
 	gauge("fsm_applied_index", "Index of the last log entry that the metadata has applied.", func() float64 { return float64(n.fsm.AppliedIndex()) })
-	gauge("cluster_level", "Level of the features that all members know and the cluster uses.", func() float64 { return float64(n.fsm.Level()) })
-	gauge("known_level", "Highest cluster level that this node's program knows.", func() float64 { return float64(n.fsm.KnownLevel()) })
+	gauge("cluster_level", "Cluster level: the feature level that all members support.", func() float64 { return float64(n.fsm.Level()) })
+	gauge("known_level", "Highest cluster level that this node's version supports.", func() float64 { return float64(n.fsm.KnownLevel()) })
 	n.registerRaftMetrics(gauge)
 	n.registerStoreMetrics(gauge)
 	n.registerDiskMetrics()
@@ -62,7 +62,7 @@ func buildInfo(version string) prometheus.Collector {
 		}
 	}
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "ringbin_build_info", Help: "Always 1. The labels have the program's version, its commit, and the version of Go.", ConstLabels: labels,
+		Name: "ringbin_build_info", Help: "Always 1. The labels give ringbin's version and commit, and the Go version.", ConstLabels: labels,
 	}, func() float64 { return 1 })
 }
 
@@ -100,45 +100,45 @@ func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
 	gauge("raft_term", "Current Raft term.", func() float64 { return float64(raft.Term()) })
 	gauge("raft_commit_index", "Commit index that this node knows.", func() float64 { return float64(raft.CommitIndex()) })
 	gauge("raft_is_leader", "1 on the leader.", func() float64 { return float64(count(raft.IsLeader())) })
-	gauge("raft_voters", "Members that vote.", func() float64 { return float64(len(raft.Voters())) })
-	n.registerCounter("raft_rounds_total", "Log entries with commands that this node has brought into the log as leader.", func() float64 {
+	gauge("raft_voters", "Number of Raft voters.", func() float64 { return float64(len(raft.Voters())) })
+	n.registerCounter("raft_rounds_total", "Raft entries with commands that this node has appended as leader.", func() float64 {
 		entries, _ := n.proposer.Committed()
 		return float64(entries)
 	})
-	n.registerCounter("raft_round_commands_total", "Commands in them.", func() float64 {
+	n.registerCounter("raft_round_commands_total", "Commands in the Raft entries that this node has appended as leader.", func() float64 {
 		_, commands := n.proposer.Committed()
 		return float64(commands)
 	})
-	gauge("raft_last_contact_seconds", "Time since this node last heard of the leader.", func() float64 { return time.Since(raft.LastContact()).Seconds() })
+	gauge("raft_last_contact_seconds", "Time since this node last heard from the leader.", func() float64 { return time.Since(raft.LastContact()).Seconds() })
 }
 
 func (n *Node) registerStoreMetrics(gauge gaugeFunc) {
 	gauge("store_blobs", "Blobs that this node holds.", func() float64 { return float64(n.store.Stats().Blobs) })
 	gauge("store_bytes", "Bytes of blobs that this node holds.", func() float64 { return float64(n.store.Stats().Bytes) })
-	gauge("store_free_bytes", "Free bytes of the volume below the blobs.", func() float64 {
+	gauge("store_free_bytes", "Free bytes on the volume that holds the blobs.", func() float64 {
 		free, _, err := n.store.FreeBytes()
 		if err != nil {
 			return -1
 		}
 		return float64(free)
 	})
-	gauge("store_floor_bytes", "Minimum free space of the volume below the blobs. With less, the node refuses uploads.", func() float64 { return float64(n.store.FloorBytes()) })
+	gauge("store_floor_bytes", "Minimum free space on the volume that holds the blobs. Below it, the node rejects uploads.", func() float64 { return float64(n.store.FloorBytes()) })
 	for _, f := range []storage.Fate{storage.FateCondemned, storage.FateOrphan, storage.FateMoved} {
 		counter := func(name, help string, read func(replica.Erased) int64) {
 			n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 				Namespace: "ringbin", Name: name, Help: help, ConstLabels: prometheus.Labels{"reason": f.String()},
 			}, func() float64 { return float64(read(n.replicas.Erased(f))) }))
 		}
-		counter("replica_erased_blobs_total", "Copies that this node has erased.", func(e replica.Erased) int64 { return e.Blobs })
-		counter("replica_erased_bytes_total", "Bytes of copies that this node has erased.", func(e replica.Erased) int64 { return e.Bytes })
+		counter("replica_erased_blobs_total", "Replicas that this node has erased.", func(e replica.Erased) int64 { return e.Blobs })
+		counter("replica_erased_bytes_total", "Bytes of the replicas that this node has erased.", func(e replica.Erased) int64 { return e.Bytes })
 	}
-	gauge("replica_missing_copies", "Copies that this node owns and does not hold yet.", func() float64 { return float64(n.replicas.Status().Missing) })
-	gauge("replica_unsettled", "Commits that this node has applied and copies asked for that it has not looked after yet.", func() float64 { return float64(n.replicas.Status().Unsettled) })
-	gauge("replica_corrupt_copies", "Copies on this node that failed their check.", func() float64 { return float64(n.replicas.Status().Corrupt) })
+	gauge("replica_missing_copies", "Replicas that this node owns but does not store yet.", func() float64 { return float64(n.replicas.Status().Missing) })
+	gauge("replica_unsettled", "New commits and repair requests whose replicas this node has not checked yet.", func() float64 { return float64(n.replicas.Status().Unsettled) })
+	gauge("replica_corrupt_copies", "Replicas on this node that failed verification.", func() float64 { return float64(n.replicas.Status().Corrupt) })
 }
 
 func (n *Node) registerRingMetrics(gauge gaugeFunc) {
-	gauge("ring_version", "Version of the ring that holds.", func() float64 {
+	gauge("ring_version", "Version of the current ring.", func() float64 {
 		if cur, _ := n.fsm.Ring(); cur != nil {
 			return float64(cur.Version)
 		}
@@ -148,17 +148,17 @@ func (n *Node) registerRingMetrics(gauge gaugeFunc) {
 		cur, _ := n.fsm.Ring()
 		return float64(cur.CountPartitions(n.self()))
 	})
-	gauge("ring_change", "1 while a next ring is being filled.", func() float64 {
+	gauge("ring_change", "1 while the cluster is rebalancing.", func() float64 {
 		_, next := n.fsm.Ring()
 		return float64(count(next != nil))
 	})
-	gauge("ring_partitions_to_hand_over", "Partitions that the ring change under way still has to hand over.", func() float64 {
+	gauge("ring_partitions_to_hand_over", "Partitions that the current rebalance still has to hand over.", func() float64 {
 		return float64(n.fsm.RingChange().Left)
 	})
-	gauge("ring_move_blobs_left", "Blobs that this node still has to fetch for the ring change under way.", func() float64 { return float64(n.replicas.RebalanceLeft().Blobs) })
-	gauge("ring_move_bytes_left", "Bytes of those blobs.", func() float64 { return float64(n.replicas.RebalanceLeft().Bytes) })
-	n.registerCounter("replica_pulled_blobs_total", "Copies fetched from other nodes for ring changes and repair.", func() float64 { return float64(n.replicas.Pulled().Blobs) })
-	n.registerCounter("replica_pulled_bytes_total", "Bytes fetched from other nodes for ring changes and repair, of failed attempts, too.", func() float64 {
+	gauge("ring_move_blobs_left", "Blobs that this node still has to fetch for the current rebalance.", func() float64 { return float64(n.replicas.RebalanceLeft().Blobs) })
+	gauge("ring_move_bytes_left", "Bytes that this node still has to fetch for the current rebalance.", func() float64 { return float64(n.replicas.RebalanceLeft().Bytes) })
+	n.registerCounter("replica_pulled_blobs_total", "Replicas fetched from other nodes for rebalancing and repair.", func() float64 { return float64(n.replicas.Pulled().Blobs) })
+	n.registerCounter("replica_pulled_bytes_total", "Bytes fetched from other nodes for rebalancing and repair, including failed attempts.", func() float64 {
 		return float64(n.replicas.Pulled().Bytes)
 	})
 }
@@ -171,17 +171,17 @@ func (n *Node) registerLedgerMetrics(gauge gaugeFunc) {
 	count := func(read func(meta.Counts) int64) func() float64 {
 		return func() float64 { return float64(read(n.fsm.Counts())) }
 	}
-	gauge("ledger_entries", "Ledger entries.", count(func(c meta.Counts) int64 { return c.Entries }))
-	gauge("ledger_accounts", "Accounts.", count(func(c meta.Counts) int64 { return c.Accounts }))
-	gauge("catalogue_pastes", "Pastes, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.Pastes }))
-	gauge("catalogue_links", "Short links, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.Links }))
-	gauge("catalogue_bins", "JSON bins.", count(func(c meta.Counts) int64 { return c.Bins }))
-	gauge("catalogue_notes", "Pastes of PasteWizard, burned and expired ones included.", count(func(c meta.Counts) int64 { return c.Notes }))
-	gauge("s3_buckets", "Buckets.", count(func(c meta.Counts) int64 { return c.Buckets }))
+	gauge("ledger_entries", "Number of ledger entries.", count(func(c meta.Counts) int64 { return c.Entries }))
+	gauge("ledger_accounts", "Number of accounts.", count(func(c meta.Counts) int64 { return c.Accounts }))
+	gauge("catalogue_pastes", "Paste69 pastes, including expired ones that have not been removed yet.", count(func(c meta.Counts) int64 { return c.Pastes }))
+	gauge("catalogue_links", "Short links, including expired ones that have not been removed yet.", count(func(c meta.Counts) int64 { return c.Links }))
+	gauge("catalogue_bins", "Number of JSON bins.", count(func(c meta.Counts) int64 { return c.Bins }))
+	gauge("catalogue_notes", "PasteWizard pastes, including burned and expired ones.", count(func(c meta.Counts) int64 { return c.Notes }))
+	gauge("s3_buckets", "Number of S3 buckets.", count(func(c meta.Counts) int64 { return c.Buckets }))
 	gauge("s3_objects", "Current objects of all buckets.", count(func(c meta.Counts) int64 { return c.Objects }))
-	gauge("abuse_reports_open", "Things that were reported as abuse and wait for the operator.", count(func(c meta.Counts) int64 { return c.Reports }))
-	gauge("abuse_reports_hidden", "Of those, things that are hidden until the operator has decided.", count(func(c meta.Counts) int64 { return c.Hidden }))
-	gauge("catalogue_references", "References, those that expired and are not swept yet included.", count(func(c meta.Counts) int64 { return c.References }))
+	gauge("abuse_reports_open", "Items with abuse reports that are waiting for the operator's decision.", count(func(c meta.Counts) int64 { return c.Reports }))
+	gauge("abuse_reports_hidden", "Reported items that are hidden until the operator decides.", count(func(c meta.Counts) int64 { return c.Hidden }))
+	gauge("catalogue_references", "References to content, including expired ones that have not been removed yet.", count(func(c meta.Counts) int64 { return c.References }))
 }
 
 // registerDiskMetrics registers metrics of the bytes written: by the whole process, where
@@ -198,18 +198,18 @@ func (n *Node) registerDiskMetrics() {
 
 func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
 	r := n.replicas
-	gauge("replica_lost_blobs", "Blobs that this node owns and nobody has a good copy of.", func() float64 { return float64(r.Status().Lost) })
-	gauge("replica_pass_lacking_copies", "Copies that the running or last pass found missing or corrupt.", func() float64 { return float64(r.Status().Progress.ToRestore) })
-	gauge("replica_pass_restored_copies", "Copies that the running or last pass restored.", func() float64 { return float64(r.Status().Progress.Restored) })
-	gauge("replica_pass_restored_bytes", "Bytes of the copies that the running or last pass restored.", func() float64 { return float64(r.Status().Progress.RestoredBytes) })
-	gauge("store_rebuild", "1 while a corrupt database of blobs is being replaced.", func() float64 { return float64(count(r.Rebuilding())) })
+	gauge("replica_lost_blobs", "Blobs that this node owns and of which no node has a good replica.", func() float64 { return float64(r.Status().Lost) })
+	gauge("replica_pass_lacking_copies", "Replicas that the current or last repair pass found missing or corrupt.", func() float64 { return float64(r.Status().Progress.ToRestore) })
+	gauge("replica_pass_restored_copies", "Replicas that the current or last repair pass restored.", func() float64 { return float64(r.Status().Progress.Restored) })
+	gauge("replica_pass_restored_bytes", "Bytes that the current or last repair pass restored.", func() float64 { return float64(r.Status().Progress.RestoredBytes) })
+	gauge("store_rebuild", "1 while a corrupt blob database is being replaced.", func() float64 { return float64(count(r.Rebuilding())) })
 	checked, corrupt := func() float64 { return float64(r.Scrub().Bytes) }, func() float64 { return float64(r.Scrub().Found) }
-	n.registerCounter("scrub_checked_bytes_total", "Bytes that the scrub has read and found right, ever.", checked)
-	n.registerCounter("scrub_corrupt_copies_total", "Copies that the scrub found wrong, ever.", corrupt)
-	gauge("scrub_bytes", "Deprecated: ringbin_scrub_checked_bytes_total is the same as a counter.", checked)
-	gauge("scrub_found_copies", "Deprecated: ringbin_scrub_corrupt_copies_total is the same as a counter.", corrupt)
-	gauge("scrub_age_seconds", "Since the last whole round of the scrub ended, or since the first one began.", func() float64 { return r.Scrub().Age(time.Now()).Seconds() })
-	gauge("scrub_last_round_timestamp_seconds", "When the last whole round of the scrub ended; 0 before the first.", func() float64 {
+	n.registerCounter("scrub_checked_bytes_total", "Total bytes that scrubbing has verified.", checked)
+	n.registerCounter("scrub_corrupt_copies_total", "Total corrupt replicas that scrubbing has found.", corrupt)
+	gauge("scrub_bytes", "Total bytes that scrubbing has verified. Deprecated: use ringbin_scrub_checked_bytes_total.", checked)
+	gauge("scrub_found_copies", "Total corrupt replicas that scrubbing has found. Deprecated: use ringbin_scrub_corrupt_copies_total.", corrupt)
+	gauge("scrub_age_seconds", "Time since the last complete scrub finished, or since the first one began.", func() float64 { return r.Scrub().Age(time.Now()).Seconds() })
+	gauge("scrub_last_round_timestamp_seconds", "Time at which the last complete scrub finished; 0 before the first.", func() float64 {
 		if at := r.Scrub().Finished; !at.IsZero() {
 			return float64(at.Unix())
 		}
@@ -229,6 +229,6 @@ func (n *Node) registerEventMetrics(gauge gaugeFunc) {
 			return float64(total)
 		}
 	}
-	gauge("events_waiting", "Events of buckets that their targets have not accepted yet.", sum(func(t meta.Webhook) int64 { return t.Waiting }))
-	gauge("events_lost", "Events of buckets that were dropped, because too many waited for their target or for too long. Removed targets do not count.", sum(func(t meta.Webhook) int64 { return t.Lost }))
+	gauge("events_waiting", "S3 events that their webhooks have not accepted yet.", sum(func(t meta.Webhook) int64 { return t.Waiting }))
+	gauge("events_lost", "S3 events that were dropped because their queue was full or they were too old. Events of removed targets are not counted.", sum(func(t meta.Webhook) int64 { return t.Lost }))
 }

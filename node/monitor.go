@@ -165,7 +165,7 @@ func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size
 	if r, unready := mon.addresses.wrongCluster(); r.Code != "" && !unready {
 		reasons = append(reasons, r)
 	}
-	add(health.CodeLogFull, int64(count(mon.logFails())), "this node's disk has no room for Raft log entries: all writes through it fail, including deletes")
+	add(health.CodeLogFull, int64(count(mon.logFails())), "this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
 	cur, next := mon.fsm.Ring()
 	if cur != nil && cur.R == 1 {
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
@@ -195,7 +195,7 @@ func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size
 		behind := behindLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
 	}
-	add(health.CodeNoRoom, int64(count(mon.noFreeSpace.Load())), "too few nodes have room for content: uploads are refused")
+	add(health.CodeNoRoom, int64(count(mon.noFreeSpace.Load())), "too few nodes have free space for content: uploads are rejected")
 	if mon.fsm.Level() >= meta.Level2 {
 		missing, text := health.MissingLimits(mon.fsm.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
@@ -224,14 +224,14 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 		count func(peer.Status) int64 // 0: the reason is not about this member
 		text  string
 	}{
-		{health.CodeCopies, func(st peer.Status) int64 { return st.Missing }, "copies that owners do not hold yet"},
-		{health.CodeCorrupt, func(st peer.Status) int64 { return st.Corrupt }, "copies that failed their check and are being replaced"},
-		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good copy: what is left of them is kept"},
+		{health.CodeCopies, func(st peer.Status) int64 { return st.Missing }, "replicas that their owners do not store yet"},
+		{health.CodeCorrupt, func(st peer.Status) int64 { return st.Corrupt }, "replicas that failed verification and are being replaced"},
+		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good replica; damaged replicas are kept"},
 		{health.CodeRebuild, func(st peer.Status) int64 { return one(st.Rebuilding) }, "nodes that replace a corrupt database of blobs"},
-		{health.CodeScrub, func(st peer.Status) int64 { return one(st.ScrubLate) }, "nodes that have not read all their copies again in time"},
-		{health.CodeDisk, func(st peer.Status) int64 { return one(health.DiskLow(st, floor)) }, "nodes below the floor of free space refuse uploads"},
-		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.DiskFilling(st, floor)) }, "nodes that will reach the floor of free space soon"},
-		{health.CodeBallast, func(st peer.Status) int64 { return one(st.BallastOut) }, "nodes whose disk was full take no content until there is room"},
+		{health.CodeScrub, func(st peer.Status) int64 { return one(st.ScrubLate) }, "nodes that have not finished scrubbing in time"},
+		{health.CodeDisk, func(st peer.Status) int64 { return one(health.DiskLow(st, floor)) }, "nodes below their minimum free space reject uploads"},
+		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.DiskFilling(st, floor)) }, "nodes that will soon reach their minimum free space"},
+		{health.CodeBallast, func(st peer.Status) int64 { return one(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
 		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "operations of disks took very long, in the last minute"},
 		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > health.LogEntriesMax) }, "nodes whose Raft log is not shortened by snapshots"},
 		{health.CodeRequestLog, func(st peer.Status) int64 { return one(st.LogFailing) }, "nodes whose log of API requests is not whole"},
@@ -363,9 +363,9 @@ func (mon *monitor) compareStates(statuses map[storage.NodeID]peer.Status) {
 	}
 	switch {
 	case differ >= majority:
-		mon.faults.fail("its state is not the one that a majority has", &storage.Error{
+		mon.faults.fail("its state differs from that of a quorum", &storage.Error{
 			Op: "node.compareStates", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
-			Text: "this node stops because its state is not the one that a majority has. Copy its data directory before you change it: " +
+			Text: "this node stops because its state differs from that of a quorum. Copy its data directory before you change it: " +
 				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",
 		})
 	case agree >= majority:
@@ -408,13 +408,13 @@ func (mon *monitor) unready() []health.Reason {
 	}
 	cur, _ := mon.fsm.Ring()
 	leaderless := cur == nil || time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.readsWithoutLeader()
-	add(leaderless, health.CodeNoLeader, "no leader, or no majority that this node can reach")
+	add(leaderless, health.CodeNoLeader, "no leader, or this node cannot reach a quorum")
 	behind := !mon.follower.proven.Load() || mon.reads.behindFor() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
 	if skew := mon.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock is off from the others'", Count: skew})
 	}
-	add(mon.proposer.Frozen(), health.CodeDiverged, "nodes disagree about the state and none has a majority: nothing is written")
+	add(mon.proposer.Frozen(), health.CodeDiverged, "nodes disagree about the state and no state has a quorum: writes are stopped")
 	return reasons
 }
 

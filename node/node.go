@@ -181,7 +181,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	n.start()
 	n.warnOfModes() // last, so that a node that can't start prints one line
 	if full := n.Full(); full != "" {
-		n.logger.Warn("the disk has no room for content", "why", full)
+		n.logger.Warn("the disk has no free space for content", "why", full)
 	}
 	n.serveHTTP(handlers(n.service))
 	return nil
@@ -225,7 +225,7 @@ func (n *Node) openLog() error {
 	var err error
 	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, Logger: n.logger, CheckCommand: table.VerifyChecksum,
-		OnFatal: func(err error) { n.faults.fail("raft log can't go on", err) }, OnWrite: n.logWrites.Add,
+		OnFatal: func(err error) { n.faults.fail("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
 	})
 	if err != nil {
 		return err
@@ -238,7 +238,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	var err error
 	n.fsm, err = meta.Open(n.dir.Path(datadir.Meta), meta.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level,
-		OnHalt: func(err error) { n.faults.fail("metadata can't go on", n.dir.ExplainDamage(err, n.hasPeers())) },
+		OnHalt: func(err error) { n.faults.fail("the metadata database failed", n.dir.ExplainDamage(err, n.hasPeers())) },
 		OnCommitted: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
 				r.OnCommit(cids)
@@ -338,7 +338,7 @@ func (n *Node) serveRPC() {
 	n.server = peer.NewServer(rpcServer{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
 	n.wg.Go(func() {
 		if err := n.server.Serve(n.mux.Peer()); err != nil && n.ctx.Err() == nil {
-			n.faults.fail("peer RPC can't go on", err)
+			n.faults.fail("the peer RPC server failed", err)
 		}
 	})
 }

@@ -57,12 +57,12 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 	return blob.Open(dir, blob.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, CacheBytes: n.cfg.CacheBytes, FreeFloorBytes: n.cfg.FreeFloorBytes,
 		OnCorrupt: func(cid storage.CID, err error) {
-			n.logger.Error("a stored copy is corrupt", "blob", cid, "err", err)
+			n.logger.Error("a stored replica is corrupt", "blob", cid, "err", err)
 			if r := n.replicasNow.Load(); r != nil {
 				r.OnCorrupt(cid)
 			}
 		},
-		OnFatal:   func(err error) { n.faults.fail("blob store can't go on", err) },
+		OnFatal:   func(err error) { n.faults.fail("the blob store failed", err) },
 		OnDamaged: func() { n.faults.fail("a database of blobs is damaged", ErrReopen) },
 	})
 }

@@ -47,7 +47,7 @@ var totalsOf = []struct {
 		bucket: func(b meta.Bucket) int64 { return b.OldBytes },
 	},
 	{
-		desc: totalDesc("s3_unfinished_uploads", "Uploads in parts that are neither completed nor aborted."), kind: prometheus.GaugeValue,
+		desc: totalDesc("s3_unfinished_uploads", "Multipart uploads that are neither completed nor aborted."), kind: prometheus.GaugeValue,
 		bucket: func(b meta.Bucket) int64 { return b.Uploads },
 	},
 }

@@ -51,7 +51,7 @@ func TestClusterRemembers(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		c.Restart(lost)
 		c.WaitReady()
-		c.WaitFor("its return", has(through, names[lost]+" answers again was away for 5 minutes"))
+		c.WaitFor("its return", has(through, names[lost]+" is back was down for 5 minutes"))
 
 		c.Account(1250)
 		if a, err := c.Operator(through).Do(http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil || a.Status != http.StatusOK {

@@ -46,7 +46,7 @@ func TestOperatorDrainsInBrowser(t *testing.T) {
 	// While another node is down, a draining one stays: nobody knows whether the other one has its copies.
 	lost, name := c.Node(2).Service().Config().Name, c.Node(3).Service().Config().Name
 	c.Kill(2)
-	until(lost + " has not answered for")
+	until(lost + " has been unreachable for")
 	until(lost + " stopped answering")
 	do("drain", chromedp.Click(`[aria-label="Drain `+name+`"]`), chromedp.WaitVisible(`button[value="drain"]`), chromedp.Click(`button[value="drain"]`), chromedp.WaitVisible(`[aria-label="Keep `+name+`"]`))
 	do("keep", chromedp.Click(`[aria-label="Keep `+name+`"]`), chromedp.WaitVisible(`button[value="stay"]`), chromedp.Click(`button[value="stay"]`), chromedp.WaitVisible(`[aria-label="Drain `+name+`"]`))

@@ -92,7 +92,7 @@ func TestDashboardWithoutLeader(t *testing.T) {
 	p.Kill(far)
 	p.WaitFor("a node that misses its leader", func() bool { return !p.Ready(near) })
 	u.do("shorten it", chromedp.Click(`button[value="shorten"]`))
-	u.sees("no majority", "No majority of nodes can be reached. Nothing was changed: try again soon", "What you typed is still here", "target=https://example.com/typed", "title=Typed in vain")
+	u.sees("no majority", "The cluster has no quorum. Nothing was changed: try again soon", "What you typed is still here", "target=https://example.com/typed", "title=Typed in vain")
 	p.Start(far)
 	p.WaitFor("a majority", func() bool { return p.Ready(near) && p.Ready(far) })
 	u.do("send it again", chromedp.Click(`.card button[type="submit"]`))

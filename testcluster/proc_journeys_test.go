@@ -110,7 +110,7 @@ func TestProcessOperatorsMorning(t *testing.T) {
 
 	killed, near, far := killLeader(p)
 	u.logInAsOperator(near, p.OperatorToken())
-	u.reloads(near+"/admin", "has not answered for", "Everything can be read and written", "Waiting for you", "1 thing waits for your decision",
+	u.reloads(near+"/admin", "has been unreachable for", "Everything can be read and written", "Waiting for you", "1 reported item is waiting for your decision",
 		"What happened", "stopped answering", "leads the cluster now", "spam.txt was reported as abuse", "$12.50 deposited")
 	if title := u.eval("document.title"); !strings.HasPrefix(title, "(") {
 		t.Errorf("the title %q has no number", title)
@@ -121,7 +121,7 @@ func TestProcessOperatorsMorning(t *testing.T) {
 
 	p.Start(killed)
 	p.WaitReady()
-	u.reloads("http://"+p.Addr(killed)+"/admin/activity", "stopped answering", "answers again", "spam.txt was taken down", "The operator logged in")
+	u.reloads("http://"+p.Addr(killed)+"/admin/activity", "stopped answering", "is back", "spam.txt was taken down", "The operator logged in")
 	u.reloads(far+"/admin", "All is well")
 }
 

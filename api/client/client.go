@@ -197,7 +197,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			return nil, err
 		}
 		if time.Since(p.began) >= c.Timeout {
-			return nil, fmt.Errorf("%w; the last answer was: %w", ErrTimeout, last)
+			return nil, fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)
 		}
 		c.next++
 		wait, useless := p.after(ctx, try, err, asks)
@@ -206,7 +206,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w; the last answer was: %w", context.Cause(ctx), last)
+			return nil, fmt.Errorf("%w; the last response was: %w", context.Cause(ctx), last)
 		case <-time.After(wait):
 		}
 	}
@@ -492,7 +492,7 @@ func (c *Client) call(ctx context.Context, r Request, in, v any) error {
 		return nil
 	}
 	if err := json.Unmarshal(b, v); err != nil {
-		return fmt.Errorf("the answer is not what it should be: %w", err)
+		return fmt.Errorf("unexpected response: %w", err)
 	}
 	return nil
 }

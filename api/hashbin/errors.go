@@ -26,7 +26,7 @@ var messages = map[string]string{
 	"auth_expired":            "The API key has expired",
 	"auth_revoked":            "The API key was revoked",
 	"account_disabled":        "The account is disabled",
-	"backups_only":            "This token only reads backups: use the operator's token",
+	"backups_only":            "This token only reads backups: use the admin token",
 	"insufficient_balance":    "Insufficient balance",
 	"content_not_found":       "Content not found",
 	"not_found":               "Not found",
@@ -42,14 +42,14 @@ var messages = map[string]string{
 	"idempotency_conflict":    "The Idempotency-Key or reference was used for another request",
 	"rate_limited":            "Too many requests",
 	"internal_error":          "Internal server error",
-	"no_leader":               "The cluster has no majority that this node can reach",
+	"no_leader":               "This node cannot reach a quorum of the cluster",
 	"outcome_unknown":         "The outcome is not known: retry with the same Idempotency-Key",
 	"not_enough_replicas":     "Too few nodes could take the content",
-	"content_unavailable":     "No copy of the content can be read just now",
+	"content_unavailable":     "No replica of the content can be read at the moment",
 	"overloaded":              "The node is busy",
 	"shutting_down":           "The node is shutting down",
 	"upgrade_unfinished":      "This works once every member of the cluster runs the new version",
-	"insufficient_storage":    "There is no room for the content",
+	"insufficient_storage":    "There is not enough free space for the content",
 }
 
 // ErrorTexts returns the default message of each error code that clients can get.

@@ -916,7 +916,7 @@ paths:
     post:
       operationId: deposit
       tags: [operator]
-      summary: Credit an account, once for each reference
+      summary: Credit an account, once per payment reference
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/id'
@@ -1506,7 +1506,7 @@ paths:
     delete:
       operationId: abortLeave
       tags: [operator]
-      summary: Keep a member that was to leave
+      summary: Cancel the departure of a leaving member
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/member'
@@ -1671,7 +1671,7 @@ components:
     id: {name: id, in: path, required: true, schema: {type: string}}
     credential: {name: id, in: path, required: true, description: An id from the list of credentials, schema: {type: string}}
     credentialOfAccount: {name: credential, in: path, required: true, description: An id from the list of credentials, schema: {type: string}}
-    withCreated: {name: with_created, in: query, description: "true: revoke also the keys and tokens that were created with it", schema: {type: boolean, default: false}}
+    withCreated: {name: with_created, in: query, description: "true: also revoke the keys and tokens that were created with it", schema: {type: boolean, default: false}}
     member: {name: id, in: path, required: true, description: "The member's id or its name; 409 when several members have the name", schema: {type: string}}
     target: {name: name, in: path, required: true, description: "1 to 64 letters, digits, hyphens and underscores", schema: {type: string}}
     kind: {name: kind, in: path, required: true, description: "paste, link, note, schema, collection or bin", schema: {type: string}}

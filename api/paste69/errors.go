@@ -46,7 +46,7 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	storage.KindRateLimited:     "Rate limit exceeded, please try again later",
 	storage.KindUnavailable:     "The service is temporarily unavailable, please try again later",
 	storage.KindUnknown:         "The outcome is not known, please look before trying again",
-	storage.KindFull:            "There is no room for the content",
+	storage.KindFull:            "There is not enough free space for the content",
 }}
 
 type errorBody struct {

@@ -175,7 +175,7 @@ func (c *chunkReader) readTrailer() error {
 		name, value = strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(value)
 		switch {
 		case !ok || !c.trailing:
-			return malformedChunks("The body goes on after its last chunk")
+			return malformedChunks("The body continues after its last chunk")
 		case name == "x-amz-trailer-signature":
 			given = value
 		default:

@@ -28,8 +28,8 @@ var errorResponses = map[string]errorResponse{
 	codeNotConfigured:           {404, "NoSuchConfiguration", "The bucket or object has no such configuration"},
 	"upgrade_unfinished":        {501, "NotImplemented", "upgrade_unfinished: this works once every node of the cluster runs the new version"},
 	"no_such_version":           {404, "NoSuchVersion", "The object has no version with this id"},
-	codeInvalidVersion:          {400, "InvalidArgument", "versionId must be the id of a version, as answers and lists name it"},
-	codeIsMarker:                {405, "MethodNotAllowed", "This version is a marker, which says that the object was deleted: it can only be deleted itself"},
+	codeInvalidVersion:          {400, "InvalidArgument", "versionId must be a version id from a response or a listing"},
+	codeIsMarker:                {405, "MethodNotAllowed", "This version is a delete marker, which can only be deleted"},
 	"bucket_state":              {409, "InvalidBucketState", "Object lock needs a bucket whose versioning is Enabled, and keeps it so"},
 	"no_object_lock":            {400, "InvalidRequest", "The bucket has no object lock: turn it on with PUT /BUCKET?object-lock"},
 	"object_locked":             {403, "AccessDenied", "The version is locked until its date, or has a legal hold"},
@@ -67,7 +67,7 @@ var errorResponses = map[string]errorResponse{
 	codeIncomplete:      {400, "IncompleteBody", "The body ended early"},
 	codeInvalidMD5:      {400, "InvalidDigest", "Content-MD5 must be an MD5 in base64"},
 	codeNoLength:        {411, "MissingContentLength", "Send Content-Length or x-amz-decoded-content-length"},
-	"payload_too_large": {400, "EntityTooLarge", "The body is larger than this server allows: upload the object in parts"},
+	"payload_too_large": {400, "EntityTooLarge", "The body is larger than this server allows: use a multipart upload"},
 
 	// About buckets, objects and uploads.
 	"access_denied":       {403, "AccessDenied", "This is private, or the key does not allow it"},
@@ -89,12 +89,12 @@ var errorResponses = map[string]errorResponse{
 	"no_such_bucket":      {404, "NoSuchBucket", "There is no bucket of this name. Without the setting --s3-domain, clients must put it into the path, not into the host name"},
 	"no_such_key":         {404, "NoSuchKey", "There is no object of this name"},
 	"no_such_upload":      {404, "NoSuchUpload", "There is no such upload: it was completed or aborted, or has expired"},
-	"other_owner":         {501, "NotImplemented", "An object that was uploaded in parts can't be copied at once to a bucket of another owner: copy it in parts"},
+	"other_owner":         {501, "NotImplemented", "A multipart object can't be copied to another owner's bucket in one request: use a multipart copy"},
 	"public_blocked":      {403, "AccessDenied", "The public access block of the bucket refuses rights for everybody"},
 	"part_too_small":      {400, "EntityTooSmall", "All parts but the last must have at least 5 MiB"},
 	"size_mismatch":       {400, "InvalidRequest", "The parts have another size in total than x-amz-mp-object-size says"},
 	"too_many_buckets":    {400, "TooManyBuckets", "The account has as many buckets as it may have: delete one"},
-	"too_many_uploads":    {403, "AccessDenied", "The account has 1000 unfinished uploads in parts: complete or abort some"},
+	"too_many_uploads":    {403, "AccessDenied", "The account has 1000 incomplete multipart uploads: complete or abort some"},
 }
 
 // errorResponsesByKind has the responses to errors whose code is not in errorResponses.

@@ -17,11 +17,11 @@ type EventWords struct {
 
 // problemWords maps a health code to two messages: for when the problem begins, and for when it is solved.
 var problemWords = map[string][2]string{
-	health.CodeCopies:  {"Copies are missing", "All copies are complete again"},
-	health.CodeCorrupt: {"Damaged copies were found", "All damaged copies are replaced"},
-	health.CodeLost:    {"Content has no good copy any more", "All content has good copies again"},
-	health.CodeDisk:    {"A disk is full", "All disks have room again"},
-	health.CodeNoRoom:  {"Uploads are refused, because too few disks have room", "Uploads are accepted again"},
+	health.CodeCopies:  {"Replicas are missing", "All replicas are complete again"},
+	health.CodeCorrupt: {"Damaged replicas were found", "All damaged replicas have been replaced"},
+	health.CodeLost:    {"Content has no good replica", "All content has good replicas again"},
+	health.CodeDisk:    {"A disk is full", "All disks have enough free space again"},
+	health.CodeNoRoom:  {"Uploads are rejected, because too few disks have enough free space", "Uploads are accepted again"},
 }
 
 // TellEvent describes an entry of the cluster's event log. The web pages and the command line both use it.
@@ -35,7 +35,7 @@ func TellEvent(e node.Event) EventWords {
 	case "node_away":
 		return EventWords{about("%s stopped answering"), "", "bad"}
 	case "node_back":
-		return EventWords{about("%s answers again"), "was away for " + Span(e.Amount), ""}
+		return EventWords{about("%s is back"), "was down for " + Span(e.Amount), ""}
 	case "node_joined":
 		return EventWords{about("%s joined the cluster"), "", ""}
 	case "node_removed":

@@ -39,9 +39,9 @@ func TestTellEvent(t *testing.T) {
 		want  EventWords
 	}{
 		{meta.Activity{Kind: meta.ActivityAway, Subject: "n3"}, EventWords{"n3 stopped answering", "", "bad"}},
-		{meta.Activity{Kind: meta.ActivityBack, Subject: "n3", Amount: 134 * 60_000}, EventWords{"n3 answers again", "was away for 2\u00a0hours", ""}},
+		{meta.Activity{Kind: meta.ActivityBack, Subject: "n3", Amount: 134 * 60_000}, EventWords{"n3 is back", "was down for 2\u00a0hours", ""}},
 		{meta.Activity{Kind: meta.ActivityDeposit, Text: "invoice 17", Amount: 1250}, EventWords{"$12.50 deposited for Ann", "invoice 17", ""}},
-		{meta.Activity{Kind: meta.ActivitySolved, Subject: "copies_missing", Amount: 60_000}, EventWords{"All copies are complete again", "after 1\u00a0minute", ""}},
+		{meta.Activity{Kind: meta.ActivitySolved, Subject: "copies_missing", Amount: 60_000}, EventWords{"All replicas are complete again", "after 1\u00a0minute", ""}},
 		{meta.Activity{Kind: meta.ActivityProblem, Subject: "newer"}, EventWords{"Health reports newer", "", "bad"}},
 		{meta.Activity{Kind: "newer_kind", Subject: "x"}, EventWords{"newer kind", "x", ""}},
 	} {

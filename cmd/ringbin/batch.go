@@ -46,7 +46,7 @@ type batch[F batchFile, R any] struct {
 
 // bindParallel adds the option --parallel: how many files are transferred concurrently.
 func bindParallel(cmd *cobra.Command) *int {
-	return cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("how many small files are under way at a time, 1 to %d", parallelMax))
+	return cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("number of small files to transfer concurrently, 1 to %d", parallelMax))
 }
 
 // run works on all files. It prints each failure. It then returns an error that counts the failures and has

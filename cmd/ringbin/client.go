@@ -52,9 +52,9 @@ type clientOptions struct {
 func bindNodes(cmd *cobra.Command) *clientOptions {
 	o := &clientOptions{cmd: cmd}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.urls, "url", []string{"http://" + defaultHTTP}, "URLs of nodes; when one does not answer, the next is tried")
-	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) of a node, or of the authority that signed it, to trust besides the system's")
-	option.TimeVar(f, &o.timeout, "timeout", time.Minute, "how long to go on trying")
+	f.StringSliceVar(&o.urls, "url", []string{"http://" + defaultHTTP}, "node URLs; if one is unreachable, the next is tried")
+	f.StringVar(&o.caFile, "ca-file", "", "additional certificate (PEM) to trust: a node's, or that of the CA that signed it")
+	option.TimeVar(f, &o.timeout, "timeout", time.Minute, "how long to keep retrying")
 	cmd.Annotations = map[string]string{annotationLogin: "yes"}
 	return o
 }
@@ -62,7 +62,7 @@ func bindNodes(cmd *cobra.Command) *clientOptions {
 // bindKey adds the options for an API key.
 func (o *clientOptions) bindKey() {
 	f := o.cmd.Flags()
-	f.StringVar(&o.key, "key", "", "API key; others on this machine may see it here: a file, RINGBIN_KEY or \"ringbin login\" is safer")
+	f.StringVar(&o.key, "key", "", "API key; other users of this machine can see command lines, so prefer a file, RINGBIN_KEY or \"ringbin login\"")
 	f.StringVar(&o.keyFile, "key-file", "", "file with the API key")
 }
 
@@ -84,10 +84,10 @@ func bindClient(cmd *cobra.Command) *clientOptions {
 func bindOperator(cmd *cobra.Command) *clientOptions {
 	o := bindNodes(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.adminToken, "admin-token", "", "the operator's token")
-	f.StringVar(&o.adminTokenFile, "admin-token-file", "", "file with the operator's token")
+	f.StringVar(&o.adminToken, "admin-token", "", "the admin token")
+	f.StringVar(&o.adminTokenFile, "admin-token-file", "", "file with the admin token")
 	addSecretVar(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
-	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, of which the token follows; RINGBIN_CLUSTER_SECRET can hold the secret itself")
+	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, from which the admin token is derived; RINGBIN_CLUSTER_SECRET can hold the secret itself")
 	return o
 }
 
@@ -150,10 +150,10 @@ func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 // tellWaiting prints why a command keeps retrying, and what the user can do.
 func tellWaiting(w io.Writer, urls []string, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
-		_, _ = fmt.Fprintf(w, "ringbin: %s answers: %s. Trying for another %s\n", e.Node, oneLine(e), quantity.TimeText(left))
+		_, _ = fmt.Fprintf(w, "ringbin: %s responded: %s. Trying for another %s\n", e.Node, oneLine(e), quantity.TimeText(left))
 		return
 	}
-	_, _ = fmt.Fprintf(w, "ringbin: no node answers at %s (%s). Trying for another %s. Start a node with \"ringbin serve --data-dir DIR\", or name one that runs with --url\n",
+	_, _ = fmt.Fprintf(w, "ringbin: no node is reachable at %s (%s). Trying for another %s. Start a node with \"ringbin serve --data-dir DIR\", or give the address of a running one with --url\n",
 		strings.Join(urls, ", "), innermost(last), quantity.TimeText(left))
 }
 
@@ -272,13 +272,13 @@ func withNextStep(err error) error {
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
 	case responded && e.Code() == client.CodeHTTPSOnly:
-		return exitcode.Usagef("%s speaks HTTPS, and was asked in plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
+		return exitcode.Usagef("%s requires HTTPS, but the URL is plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
 	case responded && e.NoRoute() && !strings.HasPrefix(e.Path, "/api/admin/"):
 		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
 	case responded && e.Code() == "insufficient_balance":
 		return fmt.Errorf(`%w. Ask the operator to add credit with "ringbin account deposit"`, err)
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return exitcode.Usagef("%s speaks plain HTTP, and was asked in HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))
+		return exitcode.Usagef("%s serves plain HTTP, but the URL is HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))
 	}
 	if distrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		next := ""

@@ -21,7 +21,7 @@ func TestTellWaiting(t *testing.T) {
 		want string
 	}{
 		{busy, "ringbin: http://b answers: No leader (no_leader, 503). Trying for another 58s\n"},
-		{errors.New("refused"), `ringbin: no node answers at http://a, http://b (refused). Trying for another 58s. Start a node with "ringbin serve --data-dir DIR", or name one that runs with --url` + "\n"},
+		{errors.New("refused"), `ringbin: no node is reachable at http://a, http://b (refused). Trying for another 58s. Start a node with "ringbin serve --data-dir DIR", or give the address of a running one with --url` + "\n"},
 	} {
 		var out strings.Builder
 		if tellWaiting(&out, []string{"http://a", "http://b"}, c.last, 58*time.Second); out.String() != c.want {

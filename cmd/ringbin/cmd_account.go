@@ -19,8 +19,8 @@ import (
 )
 
 func adminCommand() *cobra.Command {
-	token := tokenCommand("Print the operator's token", (*cluster.Trust).AdminToken)
-	return group("admin", "The operator's token, and what only the operator does", token, adminRemove(), adminReports())
+	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
+	return group("admin", "Print the admin token, and handle abuse reports and takedowns", token, adminRemove(), adminReports())
 }
 
 // tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
@@ -60,7 +60,7 @@ type account struct {
 func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 func accountCommand() *cobra.Command {
-	return group("account", "Accounts (operator), and moving them in and out", accountCreate(), accountList(), accountDeposit(), accountDisable(), accountRole(),
+	return group("account", "Manage, export and import accounts", accountCreate(), accountList(), accountDeposit(), accountDisable(), accountRole(),
 		accountQuota(), accountExport(), accountFetch(), accountImport())
 }
 
@@ -70,10 +70,10 @@ func accountCreate() *cobra.Command {
 		Name         string `json:"name"`
 		BalanceCents int64  `json:"balance_cents,omitempty"`
 	}
-	cmd := &cobra.Command{Use: "create", Short: "Make an account", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "create", Short: "Create an account", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
-	cmd.Flags().StringVar(&in.Email, "email", "", "mail address that identifies the account (required); it need not exist")
-	cmd.Flags().StringVar(&in.Name, "name", "", "name; default: the address up to its @")
+	cmd.Flags().StringVar(&in.Email, "email", "", "email address that identifies the account (required); it does not have to exist")
+	cmd.Flags().StringVar(&in.Name, "name", "", "display name; default: the part of the email address before the @")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -112,11 +112,11 @@ func accountDeposit() *cobra.Command {
 		AmountCents int64  `json:"amount_cents"`
 		Reference   string `json:"reference"`
 	}
-	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Credit an account, once for each reference", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Credit an account, once per payment reference", Args: cobra.ExactArgs(1)}
 	o := bindOperator(cmd)
 	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
-	cmd.Flags().StringVar(&in.Reference, "reference", "", "the payment's own id: used once for ever (required)")
+	cmd.Flags().StringVar(&in.Reference, "reference", "", "unique id of the payment; each can be used only once (required)")
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		type deposit struct {
 			ID           string    `json:"id"`
@@ -139,10 +139,10 @@ func accountDeposit() *cobra.Command {
 
 func accountDisable() *cobra.Command {
 	var enable bool
-	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Stop an account's keys at once", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Disable an account's keys immediately", Args: cobra.ExactArgs(1)}
 	o := bindOperator(cmd)
 	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
-	cmd.Flags().BoolVar(&enable, "undo", false, "enable it again")
+	cmd.Flags().BoolVar(&enable, "undo", false, "enable the account again")
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]bool{"disabled": !enable}
@@ -156,7 +156,7 @@ func accountDisable() *cobra.Command {
 
 func accountRole() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "role ACCOUNT admin|user", Short: "Say whether an account administers PasteWizard's pages and tokens", Args: cobra.ExactArgs(2),
+		Use: "role ACCOUNT admin|user", Short: "Set whether an account can administer PasteWizard's pages and tokens", Args: cobra.ExactArgs(2),
 	}
 	o := bindOperator(cmd)
 	ids := o.complete(o.operator, false, accountNames)
@@ -212,19 +212,19 @@ func keyCreate() *cobra.Command {
 	var accountID, secretFile string
 	var days int
 	var rate int64
-	cmd := &cobra.Command{Use: "create", Short: "Make a key and print it, this once; for s3 its id and the secret", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "create", Short: "Create a key and print it once; for S3, print its id and secret", Args: cobra.NoArgs}
 	o := bindEither(cmd)
 	f := cmd.Flags()
-	f.StringVar(&accountID, "account", "", "the account's id, with the operator's token")
+	f.StringVar(&accountID, "account", "", "account id; requires the admin token")
 	f.StringVar(&in.Name, "name", "", "name (required for hashbin, paste69 and s3)")
 	ignoreEnvironment(f, "name")
 	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
-	f.StringVar(&in.API, "api", "hashbin", "API that it is for, with the operator's token: hashbin, paste69, jsonbin, where it replaces the account's master key, pastewizard, or s3")
-	f.StringSliceVar(&in.Scopes, "scopes", nil, "what the key may do, for pastewizard: read, write, admin; for s3: read, write, or append, which adds objects but does not replace or delete any, or get, list, put, delete, bypass; when left out, read and write")
-	f.StringVar(&in.AccessKey, "access-key", "", "access key id for s3, of 3 to 128 letters, digits and ._@-; when left out, a random one")
-	f.StringVar(&secretFile, "secret-file", "", "file with the secret for s3, of 8 to 128 characters; when left out, a random one")
-	f.StringSliceVar(&in.Buckets, "bucket", nil, "place that a key for s3 is for, BUCKET or BUCKET/PREFIX, up to 20 times; when left out, all buckets of the account")
-	f.Int64Var(&rate, "rate-limit", 0, "requests a minute of a token of pastewizard; 0: any number; when left out, as the settings say")
+	f.StringVar(&in.API, "api", "hashbin", "API that the key is for: hashbin, paste69, jsonbin (replaces the account's master key), pastewizard or s3; requires the admin token")
+	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions of the key; for pastewizard: read, write, admin; for s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, bypass; default: read and write")
+	f.StringVar(&in.AccessKey, "access-key", "", "S3 access key id, 3 to 128 letters, digits and ._@-; default: random")
+	f.StringVar(&secretFile, "secret-file", "", "file with the S3 secret key, 8 to 128 characters; default: random")
+	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all of the account's buckets")
+	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		path := "/api/auth/apikeys"
 		c, err := o.client()
@@ -238,9 +238,9 @@ func keyCreate() *cobra.Command {
 			path = "/api/admin/accounts/" + url.PathEscape(accountID) + "/apikeys"
 			c, err = o.operator()
 		case c.Key == "":
-			return exitcode.Usagef("account: required with the operator's token")
+			return exitcode.Usagef("account: required with the admin token")
 		case in.API != "hashbin" || in.Scopes != nil || cmd.Flags().Changed("rate-limit") || in.AccessKey != "" || in.Secret != "" || in.Buckets != nil:
-			return exitcode.Usagef("account: required, with the operator's token, for a key of another API, with scopes or with a limit")
+			return exitcode.Usagef("account: required, together with the admin token, for a key of another API or a key with scopes or a limit")
 		default:
 			in.API = ""
 		}
@@ -254,11 +254,11 @@ func keyCreate() *cobra.Command {
 			in.Rate = &rate
 		}
 		if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: the secret has %d characters. Anybody who sees one signed URL can guess a short secret offline: use %d random characters or more\n", n, secretGood)
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more\n", n, secretGood)
 		}
 		var k apiKey
 		if err := c.CallOnce(cmd.Context(), http.MethodPost, path, in, &k); client.Unclear(err) {
-			return fmt.Errorf("%w. The key may have been made: see \"ringbin key list\"", err)
+			return fmt.Errorf("%w. The key may have been created: see \"ringbin key list\"", err)
 		} else if err != nil {
 			return err
 		}

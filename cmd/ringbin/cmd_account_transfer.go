@@ -33,7 +33,7 @@ const leftOutShown = 20
 // bindTransfer adds the options that the account commands export, fetch and import share. It returns a
 // function that builds their transfer.Options, with progress going to standard error.
 func bindTransfer(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
-	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "the most requests in a minute, retries included; 0: any number")
+	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "maximum requests per minute, including retries; 0: unlimited")
 	return func(dir string, c *client.Client) transfer.Options {
 		return transfer.Options{Dir: dir, Client: c, PerMinute: int(perMinute), Progress: func(items int) {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%d items so far\n", items)
@@ -50,7 +50,7 @@ func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
 	printed := printReport(cmd, r)
 	switch {
 	case err != nil && len(r.Kinds) > 0:
-		return fmt.Errorf("%w. The same command goes on from here", err)
+		return fmt.Errorf("%w. Run the same command again to resume", err)
 	case err == nil && len(r.LeftOut) > 0:
 		return fmt.Errorf("items that were left out: %d. All others are copied", len(r.LeftOut))
 	}
@@ -79,7 +79,7 @@ func printReport(cmd *cobra.Command, r transfer.Report) error {
 
 func accountExport() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export DIR", Short: "Write everything of the key's account into a directory", Args: cobra.ExactArgs(1),
+		Use: "export DIR", Short: "Export everything in the key's account to a directory", Args: cobra.ExactArgs(1),
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
 			"A second run downloads only what is new. The exit status is 1 if something was left out.",
 	}
@@ -94,9 +94,9 @@ func accountExport() *cobra.Command {
 func accountImport() *cobra.Command {
 	var in transfer.ImportOptions
 	cmd := &cobra.Command{
-		Use: "import DIR", Short: "Write a directory of export or fetch into the key's account", Args: cobra.ExactArgs(1),
+		Use: "import DIR", Short: "Import an exported or fetched directory into the key's account", Args: cobra.ExactArgs(1),
 		Long: "Add to the key's account what DIR has and the account lacks. Pastes, short links, notes and bins keep their ids, " +
-			"which takes the operator's token beside the key. Files are paid for from the account's balance. Nothing is stored " +
+			"which requires the admin token in addition to the key. Files are paid for from the account's balance. Nothing is stored " +
 			"if the quota or the balance is too small. The exit status is 1 if something was left out.",
 	}
 	o, options := bindEither(cmd), bindTransfer(cmd, 0)
@@ -119,9 +119,9 @@ func accountImport() *cobra.Command {
 func accountFetch() *cobra.Command {
 	var from, key, keyFile, idsFile string
 	cmd := &cobra.Command{
-		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Write an account on a hosted service into a directory", Args: cobra.ExactArgs(2),
+		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Download an account from a hosted service to a directory", Args: cobra.ExactArgs(2),
 		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
-			"A run that was interrupted goes on where it was. The exit status is 1 if something was left out.",
+			"An interrupted run resumes where it stopped. The exit status is 1 if something was left out.",
 	}
 	// Do not call bindClient here. It would load the URLs and keys of the user's own cluster, and those
 	// keys must not be sent to a third-party service.
@@ -130,8 +130,8 @@ func accountFetch() *cobra.Command {
 	addSecretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
 	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), the XL bins of jsonbin, or pastes of paste69 that its API does not list")
-	f.StringVar(&o.caFile, "ca-file", "", "certificate (PEM) to trust besides the system's")
-	option.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to go on trying one request")
+	f.StringVar(&o.caFile, "ca-file", "", "additional certificate (PEM) to trust")
+	option.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to keep retrying each request")
 	ignoreEnvironment(f, "from")
 	ignoreEnvironment(f, "ids")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -193,21 +193,21 @@ func accountQuota() *cobra.Command {
 	var more transfer.Load
 	var own int64
 	cmd := &cobra.Command{
-		Use: "quota [ACCOUNT]", Short: "Show the account's quotas, check whether a move fits, or set one", Args: cobra.MaximumNArgs(1),
-		Long: "Show the quotas of the key's account. With --bytes or --items, fail with status 5 if so many objects, pastes or bins do " +
+		Use: "quota [ACCOUNT]", Short: "Show or set an account's quotas, or check whether a migration fits", Args: cobra.MaximumNArgs(1),
+		Long: "Show the quotas of the key's account. With --bytes or --items, exit with status 5 if that many objects, pastes or bins do " +
 			"not fit. The operator names an ACCOUNT and gives it a quota of its own with --set.",
 	}
 	o, f := bindEither(cmd), cmd.Flags()
 	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
-	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a move, to check whether it fits")
-	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins of a move, to check whether they fit")
-	option.SizeVar(f, &own, "set", 0, "quota of the ACCOUNT, in place of those in the settings; 0: those again")
+	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a migration, to check whether it fits")
+	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins in a migration, to check whether they fit")
+	option.SizeVar(f, &own, "set", 0, "quota for ACCOUNT that overrides the cluster settings; 0: use the settings again")
 	for _, name := range []string{"bytes", "items", "set"} {
 		ignoreEnvironment(f, name)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.Changed("set") != (len(args) == 1) {
-			return exitcode.Usagef("ACCOUNT and --set go together. Without them, the command shows the quotas of the key's account")
+			return exitcode.Usagef("ACCOUNT and --set must be given together. Without them, the command shows the quotas of the key's account")
 		}
 		if len(args) == 1 {
 			return setQuota(cmd, o, args[0], own)

@@ -37,7 +37,7 @@ const reportsPath = "/api/admin/reports"
 // until the operator has decided about its reports.
 func adminReports() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "reports", Short: "List what was reported as abuse (operator)", Args: cobra.NoArgs,
+		Use: "reports", Short: "List abuse reports (operator)", Args: cobra.NoArgs,
 		Long: `List what strangers have reported as abuse, the most reported first. Decide about
 each with "ringbin admin rm LINK" or "ringbin admin reports dismiss LINK". A report
 also goes when its thing is deleted, expires or is taken down.`,
@@ -75,7 +75,7 @@ func firstLine(text string) string {
 // reportsShow returns the command that prints an item's abuse reports and the beginning of its content.
 func reportsShow() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show LINK", Short: "Print the reports of a thing, and how its content begins", Args: cobra.ExactArgs(1),
+		Use: "show LINK", Short: "Show the reports about an item, and the beginning of its content", Args: cobra.ExactArgs(1),
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -86,7 +86,7 @@ func reportsShow() *cobra.Command {
 			return err
 		}
 		if len(page.Reported) == 0 {
-			return exitcode.With(exitcode.NotFound, fmt.Errorf("%s: nobody has reported it", args[0]))
+			return exitcode.With(exitcode.NotFound, fmt.Errorf("%s: there are no reports about it", args[0]))
 		}
 		r := page.Reported[0]
 		begins, err := preview(cmd, c, r.CID)
@@ -154,7 +154,7 @@ func preview(cmd *cobra.Command, c *client.Client, cid string) (string, error) {
 
 func reportsDismiss() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "dismiss LINK...", Short: "Drop the reports of things, and leave them as they are", Args: cobra.MinimumNArgs(1),
+		Use: "dismiss LINK...", Short: "Dismiss the reports about items, and leave the items in place", Args: cobra.MinimumNArgs(1),
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -55,7 +55,7 @@ func adminRemove() *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
 		Use:   "rm LINK --reason TEXT | rm LINK --undo | rm --list",
-		Short: "Take down for all what a link shows (operator)",
+		Short: "Take down the content behind a link for all users (operator)",
 		Long: `Take down what a link shows. LINK is a CID, or any link that the cluster hands
 out: to a paste, a short link, a bin or a file, with or without host. From now on
 no node serves these bytes or takes them in again. Of a short link, the target is
@@ -69,9 +69,9 @@ time. Both are written into a record that --list prints.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	o := bindOperator(cmd)
-	cmd.Flags().StringVar(&reason, "reason", "", "why, for the record (required to take down)")
-	cmd.Flags().BoolVar(&undo, "undo", false, "allow it again")
-	cmd.Flags().BoolVar(&list, "list", false, "print the record of what was taken down and allowed again")
+	cmd.Flags().StringVar(&reason, "reason", "", "reason to record (required for a takedown)")
+	cmd.Flags().BoolVar(&undo, "undo", false, "undo the takedown")
+	cmd.Flags().BoolVar(&list, "list", false, "list all takedowns and undone takedowns")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case list && (len(args) > 0 || undo):

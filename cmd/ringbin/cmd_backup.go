@@ -24,25 +24,25 @@ import (
 )
 
 func backupCommand() *cobra.Command {
-	token := tokenCommand("Print the token that only reads backups", (*cluster.Trust).BackupToken)
+	token := tokenCommand("Print a token that can only read backups", (*cluster.Trust).BackupToken)
 	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
 --admin-token-file, and needs neither the cluster secret nor the operator's token.`
-	return group("backup", "Backups of the whole cluster (operator)", backupCreate(), backupList(), backupVerify(), backupRestore(), backupKey(), token)
+	return group("backup", "Back up and restore the cluster (operator)", backupCreate(), backupList(), backupVerify(), backupRestore(), backupKey(), token)
 }
 
 // addAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
 // server and the backup commands share these options, so a node's configuration file works for both.
 func addAccessFlags(f *pflag.FlagSet, a *backup.Access) {
-	f.StringVar(&a.KeyFile, "backup-key-file", "", "file of \"ringbin backup key\" that the backup is encrypted with; default: it is not encrypted")
+	f.StringVar(&a.KeyFile, "backup-key-file", "", "file with the encryption key from \"ringbin backup key\"; default: no encryption")
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: the store is asked")
-	f.StringVar(&a.CAFile, "backup-ca-file", "", "certificate (PEM) to trust for the backup's store, besides those of the system")
+	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: detected automatically")
+	f.StringVar(&a.CAFile, "backup-ca-file", "", "additional certificate (PEM) to trust for the backup's S3 endpoint")
 }
 
 // scheduleFlags adds the options for a node's scheduled backups.
 func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
-	f.StringVar(&s.To, "backup-to", "", "while this node leads, it makes backups to this directory or s3:https://HOST/BUCKET/PREFIX")
-	option.TimeVar(f, &s.Every, "backup-every", 0, "time between two backups; 0: a day (1d), at midnight UTC")
+	f.StringVar(&s.To, "backup-to", "", "directory or s3:https://HOST/BUCKET/PREFIX to which the leader writes scheduled backups")
+	option.TimeVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
 	option.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
 	addAccessFlags(f, &s.Access)
 }
@@ -54,7 +54,7 @@ DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.
 
 func backupKey() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "key", Short: "Make a key for encrypted backups", Args: cobra.NoArgs,
+		Use: "key", Short: "Generate a key for encrypted backups", Args: cobra.NoArgs,
 		Long: `Make a key for encrypted backups, and print it or write it to a file that only
 this user can read. Keep a copy outside the cluster: without it nobody can read
 the backup.`,
@@ -83,7 +83,7 @@ const blobTimeout = 15 * time.Second
 
 // errBackupIncomplete makes the command exit with a failure status when a backup lacks
 // some content.
-var errBackupIncomplete = errors.New("the backup is not complete: some content has no copy that can be read; its manifest lists it")
+var errBackupIncomplete = errors.New("the backup is not complete: some content has no readable replica; the manifest lists it")
 
 // nodeSource fetches the data of a backup from the cluster's API, at any node that
 // answers.
@@ -154,18 +154,18 @@ func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, 
 
 func backupCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create DIR", Short: "Make a backup, or bring one up to date", Args: cobra.ExactArgs(1),
+		Use: "create DIR", Short: "Create or update a backup", Args: cobra.ExactArgs(1),
 		Long: `Make a backup of all metadata and all content, or bring the one in DIR up to
 date: only content that is not there yet is fetched. The backup in DIR stays
 what it was until the new one is complete, and a sample of it was read back. A
 run that was interrupted goes on with the content that it lacks.` + aboutLocations,
 	}
 	o := bindOperator(cmd)
-	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token of \"ringbin backup token\", or with the operator's"
+	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\", or with the admin token"
 	var b backup.CreateOptions
 	addAccessFlags(cmd.Flags(), &b.Access)
-	cmd.Flags().BoolVar(&b.Check, "check", false, "hash the content that is there already, and fetch bad files again")
-	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots, and content that nothing refers to any more")
+	cmd.Flags().BoolVar(&b.Check, "check", false, "also hash the content that is already in the backup, and replace damaged files")
+	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots and the content that only they refer to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		source := &nodeSource{o: o}
 		c, err := source.take() // reports wrong options before any file is created
@@ -269,13 +269,13 @@ that is marked as the default, unless --backup-name or --index selects another.`
 
 func backupVerify() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify DIR", Short: "Read a whole backup and hash everything in it", Args: cobra.ExactArgs(1),
+		Use: "verify DIR", Short: "Verify a backup by hashing its contents", Args: cobra.ExactArgs(1),
 		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutLocations,
 	}
 	var o backup.VerifyOptions
 	addAccessFlags(cmd.Flags(), &o.Access)
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
-	cmd.Flags().IntVar(&o.Sample, "sample", 0, "read only so many blobs, chosen at random; 0: all")
+	cmd.Flags().IntVar(&o.Sample, "sample", 0, "verify only this many randomly chosen blobs; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
 		r, err := backup.Verify(cmd.Context(), o)
@@ -305,7 +305,7 @@ func backupVerify() *cobra.Command {
 
 func backupRestore() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "restore DIR", Short: "Make the first node of a new cluster from a backup", Args: cobra.ExactArgs(1),
+		Use: "restore DIR", Short: "Restore a backup as the first node of a new cluster", Args: cobra.ExactArgs(1),
 		Long: `Make the data directory of a cluster of one node, with everything that the
 backup in DIR holds. Start that node as any other, and let others join it: they
 fill up by themselves. The new cluster has an id of its own; keep the old secret
@@ -314,9 +314,9 @@ they were.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
 	addAccessFlags(cmd.Flags(), &o.Access)
-	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "directory to make (required)")
+	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
-	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore what there is when content of the backup is missing or bad")
+	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore the rest even if some content is missing or damaged")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
 		r, err := backup.Restore(cmd.Context(), o)

@@ -15,7 +15,7 @@ import (
 func benchCommand() *cobra.Command {
 	o := bench.Defaults()
 	cmd := &cobra.Command{
-		Use: "bench", Short: "Measure a running cluster, beside what this machine could do at most", Args: cobra.NoArgs,
+		Use: "bench", Short: "Benchmark a running cluster and compare it with this machine's limits", Args: cobra.NoArgs,
 		Long: "Measure puts and gets of several sizes, strong reads, memory and bytes written, beside a bare HTTP server, the fsync rate\n" +
 			"and the SHA-512 speed of this machine in the same run. Every put is of new random content, for 30 days, and is charged.\n" +
 			"What the nodes use is read from their admin URLs: CPU time of this command is in no figure, but it takes part of the machine.\n" +
@@ -25,19 +25,19 @@ func benchCommand() *cobra.Command {
 	cmd.Annotations = nil // ignore the stored login: others may use that cluster
 	f := cmd.Flags()
 	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the order of url")
-	option.TimeVar(f, &o.Duration, "duration", o.Duration, "time for each kind and size")
-	f.Float64Var(&o.Rate, "rate", o.Rate, "requests to begin each second, whether or not others are answered; 0: the next one when one is answered")
-	f.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "requests under way at once; 0: 64, of more than 1 KiB 16, of more than 64 KiB 8, of more than 1 MiB 4")
-	f.StringSliceVar(&o.Sizes, "sizes", o.Sizes, "sizes of content")
+	option.TimeVar(f, &o.Duration, "duration", o.Duration, "duration of each workload and size")
+	f.Float64Var(&o.Rate, "rate", o.Rate, "requests to start per second, regardless of responses; 0: start the next when one completes")
+	f.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "concurrent requests; 0: 64, or 16 above 1 KiB, 8 above 64 KiB, and 4 above 1 MiB")
+	f.StringSliceVar(&o.Sizes, "sizes", o.Sizes, "content sizes")
 	f.StringSliceVar(&o.Workloads, "workloads", o.Workloads, "what to measure, of "+strings.Join(bench.Workloads(), ", "))
-	f.IntVar(&o.Reads, "reads", o.Reads, "gets in a hundred requests of mixed")
-	f.StringVar(&o.Keys, "keys", o.Keys, "which content is read: uniform, or zipf (some much more often)")
-	f.BoolVar(&o.IdempotencyKeys, "idempotency-keys", o.IdempotencyKeys, "send one with each put, as the client's commands do")
-	f.StringVar(&o.Dir, "dir", o.Dir, "directory for the fsync measurement and the nodes of self: on the disk to be measured")
+	f.IntVar(&o.Reads, "reads", o.Reads, "percentage of reads in the mixed workload")
+	f.StringVar(&o.Keys, "keys", o.Keys, "distribution of reads: uniform or zipf")
+	f.BoolVar(&o.IdempotencyKeys, "idempotency-keys", o.IdempotencyKeys, "send an Idempotency-Key with each upload, as the client commands do")
+	f.StringVar(&o.Dir, "dir", o.Dir, "directory on the disk to measure, for the fsync test and the nodes of --self")
 	f.StringVar(&o.Profile, "profile", o.Profile, "directory for CPU, allocs, mutex and block profiles of each node in each workload")
-	f.BoolVar(&o.Self, "self", o.Self, "start nodes on spare ports for it, each a process of its own, and stop them")
+	f.BoolVar(&o.Self, "self", o.Self, "start a temporary cluster of separate processes on free ports")
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, fmt.Sprintf("how many nodes self starts, %d at most; the goals are of %d", bench.NodesMax, o.Nodes))
-	f.StringArrayVar(&o.NodeArgs, "node-arg", o.NodeArgs, "one more flag for the nodes of self")
+	f.StringArrayVar(&o.NodeArgs, "node-arg", o.NodeArgs, "additional flag for the nodes of --self")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var err error
 		if o.Program, err = os.Executable(); err != nil {
@@ -57,7 +57,7 @@ func benchCommand() *cobra.Command {
 		return errors.Join(err, show(cmd, report, report.WriteText)) // after an error, the report is partial
 	}
 	cmd.AddCommand(&cobra.Command{
-		Use: "floor-server", Short: "A server that answers from memory", Args: cobra.NoArgs, Hidden: true,
+		Use: "floor-server", Short: "Run the in-memory baseline server", Args: cobra.NoArgs, Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return bench.ServeFloor(cmd.Context(), cmd.OutOrStdout())
 		},

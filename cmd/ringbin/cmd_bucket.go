@@ -17,7 +17,7 @@ func bucketCommand() *cobra.Command {
 // bucketList returns the command that lists buckets with their sizes. All other bucket operations
 // are left to S3 clients.
 func bucketList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the account's buckets, with the bytes of old versions apart", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List the account's buckets and the size of their current and old versions", Args: cobra.NoArgs}
 	o := bindClient(cmd)
 	o.run(o.account, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type bucket struct {

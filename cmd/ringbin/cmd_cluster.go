@@ -18,12 +18,12 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	return group("cluster", "The cluster's members (operator)", clusterStatus(), clusterEvents(), clusterRemove(), clusterLeave(), clusterAbortLeave(),
+	return group("cluster", "Manage cluster membership (operator)", clusterStatus(), clusterEvents(), clusterRemove(), clusterLeave(), clusterAbortLeave(),
 		clusterHold(true), clusterHold(false), clusterRecover(), clusterRejoin())
 }
 
 func clusterStatus() *cobra.Command {
-	cmd := &cobra.Command{Use: "status", Short: "Print the members and how they are", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) { printStatus(w, s) })
@@ -41,7 +41,7 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 		_, _ = fmt.Fprintf(w, "ring %d is being filled: %d of %d partitions to be handed over, %d blobs of %d bytes to be fetched\n",
 			s.NextRing, s.Move.Left, storage.Partitions, s.Move.Blobs, s.Move.Bytes)
 	case s.Move.Held:
-		_, _ = fmt.Fprintln(w, "ring changes are held: ringbin cluster resume-move lets them go on")
+		_, _ = fmt.Fprintln(w, "rebalancing is paused: run \"ringbin cluster resume-move\" to continue")
 	}
 	printTable(w, "NAME\tID\tROLE\tSTATE\tRPC\tPARTITIONS\tBLOBS\tBYTES\tMISSING\tAPPLIED\tFREE", s.Nodes, func(n node.MemberStatus) []any {
 		role, state, free := "non-voter", "down", "-"
@@ -85,7 +85,7 @@ type event struct {
 
 func clusterEvents() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "events", Short: "Print what happened in the cluster", Args: cobra.NoArgs,
+		Use: "events", Short: "Show the cluster's activity log", Args: cobra.NoArgs,
 		Long: `Print what happened in the cluster, the newest last: nodes that were away,
 leaders, missing copies, reports of abuse, takedowns, deposits, changed settings,
 backups, and logins of the operator. The cluster remembers it for 90 days, and up

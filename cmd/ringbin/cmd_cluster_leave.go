@@ -24,12 +24,12 @@ const (
 func clusterLeave() *cobra.Command {
 	var force, wait bool
 	cmd := &cobra.Command{
-		Use: "leave [ID|NAME]", Short: "Drain a living member and take it out", Args: cobra.MaximumNArgs(1),
-		Long: "Drain a living member, by default the node that answers: its partitions are handed over, then its vote and\n" +
-			"its leadership, and its process ends. The others do the work; it goes on through restarts and new leaders.",
+		Use: "leave [ID|NAME]", Short: "Drain a running member and remove it from the cluster", Args: cobra.MaximumNArgs(1),
+		Long: "Drain a running member, by default the node that receives the request. It hands over its partitions, its vote and\n" +
+			"its leadership, and then exits. The other members do the work, which continues across restarts and leader changes.",
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "even if there will be fewer copies, or voters of whom none may be lost")
-	cmd.Flags().BoolVar(&wait, "wait", false, "return when it has left")
+	cmd.Flags().BoolVar(&force, "force", false, "proceed even if this reduces the number of replicas or leaves no fault tolerance")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
 	o := bindOperator(cmd)
 	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -54,7 +54,7 @@ func clusterLeave() *cobra.Command {
 				_, _ = fmt.Fprintln(w, id, "has left")
 				return
 			}
-			_, _ = fmt.Fprintln(w, id, "is leaving: ringbin cluster status shows how far it is")
+			_, _ = fmt.Fprintln(w, id, "is leaving: \"ringbin cluster status\" shows the progress")
 		})
 	})
 	return cmd
@@ -141,7 +141,7 @@ func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
 }
 
 func clusterAbortLeave() *cobra.Command {
-	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Keep a member that was to leave", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Cancel the departure of a leaving member", Args: cobra.ExactArgs(1)}
 	o := bindOperator(cmd)
 	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -156,13 +156,13 @@ func clusterAbortLeave() *cobra.Command {
 
 func clusterHold(hold bool) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "abort-move", Short: "Drop the ring change under way and have none begun", Args: cobra.NoArgs,
-		Long: "Drop the ring change under way and have no other one begun, until resume-move or until the members change.\n" +
-			"Partitions that were handed over stay with their new owners; all content keeps its copies.",
+		Use: "abort-move", Short: "Cancel the current rebalance and pause rebalancing", Args: cobra.NoArgs,
+		Long: "Cancel the current rebalance, and start no other until resume-move is run or the membership changes.\n" +
+			"Partitions that were handed over stay with their new owners, and all content keeps its replicas.",
 	}
 	said := "ring changes are held"
 	if !hold {
-		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Let ring changes go on after abort-move", "", "ring changes go on"
+		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "ring changes go on"
 	}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -15,7 +15,7 @@ import (
 // bindOffline adds the option of commands that work on a data directory without a
 // running node.
 func bindOffline(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "data-dir", "", "the node's data directory; no node may run on it (required)")
+	cmd.Flags().StringVar(dir, "data-dir", "", "the data directory of the stopped node (required)")
 }
 
 // offlineLogger returns a logger that only writes errors.
@@ -27,7 +27,7 @@ var errNotSure = exitcode.Usagef("nothing was changed: give --yes to do it")
 
 func clusterRecover() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Rebuild a cluster from one node, the others being lost for ever", Args: cobra.NoArgs,
+		Use: "recover", Short: "Rebuild a cluster from one node after the others are permanently lost", Args: cobra.NoArgs,
 		Long: `Rebuild a cluster from the node that survived, when so many others are lost for
 ever that no majority can come back. Run it on the survivor's directory while no
 node runs; without --yes it only says what it would do.
@@ -44,8 +44,8 @@ changes nothing while one of them runs.`,
 	var o offline.RecoverOptions
 	bindOffline(cmd, &o.DataDir)
 	cmd.Flags().BoolVar(&o.Do, "yes", false, "do it")
-	cmd.Flags().BoolVar(&o.Force, "force", false, "do it although other members run")
-	cmd.Flags().StringVar(&o.LostFile, "lost-file", "", "list of the blobs without a copy here; default: lost-blobs.txt in the data directory")
+	cmd.Flags().BoolVar(&o.Force, "force", false, "proceed even though other members are running")
+	cmd.Flags().StringVar(&o.LostFile, "lost-file", "", "file for the list of blobs without a replica on this node; default: lost-blobs.txt in the data directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = offlineLogger(cmd)
 		r, err := offline.Recover(cmd.Context(), o)
@@ -102,7 +102,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 
 func clusterRejoin() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rejoin", Short: "Make a blank node of an old disk, which keeps its blobs", Args: cobra.NoArgs,
+		Use: "rejoin", Short: "Turn an old data directory into a new node that keeps its blobs", Args: cobra.NoArgs,
 		Long: `Make a node forget that it was a member: it loses its id, its log and its
 metadata, and keeps its blobs. Started with --join it becomes a new member that
 need not fetch what it has. For what is left beside the survivor that a cluster

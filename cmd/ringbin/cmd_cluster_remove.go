@@ -20,13 +20,13 @@ import (
 
 func clusterRemove() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove ID|NAME", Short: "Take a dead member out for ever", Args: cobra.ExactArgs(1),
+		Use: "remove ID|NAME", Short: "Remove a dead member permanently", Args: cobra.ExactArgs(1),
 		Long: `Take a member out for ever: its disk is refused, should it come back. It is for
 the dead; "ringbin cluster leave" empties a living member first. On a terminal
 the command asks before it removes a member that answers.`,
 	}
 	var yes bool
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask, even if the member answers")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
 	o := bindOperator(cmd)
 	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -84,7 +84,7 @@ func noMajority(s node.ClusterStatus) error {
 		return nil
 	}
 	return exitcode.With(exitcode.Unavailable, fmt.Errorf(
-		"%d of %d voters answer, and without a majority no member can be removed: start %s. If a majority is lost for ever: \"ringbin cluster recover\" on a survivor",
+		"%d of %d voters are reachable, and without a quorum no member can be removed: start %s. If the quorum is permanently lost, run \"ringbin cluster recover\" on a survivor",
 		responding, voters, strings.Join(down, ", ")))
 }
 

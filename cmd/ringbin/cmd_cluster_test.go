@@ -69,7 +69,7 @@ func TestCommandsOnACluster(t *testing.T) { //nolint:paralleltest // a whole clu
 	c.Kill(1)
 	var out, problems bytes.Buffer
 	code := run(streams{in: strings.NewReader(""), out: &out, err: &problems}, []string{"cluster", "remove", second, operator, url(0)})
-	if code != exitcode.Unavailable || !strings.Contains(problems.String(), "1 of 2 voters answer, and without a majority no member can be removed: start "+second) {
+	if code != exitcode.Unavailable || !strings.Contains(problems.String(), "1 of 2 voters are reachable, and without a quorum no member can be removed: start "+second) {
 		t.Errorf("removing %s exits with %d: %s", second, code, problems.String())
 	}
 }

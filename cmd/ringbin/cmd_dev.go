@@ -97,7 +97,7 @@ type devOptions struct {
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Run a whole cluster on loopback, to try things", Args: rejectUnknownCommand,
+		Use: "dev", Short: "Run a local cluster for development and experiments", Args: rejectUnknownCommand,
 		Long: `Run N nodes, each in a process of its own, with an account and keys. It prints export
 lines for the shell in which you try things. There "ringbin dev stop n2" kills a node,
 and "ringbin dev start n2" brings it back.
@@ -108,9 +108,9 @@ directory was deleted, is a new node at the next start.`,
 	}
 	cmd.AddCommand(devStop(), devStart(), devServe())
 	f := cmd.Flags()
-	f.IntVar(&o.nodes, "nodes", 3, "number of nodes of a new cluster, 1 to 9")
-	f.StringVar(&o.dir, "data-dir", "./dev", "directory of all nodes' data")
-	f.IntVar(&o.httpPort, "http-base-port", 0, "public port of the first node; node i uses the four ports from base + 10 i; default: 8080 or, if ports are taken, other ones")
+	f.IntVar(&o.nodes, "nodes", 3, "number of nodes in a new cluster, 1 to 9")
+	f.StringVar(&o.dir, "data-dir", "./dev", "directory for the data of all nodes")
+	f.IntVar(&o.httpPort, "http-base-port", 0, "public port of the first node; node i uses four ports from base + 10 i; default: 8080, or free ports if that is in use")
 	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return runDev(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -424,7 +424,7 @@ func (d *devCluster) addr(i, offset int) string {
 func (d *devCluster) waitAllReady(ctx context.Context) error {
 	err := d.await(ctx, stageReady, d.running())
 	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
-		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may be no majority: delete %s to begin anew", err, blank, d.o.dir)
+		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may not form a quorum: delete %s to start over", err, blank, d.o.dir)
 	}
 	for i, p := range d.nodes {
 		if err == nil && p == nil {
@@ -554,12 +554,12 @@ func (d *devCluster) tell(out io.Writer) {
 		{"MASTER", d.state.BinKey, ""},
 		{"T", d.state.WizardKey, ""},
 		{"ACCOUNT", d.state.Account, ""},
-		{"AWS_ACCESS_KEY_ID", d.state.S3ID, "programs for S3 use these"},
+		{"AWS_ACCESS_KEY_ID", d.state.S3ID, "for S3 clients"},
 		{"AWS_SECRET_ACCESS_KEY", d.state.S3Secret, ""},
 		{"AWS_ENDPOINT_URL", urls[0], ""},
 		{"AWS_REGION", "ringbin", ""},
 		{"AWS_DEFAULT_REGION", "ringbin", ""},
-		{"RINGBIN_URL", strings.Join(urls, ","), "the commands of ringbin use these"},
+		{"RINGBIN_URL", strings.Join(urls, ","), "for the ringbin command"},
 		{"RINGBIN_KEY", d.state.Key, ""},
 		{"RINGBIN_PASTE_KEY", d.state.PasteKey, ""},
 		{"RINGBIN_ADMIN_TOKEN", d.token, ""},

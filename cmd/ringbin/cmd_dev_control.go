@@ -55,24 +55,24 @@ type devResult struct {
 
 func devStop() *cobra.Command {
 	return devOrderCommand(false, &cobra.Command{
-		Use: "stop NODE...", Short: "Kill nodes of the cluster that \"ringbin dev\" runs",
-		Long: "Kill nodes of the cluster that \"ringbin dev\" runs, with SIGKILL: they have no time to\nsave or hand over anything. The other nodes go on.",
+		Use: "stop NODE...", Short: "Kill nodes of the \"ringbin dev\" cluster",
+		Long: "Kill nodes of the \"ringbin dev\" cluster with SIGKILL, so that they cannot save or hand over\nanything. The other nodes keep running.",
 	})
 }
 
 func devStart() *cobra.Command {
 	return devOrderCommand(true, &cobra.Command{
-		Use: "start NODE...", Short: "Start nodes of the cluster that \"ringbin dev\" runs again",
-		Long: "Start nodes of the cluster that \"ringbin dev\" runs again. If a majority runs, wait until they\nserve. A node that was removed, or whose directory was deleted, joins as a new one.",
+		Use: "start NODE...", Short: "Restart nodes of the \"ringbin dev\" cluster",
+		Long: "Restart nodes of the \"ringbin dev\" cluster and, if a quorum is running, wait until they are ready.\nA node that was removed, or whose directory was deleted, joins as a new node.",
 	})
 }
 
 func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 	var dir, exported string
-	cmd.Flags().StringVar(&dir, "data-dir", "./dev", "directory that \"ringbin dev\" was given")
+	cmd.Flags().StringVar(&dir, "data-dir", "./dev", "data directory of the running \"ringbin dev\"")
 	// This second flag exists for its environment variable, RINGBIN_DEV_DIR, which "ringbin dev" tells the user
 	// to export. Exporting RINGBIN_DATA_DIR instead would also affect "ringbin serve".
-	cmd.Flags().StringVar(&exported, "dev-dir", "", "the same, unless data-dir is given; the export lines of \"ringbin dev\" set it")
+	cmd.Flags().StringVar(&exported, "dev-dir", "", "default for --data-dir, set by the export lines of \"ringbin dev\"")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) > devNodesMax {
 			return fmt.Errorf("name 1 to %d nodes, as in \"ringbin dev %s n2\"", devNodesMax, cmd.Name())
@@ -90,7 +90,7 @@ func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 		return show(cmd, r, func(w io.Writer) {
 			_, _ = fmt.Fprintln(w, strings.TrimSuffix(fmt.Sprintf("%d of %d nodes run: %s", len(r.Running), r.Nodes, strings.Join(r.Running, ", ")), ": "))
 			if len(r.Running) <= r.Nodes/2 {
-				_, _ = fmt.Fprintln(w, "Without a majority of its members, the cluster writes nothing.")
+				_, _ = fmt.Fprintln(w, "Without a quorum, the cluster accepts no writes.")
 			}
 		})
 	}

@@ -47,7 +47,7 @@ type diagnosis struct {
 
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Explain what is wrong, and what to do", Args: cobra.NoArgs,
+		Use: "doctor", Short: "Diagnose problems and suggest fixes", Args: cobra.NoArgs,
 		Long: `Ask nodes how they are, and explain each reason for which they are not well, and
 what to do. The admin ports tell numbers and times; a public URL tells the reasons,
 and shows whether links lead back to it through a proxy.
@@ -58,8 +58,8 @@ nothing was found.`,
 	var dir string
 	var ready, single bool
 	cmd.Flags().StringSliceVar(&admins, "admin-url", []string{"http://" + defaultAdmin}, "URLs of nodes' admin ports, or public ports")
-	cmd.Flags().StringVar(&dir, "data-dir", "", "a node's data directory on this machine, to be looked at")
-	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for health checks of containers")
+	cmd.Flags().StringVar(&dir, "data-dir", "", "a local data directory to inspect")
+	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for container health checks")
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var all []examined
@@ -127,8 +127,8 @@ func examine(ctx context.Context, u string, single bool) examined {
 	if err != nil {
 		e.Status = "unreachable"
 		e.Findings = append(e.Findings, diagnosis{Code: "unreachable", Text: err.Error(), Advice: health.Advice{
-			Meaning: "Nothing answers there as a node does.",
-			Do:      "Start the node. If it ends by itself, its log has the reason. If it runs, give its address with --admin-url; the admin port listens on loopback by default.",
+			Meaning: "No ringbin node responds at this address.",
+			Do:      "Start the node. If it exits again, its log has the reason. If it is running, give its address with --admin-url; the admin port listens on loopback by default.",
 		}})
 		return e
 	}
@@ -136,7 +136,7 @@ func examine(ctx context.Context, u string, single bool) examined {
 	for _, r := range found.Reasons {
 		a, known := found.Advise(r.Code)
 		if !known {
-			a = health.Advice{Meaning: "This program does not know this reason: the node is of a newer version.", Do: "Use that version's doctor."}
+			a = health.Advice{Meaning: "This binary does not know this reason, because the node runs a newer version.", Do: "Use that version's doctor."}
 		}
 		f := diagnosis{Code: r.Code, Text: r.Text, Count: r.Count, Members: r.Members, Advice: a}
 		if !r.Since.IsZero() {
@@ -155,7 +155,7 @@ func examine(ctx context.Context, u string, single bool) examined {
 	}
 	if off := found.off; off != 0 {
 		e.Findings = append(e.Findings, diagnosis{Code: "clock_differs", Text: fmt.Sprintf("this machine's clock is off from the node's by %s", off), Advice: health.Advice{
-			Meaning: "One of the two clocks is wrong. Nodes whose clocks are off do not serve.", Do: "Mend the time service of both.",
+			Meaning: "One of the two clocks is wrong. A node with a wrong clock does not serve requests.", Do: "Fix the time synchronisation on both machines.",
 		}})
 	}
 	return e
@@ -234,7 +234,7 @@ func parseHealth(b []byte) (node.Health, error) {
 		Reasons []string `json:"reasons"`
 	}
 	if err := json.Unmarshal(b, &public); err != nil || public.Status == "" {
-		return h, errors.New("the answer is not a node's health")
+		return h, errors.New("the response is not a node's health report")
 	}
 	h = node.Health{Status: public.Status, Ready: public.Ready}
 	for _, code := range public.Reasons {

@@ -12,7 +12,7 @@ import (
 
 func fsckCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "fsck", Short: "Check a node's data directory while no node runs on it", Args: cobra.NoArgs,
+		Use: "fsck", Short: "Check the data directory of a stopped node", Args: cobra.NoArgs,
 		Long: `Check a node's data directory while no node runs on it, and change nothing:
 the Raft log entry by entry, the metadata table by table with the ledger, and
 every copy of content against its name. Each problem is one line; the exit code
@@ -20,7 +20,7 @@ is 0 when there is none.`,
 	}
 	var o offline.FsckOptions
 	bindOffline(cmd, &o.DataDir)
-	cmd.Flags().BoolVar(&o.Blobs, "blobs", true, "read and hash every copy of content")
+	cmd.Flags().BoolVar(&o.Blobs, "blobs", true, "also read and hash every replica")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = slog.New(slog.DiscardHandler) // the report lists the problems
 		r, err := offline.Fsck(cmd.Context(), o)

@@ -27,7 +27,7 @@ import (
 func getCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
-		Use: "get WHAT", Short: "Download a file, a folder or a paste, verified as it is written", Args: cobra.ExactArgs(1),
+		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: cobra.ExactArgs(1),
 		Long: operandHelp + `
 
 A link is fetched from the host that it names. Every byte is checked against the CID:

@@ -51,12 +51,12 @@ func keyList() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "list [ACCOUNT]", Short: "List the account's keys", Args: cobra.MaximumNArgs(1),
-		Long: "List the account's keys of HashBin. With --all, list everything that works for the account: keys and tokens " +
-			"of all APIs, and open logins. The operator names an ACCOUNT and gets that list.",
+		Long: "List the account's HashBin keys. With --all, list all of its credentials: the keys and tokens " +
+			"of all APIs, and open sessions. With the admin token, give an ACCOUNT to get that list.",
 	}
 	o := bindEither(cmd)
 	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
-	cmd.Flags().BoolVar(&all, "all", false, "list the keys and tokens of all APIs, and open logins")
+	cmd.Flags().BoolVar(&all, "all", false, "list the keys and tokens of all APIs, and open sessions")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, path, err := o.credentials(strings.Join(args, ""))
 		if err != nil {
@@ -127,11 +127,11 @@ func keyRevoke() *cobra.Command {
 	var withCreated bool
 	cmd := &cobra.Command{
 		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
-		Long: "Revoke a key or token of any API, or end a login. Keys and tokens that were created with it go on, unless " +
-			"--with-created is given. The command lists them. The operator names the ACCOUNT, too.",
+		Long: "Revoke a key or token of any API, or a session. Keys and tokens that were created with it stay valid, unless " +
+			"--with-created is given. The command lists them. With the admin token, also give the ACCOUNT.",
 	}
 	o := bindEither(cmd)
-	cmd.Flags().BoolVar(&withCreated, "with-created", false, "revoke also the keys and tokens that were created with it")
+	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		account, id := strings.Join(args[:len(args)-1], ""), args[len(args)-1]
 		c, path, err := o.credentials(account)

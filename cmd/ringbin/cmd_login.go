@@ -76,7 +76,7 @@ func applyLogin(cmd *cobra.Command) error {
 
 func loginCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "login [URL...]", Short: "Store the URL and the keys that other commands use",
+		Use: "login [URL...]", Short: "Save the URL and keys for other commands",
 		Long: `Store URLs of nodes and the keys for them, so that other commands need neither. The
 file is ` + loginFile + ` in your configuration directory ($XDG_CONFIG_HOME or
 ~/.config on Linux), and only you can read it.
@@ -293,8 +293,8 @@ func findPublicURL(ctx context.Context, c *client.Client, status node.ClusterSta
 
 func logoutCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "Forget what login stored", Args: cobra.NoArgs,
-		Long: "Delete the file of \"ringbin login\", with the logins for all URLs. The keys stay valid: \"ringbin key revoke ID\" ends one.",
+		Use: "logout", Short: "Delete the saved URL and keys", Args: cobra.NoArgs,
+		Long: "Delete the file that \"ringbin login\" wrote, with the credentials for all URLs. The keys stay valid; use \"ringbin key revoke ID\" to revoke one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			path, err := loginPath()
 			if err != nil {

@@ -51,9 +51,9 @@ one line for each upload, without its name. --names adds the names there, too.`,
 	o := bindClient(cmd)
 	o.bindPasteKey()
 	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
-	cmd.Flags().BoolVar(&pastes, "pastes", false, "list the pastes that were made with a key for pastes of your account")
+	cmd.Flags().BoolVar(&pastes, "pastes", false, "list the account's pastes instead of its files")
 	ignoreEnvironment(cmd.Flags(), "pastes")
-	cmd.Flags().BoolVar(&names, "names", false, "print a line for each name, also in a pipe")
+	cmd.Flags().BoolVar(&names, "names", false, "print one line per name, even in a pipe")
 	ignoreEnvironment(cmd.Flags(), "names")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if pastes && len(args) > 0 {

@@ -40,7 +40,7 @@ func readPasted(resp *http.Response, node string) (pasted, error) {
 		return pasted{strings.TrimSpace(string(text)), resp.Header.Get("X-Url-Delete")}, nil
 	}
 	if err := json.Unmarshal(text, &old); err != nil {
-		return pasted{}, fmt.Errorf("the answer of %s can't be read: %w", node, err)
+		return pasted{}, fmt.Errorf("the response of %s can't be read: %w", node, err)
 	}
 	for _, link := range []*string{&old.Data.URL, &old.Data.Delete} {
 		if strings.HasPrefix(*link, "/") {
@@ -51,7 +51,7 @@ func readPasted(resp *http.Response, node string) (pasted, error) {
 }
 
 var errNoPasteKey = exitcode.With(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
-	"The operator makes one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
+	"The operator creates one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
 
 // explainPasteError adds advice for the user to the error of a paste that lacks a key or is too large.
 func explainPasteError(err error, key string) error {
@@ -83,7 +83,7 @@ func pasteCommand() *cobra.Command {
 	var name, expires string
 	var private, encrypt bool
 	cmd := &cobra.Command{
-		Use: "paste [FILE|-]", Short: "Make a paste of a file or of standard input, and print its link", Args: cobra.MaximumNArgs(1),
+		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link", Args: cobra.MaximumNArgs(1),
 		Long: `Make a paste of a file or of standard input, and print its link. A paste needs no
 key, unless the cluster wants one. With a key for pastes (--paste-key-file,
 RINGBIN_PASTE_KEY or "ringbin login") it belongs to your account, may be private, and
@@ -95,11 +95,11 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 	o := bindNodes(cmd)
 	o.bindPasteKey()
 	f := cmd.Flags()
-	f.StringVar(&name, "name", "", "name of the paste, whose extension chooses the colours; default: the file's")
+	f.StringVar(&name, "name", "", "file name of the paste, whose extension selects the syntax highlighting; default: the file's name")
 	ignoreEnvironment(f, "name")
-	f.StringVar(&expires, "expires", "", "how long to keep it, such as 1h, 7d or never; default: by its size")
-	f.BoolVar(&encrypt, "encrypt", false, "encrypt name and content; only the whole link opens the paste")
-	f.BoolVar(&private, "private", false, "only your account can read it; needs a key")
+	f.StringVar(&expires, "expires", "", "retention period, such as 1h, 7d or never; default: depends on the size")
+	f.BoolVar(&encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
+	f.BoolVar(&private, "private", false, "allow only your account to read it; requires a key")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		apiKey, err := o.keyForPastes()
 		if err != nil {

@@ -56,7 +56,7 @@ terminal the command also prints a URL for each file, and only a total for folde
 	option.DaysVar(cmd.Flags(), &days, "days", monthDays, "retention, such as 90, 6mo or 1y; rounded up to a multiple of 30 days")
 	cmd.Flags().BoolP("recursive", "r", false, "has no effect, because folders are always uploaded recursively")
 	ignoreEnvironment(cmd.Flags(), "recursive")
-	cmd.Flags().StringVar(&name, "name", "", "another name for the one file or folder, or a name for standard input")
+	cmd.Flags().StringVar(&name, "name", "", "name under which to store the file, the folder or standard input")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {

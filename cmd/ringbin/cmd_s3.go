@@ -24,14 +24,14 @@ type webhook struct {
 }
 
 func s3Command() *cobra.Command {
-	webhooks := group("target", "Addresses to which the cluster posts events of buckets (operator)", webhookAdd(), webhookList(), webhookRemove(), webhookResume())
-	return group("s3", "What the operator sets up for the S3 API", webhooks)
+	webhooks := group("target", "Manage webhooks for S3 event notifications (operator)", webhookAdd(), webhookList(), webhookRemove(), webhookResume())
+	return group("s3", "Administer the S3 API (operator)", webhooks)
 }
 
 func webhookAdd() *cobra.Command {
 	var tokenFile string
 	cmd := &cobra.Command{
-		Use: "add NAME URL", Short: "Add a target for events of buckets, or change the one of this name", Args: cobra.ExactArgs(2),
+		Use: "add NAME URL", Short: "Add or change a webhook target for S3 events", Args: cobra.ExactArgs(2),
 		Long: `Add a target for events of buckets, or change the one of this name. Users name it in
 the configuration of their buckets, as arn:minio:sqs::NAME:webhook. They can't give
 an address of their own. Events that wait for a target stay when it is changed.`,
@@ -56,7 +56,7 @@ an address of their own. Events that wait for a target stay when it is changed.`
 }
 
 func webhookList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the targets, and how many events wait for each", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List the targets and their queued events", Args: cobra.NoArgs}
 	o := bindOperator(cmd)
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct {
@@ -74,7 +74,7 @@ func webhookList() *cobra.Command {
 
 func webhookRemove() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a target, and the events that wait for it", Args: cobra.ExactArgs(1),
+		Use: "remove NAME", Short: "Remove a target and its queued events", Args: cobra.ExactArgs(1),
 		Long: `Remove a target, and the events that wait for it. Buckets that name it keep their
 configuration, which has no effect until there is a target of this name again.`,
 	}

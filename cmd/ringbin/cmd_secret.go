@@ -18,9 +18,9 @@ func secretCommand() *cobra.Command {
 	var file string
 	var force bool
 	cmd := &cobra.Command{
-		Use: "secret", Short: "Make a new cluster secret", Args: cobra.NoArgs,
-		Long: "Make a new cluster secret, and print it or write it to a file that only this user can read.\n" +
-			"Whoever has the secret controls the cluster.",
+		Use: "secret", Short: "Generate a cluster secret", Args: cobra.NoArgs,
+		Long: "Generate a cluster secret, and print it or write it to a file that only this user can read.\n" +
+			"Anyone who has the secret controls the cluster.",
 	}
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")

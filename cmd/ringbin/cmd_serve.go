@@ -53,8 +53,8 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 	var waits bool
 	cmd := &cobra.Command{
 		Use: "serve", Short: "Run a node", Args: cobra.NoArgs,
-		Long: "Run a node. Alone it is a cluster of one. With --join and --bootstrap-expect, the same on every node,\n" +
-			"the nodes make one cluster of exactly that many; later nodes need --join only.",
+		Long: "Run a node. By default it forms a cluster of one. With the same --join and --bootstrap-expect on every node,\n" +
+			"exactly that many nodes form one cluster; nodes added later need only --join.",
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
@@ -63,30 +63,30 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 	addFlagGroup(f, "Addresses", func(f *pflag.FlagSet) { addAddressFlags(f, &cfg) })
 	addFlagGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
 		addCertificateFlags(f, &cfg)
-		f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "a TLS terminator stands in front: serve plain HTTP on any address, and trust proxies on private networks")
-		f.StringSliceVar(&proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For counts; default: none, or with behind-tls loopback and private networks")
+		f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "run behind a TLS-terminating proxy: serve plain HTTP on any address, and trust proxies on private networks")
+		f.StringSliceVar(&proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For is trusted; default: none, or loopback and private networks with behind-tls")
 	})
 	addFlagGroup(f, "S3", func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.S3, "s3", "", "address of an additional port that serves only S3, with the TLS and proxy settings of --http; empty: off")
 		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain for BUCKET.DOMAIN/KEY URLs and static websites; it must differ from the host of the pages")
 	})
-	addFlagGroup(f, "Links, countries and mail", func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "URL under which content is served, on a host of its own")
-		f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "URL that pastes and short links are handed out under; default: the request's")
-		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) that tells the countries of clicks")
+	addFlagGroup(f, "Links, GeoIP and email", func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "base URL for serving content from a separate host")
+		f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "base URL of pastes and short links; default: taken from the request")
+		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) for the countries in click statistics")
 		addMailFlags(f, &cfg.SMTP)
 	})
-	addFlagGroup(f, "Logins through OpenID Connect", func(f *pflag.FlagSet) { addProviderFlags(f, &cfg.OIDC) })
+	addFlagGroup(f, "Single sign-on (OpenID Connect)", func(f *pflag.FlagSet) { addProviderFlags(f, &cfg.OIDC) })
 	addFlagGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
 	addFlagGroup(f, "Backups", func(f *pflag.FlagSet) { scheduleFlags(f, &cfg.Backup) })
 	addFlagGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
 		memory.bind(f)
-		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "stretch Raft's timeouts on slow machines")
+		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "multiply Raft's timeouts, for slow machines or networks")
 	})
 	addFlagGroup(f, "Logs", func(f *pflag.FlagSet) {
 		f.StringVar(&format, "log-format", "text", "text or json")
 		f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
-		f.BoolVar(&waits, "profile-waits", false, "note where goroutines wait, for pprof's mutex and block on the admin port; it costs a little")
+		f.BoolVar(&waits, "profile-waits", false, "record mutex and block profiles for pprof on the admin port, at a small cost")
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cfg.DataDir == "" {
@@ -129,25 +129,25 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 
 // addNodeFlags adds the options that describe the node itself.
 func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
-	f.StringVar(&c.DataDir, "data-dir", "", "directory of the node's data (required)")
-	f.StringVar(&c.Name, "name", "", "stable name; default: host and RPC port")
-	f.StringVar(&c.Zone, "zone", "", "failure domain: copies go to distinct ones")
-	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the bytes, relative to other nodes")
+	f.StringVar(&c.DataDir, "data-dir", "", "directory for the node's data (required)")
+	f.StringVar(&c.Name, "name", "", "stable name of the node; default: host name and RPC port")
+	f.StringVar(&c.Zone, "zone", "", "failure domain; replicas are placed in different zones")
+	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the cluster's content, relative to other nodes")
 }
 
 // addClusterFlags adds the options that make a node a member of a cluster.
 func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
-	f.StringVar(&c.SecretFile, "cluster-secret-file", "", "file with the cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself; without one a node that runs alone makes its own")
+	f.StringVar(&c.SecretFile, "cluster-secret-file", "", "file with the cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself; a single node generates one if neither is set")
 	addSecretVar(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes, as HOST or HOST:PORT; the default port is 8081")
-	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "make a new cluster of exactly so many blank nodes")
-	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member whose place this new node takes when it joins")
+	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster of exactly this many nodes")
+	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member that this new node replaces when it joins")
 }
 
 func addCertificateFlags(f *pflag.FlagSet, cfg *node.Config) {
-	f.StringVar(&cfg.TLSCert, "tls-cert", "", "certificate of the public API; read again on SIGHUP")
-	f.StringVar(&cfg.TLSKey, "tls-key", "", "its key")
-	option.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert: browsers use only HTTPS for this host for so long after a visit; 0: a day (1d), -1s: don't ask them to")
+	f.StringVar(&cfg.TLSCert, "tls-cert", "", "TLS certificate for the public port; reloaded on SIGHUP")
+	f.StringVar(&cfg.TLSKey, "tls-key", "", "private key for tls-cert")
+	option.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert, how long browsers use only HTTPS for this host (HSTS); 0: one day (1d), -1s: off")
 }
 
 // Sampling rates of the mutex and block profiles.
@@ -177,10 +177,10 @@ func prefixes(list []string) ([]netip.Prefix, error) {
 // reach it.
 func addAddressFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.HTTP, "http", defaultHTTP, "address of the public API")
-	f.StringVar(&c.RPC, "rpc", "", "address of node-to-node RPC (mTLS); default: 0.0.0.0:8081, or 127.0.0.1:8081 for a node that runs alone")
-	f.StringVar(&c.Gossip, "gossip", "", "address of gossip, TCP and UDP (encrypted); default: 0.0.0.0:8082, or 127.0.0.1:8082 for a node that runs alone")
+	f.StringVar(&c.RPC, "rpc", "", "address for RPC between nodes (mutual TLS); default: 0.0.0.0:8081, or 127.0.0.1:8081 for a single node")
+	f.StringVar(&c.Gossip, "gossip", "", "address for encrypted gossip, TCP and UDP; default: 0.0.0.0:8082, or 127.0.0.1:8082 for a single node")
 	f.StringVar(&c.Admin, "admin", defaultAdmin, "address of metrics, pprof and health details; empty: off")
-	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes dial; default: the address or, for 0.0.0.0, this node's name in --join or an address of this machine")
+	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes connect to; default: the listen address or, for 0.0.0.0, this node's entry in --join or an address of this machine")
 }
 
 // Default ports and addresses.
@@ -207,13 +207,13 @@ func setDefaultPeerPorts(c *node.Config) {
 
 // storeFlags adds the options of the blob store and its disk.
 func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
-	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "refuse uploads below so much free space; 0: 5 % or 2 GiB, -1: never")
-	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "reserve so much of the disk for the day when it is full; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
+	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space, below which uploads are rejected; 0: 5 % or 2 GiB, -1: no minimum")
+	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "size of the ballast file, which reserves space for a full disk; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
-	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "memory of the blob store for new and often read content; 0: 64 MiB")
-	option.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes each second that this node fetches for ring changes and repair; 0: no limit")
-	option.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "read and hash every stored copy within this time; 0: 14 days (14d), -1s: never")
-	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "what keeps the Raft log of a new data directory, bolt or pebble; others keep what they were made with")
+	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "cache size of the blob store; 0: 64 MiB")
+	option.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes per second that this node fetches for rebalancing and repair; 0: no limit")
+	option.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "interval within which every replica is read and hashed; 0: 14 days (14d), -1s: never")
+	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "Raft log store for a new data directory, bolt or pebble; an existing directory keeps its store")
 }
 
 // trialBallastBytes is the ballast of a trial node. It is enough for deletes on a full disk, and too small to be in the way.
@@ -232,12 +232,12 @@ func isTrial(cmd *cobra.Command, dataDir string) bool {
 
 // addMailFlags adds the options of the mail server.
 func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
-	f.StringVar(&c.Host, "smtp-host", "", "mail server that links to new keys are sent through; without one no mail is sent")
-	f.IntVar(&c.Port, "smtp-port", 0, "its port; 0: 587, 465 or 25, as smtp-tls is")
-	f.StringVar(&c.User, "smtp-user", "", "user name at the mail server; empty: none is told")
-	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the user's password; RINGBIN_SMTP_PASSWORD can hold the password itself")
+	f.StringVar(&c.Host, "smtp-host", "", "SMTP server for emailing links to new keys; leave empty to send no email")
+	f.IntVar(&c.Port, "smtp-port", 0, "SMTP port; 0: 587, 465 or 25, depending on smtp-tls")
+	f.StringVar(&c.User, "smtp-user", "", "SMTP username; leave empty to skip authentication")
+	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the SMTP password; RINGBIN_SMTP_PASSWORD can hold the password itself")
 	addSecretVar(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
-	f.StringVar(&c.From, "smtp-from", "", "sender's address of mails")
+	f.StringVar(&c.From, "smtp-from", "", "sender address for email")
 	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
 }
 
@@ -271,9 +271,9 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 		select {
 		case <-hup:
 			if err := n.ReloadTLS(); err != nil {
-				cfg.Logger.Error("certificate not read again; the old one stays", "err", err)
+				cfg.Logger.Error("could not reload the certificate; keeping the old one", "err", err)
 			} else {
-				cfg.Logger.Info("certificate read again")
+				cfg.Logger.Info("certificate reloaded")
 			}
 		case <-ctx.Done():
 			cfg.Logger.Info("stopping")
@@ -306,7 +306,7 @@ func closeStopped(n *node.Node, log *slog.Logger, err error) error {
 }
 
 // errStillOpen means that a node did not close in time.
-var errStillOpen = errors.New("the node did not close in time: the process ends without waiting for it")
+var errStillOpen = errors.New("the node did not close in time; exiting without waiting for it")
 
 // closeNode closes a node and gives running requests the duration `drain` to finish. It gives up
 // after drain+closeRest, because its callers end the process anyway.
@@ -330,7 +330,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	public := "plain HTTP, on loopback only"
 	switch {
 	case cfg.TLSCert != "":
-		public = "TLS; API keys and the operator's token"
+		public = "TLS; API keys and the admin token"
 	case cfg.BehindTLS:
 		public = "plain HTTP: the TLS terminator in front has to protect it"
 	}
@@ -340,7 +340,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	} else if host, _, err := net.SplitHostPort(a.Admin); err == nil && isLoopback(host) {
 		admin = "metrics, pprof; on loopback only"
 	}
-	rpc := "mutual TLS; certificates follow from the cluster secret"
+	rpc := "mutual TLS; certificates are derived from the cluster secret"
 	if host, _, err := net.SplitHostPort(a.RPC); err == nil && isLoopback(host) {
 		rpc = "mutual TLS; on loopback only, so other machines can't join"
 	}
@@ -349,7 +349,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 		{"public API", a.HTTP, public},
 		{"S3", a.S3, "only S3; TLS as on the public port"},
 		{"node RPC", a.RPC, rpc},
-		{"gossip", a.Gossip, "AES-256-GCM; the key follows from the cluster secret"},
+		{"gossip", a.Gossip, "AES-256-GCM; the key is derived from the cluster secret"},
 		{"admin", a.Admin, admin},
 		{"data", cfg.DataDir, "files are readable by this user only"},
 	} {

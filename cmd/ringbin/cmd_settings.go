@@ -60,7 +60,7 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 			tellSettings(w, "", now)
 		})
 	})
-	return group("settings", "The cluster's settings (operator)", get, set)
+	return group("settings", "Show and change cluster settings (operator)", get, set)
 }
 
 // setNested sets a member of a nested object by its dotted name: a.b is member b of

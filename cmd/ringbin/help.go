@@ -63,7 +63,7 @@ func finishCommand(cmd *cobra.Command) {
 // exitCodesTopic returns the help topic that explains the exit codes.
 func exitCodesTopic() *cobra.Command {
 	var b strings.Builder
-	b.WriteString("The exit code tells the kind of an error:\n\n")
+	b.WriteString("The exit code shows the kind of error:\n\n")
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, r := range exitcode.Table {
 		_, _ = fmt.Fprintf(tw, "  %d\t%s\n", r.Code, r.Meaning)
@@ -76,17 +76,17 @@ func exitCodesTopic() *cobra.Command {
 }
 
 func configurationTopic() *cobra.Command {
-	return &cobra.Command{Use: "configuration", Short: "Where options come from", Long: `Each option has one name everywhere. The first of these sources that has it counts:
+	return &cobra.Command{Use: "configuration", Short: "Where options come from", Long: `Each option has the same name everywhere. Its value comes from the first source that sets it:
 
   1. the flag                              --data-dir /var/lib/ringbin
-  2. the variable                          RINGBIN_DATA_DIR=/var/lib/ringbin
+  2. the environment variable              RINGBIN_DATA_DIR=/var/lib/ringbin
   3. the file of --config or RINGBIN_CONFIG, in TOML
                                            data-dir = "/var/lib/ringbin"
-  4. for the client's commands, what "ringbin login" stored. Its keys are sent only
+  4. for client commands, what "ringbin login" saved. Its keys are sent only
      to the URLs that were stored with them
 
 Secrets can come from files (--key-file, --admin-token-file, --cluster-secret-file,
---paste-key-file, --smtp-password-file) or from variables (RINGBIN_KEY,
+--paste-key-file, --smtp-password-file) or from the environment (RINGBIN_KEY,
 RINGBIN_ADMIN_TOKEN, RINGBIN_CLUSTER_SECRET, RINGBIN_PASTE_KEY, RINGBIN_SMTP_PASSWORD).
 
 An empty environment variable counts as unset, except that RINGBIN_ADMIN= turns the admin

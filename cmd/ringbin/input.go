@@ -124,7 +124,7 @@ func (in *input) base() string {
 func openInput(cmd *cobra.Command, name string) (r io.ReadCloser, regular bool, err error) {
 	if name == stdinName {
 		if isTerminal(cmd.InOrStdin()) {
-			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "reading from the terminal; Ctrl-D ends the text")
+			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "reading from the terminal; press Ctrl-D to finish")
 		}
 		return io.NopCloser(cmd.InOrStdin()), false, nil
 	}

@@ -29,8 +29,8 @@ type memoryOptions struct {
 const memoryMin = 64 << 20
 
 func (o *memoryOptions) bind(f *pflag.FlagSet) {
-	f.IntVar(&o.gcPercent, "gc-percent", 0, "how much the heap may grow, in percent of what is in use, before it is collected; 0: GOGC, or by load; -1: only at the memory limit")
-	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "collect more often from so much memory on, 64MiB at least; 0: GOMEMLIMIT, or no limit")
+	f.IntVar(&o.gcPercent, "gc-percent", 0, "heap growth, in percent, that triggers garbage collection; 0: GOGC, or adapt to the load; -1: collect only at the memory limit")
+	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "soft memory limit, at least 64MiB, near which garbage is collected more often; 0: GOMEMLIMIT, or no limit")
 }
 
 // set applies the options to the runtime.

@@ -84,7 +84,11 @@ func flagRows(flags, except *pflag.FlagSet) string {
 		if f.DefValue != "" && f.DefValue != "[]" && f.DefValue != "false" && f.DefValue != "0" && f.DefValue != "0s" {
 			standard = "`" + f.DefValue + "`"
 		}
-		fmt.Fprintf(&b, "| `--%s%s` | %s | %s |\n", f.Name, value, tableCell(text), standard)
+		short := ""
+		if f.Shorthand != "" {
+			short = "`-" + f.Shorthand + "`, "
+		}
+		fmt.Fprintf(&b, "| %s`--%s%s` | %s | %s |\n", short, f.Name, value, tableCell(text), standard)
 	})
 	return b.String()
 }
@@ -92,7 +96,7 @@ func flagRows(flags, except *pflag.FlagSet) string {
 func cliPage() string {
 	root := testRoot()
 	var b strings.Builder
-	b.WriteString("# Commands\n\nThis page comes from the program, as `ringbin COMMAND --help` does. `ringbin serve` has a [page of its own](options.md).\n\n")
+	b.WriteString("# Commands\n\nThis page is generated from the same text as `ringbin COMMAND --help`. The options of `ringbin serve` are on a [separate page](options.md).\n\n")
 	b.WriteString("## Exit codes\n\n| code | meaning | what to do |\n|---|---|---|\n")
 	for _, r := range exitcode.Table {
 		fmt.Fprintf(&b, "| %d | %s | %s |\n", r.Code, tableCell(r.Meaning), tableCell(r.Next))
@@ -100,7 +104,7 @@ func cliPage() string {
 	const head = "| option | meaning | default |\n|---|---|---|\n"
 	shared := sharedFlags(root)
 	b.WriteString("\n## Options of all commands\n\n" + head + flagRows(root.PersistentFlags(), nil))
-	b.WriteString("\n## Options of all commands that ask a cluster\n\nThe operator's commands alone have those with the operator's token and the cluster secret.\n\n" + head + flagRows(shared, nil))
+	b.WriteString("\n## Options of commands that connect to a cluster\n\nOnly operator commands have the options for the admin token and the cluster secret.\n\n" + head + flagRows(shared, nil))
 	eachCommand(root, func(cmd *cobra.Command) {
 		if !cmd.Runnable() || cmd.Name() == "ringbin" {
 			return
@@ -142,7 +146,7 @@ func optionsPage(t *testing.T) string {
 	})
 	slices.Sort(titles)
 	var b strings.Builder
-	b.WriteString("# Options of a node\n\nThis page comes from the program, as `ringbin serve --help` does. Each option is also a variable, `RINGBIN_DATA_DIR` for `--data-dir`, and a name in the TOML file of `--config`. What the whole cluster shares are [settings](settings.md).\n")
+	b.WriteString("# Node options\n\nThis page is generated from the same text as `ringbin serve --help`. Each option can also be set as an environment variable (`RINGBIN_DATA_DIR` for `--data-dir`) or in the TOML file given with `--config`. Values that apply to the whole cluster are [settings](settings.md).\n")
 	for _, title := range titles {
 		if rows := flagRows(groups[title], nil); rows != "" {
 			fmt.Fprintf(&b, "\n## %s\n\n| option | meaning | default |\n|---|---|---|\n%s", title, rows)
@@ -154,7 +158,7 @@ func optionsPage(t *testing.T) string {
 func settingsPage(t *testing.T) string {
 	t.Helper()
 	var b strings.Builder
-	b.WriteString("# Settings\n\nThis page comes from the program. Settings hold for the whole cluster: `ringbin settings get` prints them, and `ringbin settings set NAME=VALUE` changes them on all nodes. Defaults are those of a new cluster. An older one keeps its own.\n")
+	b.WriteString("# Settings\n\nThis page is generated from the source. Settings apply to the whole cluster: `ringbin settings get` prints them, and `ringbin settings set NAME=VALUE` changes them on all nodes. The defaults are those of a new cluster; an upgraded cluster keeps its values.\n")
 	rows := map[string]string{} // by the API that the settings belong to
 	for _, s := range meta.DescribeSettings() {
 		api, _, nested := strings.Cut(s.Name, ".")
@@ -165,7 +169,7 @@ func settingsPage(t *testing.T) string {
 	}
 	for _, part := range [][2]string{
 		{"", "All APIs, and HashBin"},
-		{"hashbin", "For clients of other HashBin services"},
+		{"hashbin", "Compatibility with other HashBin services"},
 		{"paste69", "Paste69"},
 		{"jsonbin", "JSONBin"},
 		{"pastewizard", "PasteWizard"},
@@ -204,7 +208,7 @@ func metricsPage(t *testing.T) string {
 		t.Fatalf("metrics: %d %v", response.StatusCode, err)
 	}
 	var b strings.Builder
-	b.WriteString("# Metrics\n\nThis page comes from the program. The admin port serves `/metrics` for Prometheus. Beside these there are those of Go (`go_`, `process_`) and of the Raft and gossip libraries.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n")
+	b.WriteString("# Metrics\n\nThis page is generated from the source. The admin port serves these Prometheus metrics at `/metrics`, together with those of the Go runtime (`go_`, `process_`) and of the Raft and gossip libraries.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n")
 	for _, m := range metricHelp.FindAllSubmatch(page, -1) {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m[1], m[3], metricLabels(page, string(m[1])), tableCell(string(m[2])))
 	}
@@ -255,7 +259,7 @@ func errorsPage(t *testing.T) string {
 	}
 	texts := hashbin.ErrorTexts()
 	var b strings.Builder
-	b.WriteString("# Error codes\n\nThis page comes from the program. An error of HashBin, and of the operator's API, is a JSON object with `error`, a sentence that may change, `code`, which stays, and `details`. The other APIs have the answers that their clients know. [Guarantees](guarantees.md#retries) says what to retry.\n\n| status | code | meaning |\n|---|---|---|\n")
+	b.WriteString("# Error codes\n\nThis page is generated from the source. HashBin and the admin API return errors as a JSON object with a stable `code`, an `error` message that may change, and `details`. The other APIs use the error formats of the services that they implement. [Guarantees](guarantees.md#retries) explains what to retry.\n\n| status | code | meaning |\n|---|---|---|\n")
 	for _, status := range slices.Sorted(maps.Keys(codes)) {
 		slices.Sort(codes[status])
 		for _, code := range slices.Compact(codes[status]) {

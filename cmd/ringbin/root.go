@@ -23,7 +23,7 @@ type streams struct {
 func newRoot(s streams) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "ringbin",
-		Short:         "A self-hosted cluster that keeps content under its CID and serves it as bins and pastes",
+		Short:         "A replicated object store with S3, content-addressed storage, a pastebin, a URL shortener and a JSON store",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       programVersion(),
@@ -31,8 +31,8 @@ func newRoot(s streams) *cobra.Command {
 	root.SetIn(s.in)
 	root.SetOut(s.out)
 	root.SetErr(s.err)
-	root.PersistentFlags().String("config", "", "TOML file with options; flags and RINGBIN_* variables win over it. With a node's file, commands ask that node")
-	root.PersistentFlags().String("output", "text", "text or json, where data is printed")
+	root.PersistentFlags().String("config", "", "TOML configuration file; flags and RINGBIN_* environment variables override it. Given a node's file, commands connect to that node")
+	root.PersistentFlags().String("output", "text", "output format: text or json")
 	bindVerbosity(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		for _, warning := range mistypedVariables(root, os.Environ()) {

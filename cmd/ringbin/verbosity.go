@@ -10,7 +10,7 @@ import (
 func bindVerbosity(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.BoolP("quiet", "q", false, "print only results, warnings and errors: no progress and no notices")
-	f.BoolP("verbose", "v", false, "print each request to a node with its answer; a node logs at the level debug")
+	f.BoolP("verbose", "v", false, "print each request and its response; a node logs at debug level")
 }
 
 // isSet reports whether a boolean option exists and is true.

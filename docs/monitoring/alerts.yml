@@ -8,7 +8,7 @@ groups:
         expr: up{job=~"ringbin.*"} == 0
         for: 5m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} does not answer."}
+        annotations: {summary: "{{ $labels.instance }} is unreachable."}
       - alert: RingbinNodeNotReady
         expr: ringbin_ready == 0
         for: 10m
@@ -51,7 +51,7 @@ groups:
         expr: max by (job) (ringbin_health_reason{code="no_room"}) > 0
         for: 5m
         labels: {severity: critical}
-        annotations: {summary: "The disks of {{ $labels.job }} are full, so uploads are refused."}
+        annotations: {summary: "The disks of {{ $labels.job }} are full, so uploads are rejected."}
       - alert: RingbinLogFull
         expr: max by (job) (ringbin_health_reason{code="log_full"}) > 0
         for: 1m
@@ -75,7 +75,7 @@ groups:
       - alert: RingbinDiskRots
         expr: increase(ringbin_scrub_corrupt_copies_total[1d]) > 0
         labels: {severity: warning}
-        annotations: {summary: "The scrub has found damaged copies on {{ $labels.instance }}."}
+        annotations: {summary: "The scrub has found corrupt replicas on {{ $labels.instance }}."}
       - alert: RingbinSlow
         # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-
@@ -128,4 +128,4 @@ groups:
         expr: max by (job) (ringbin_abuse_reports_open) > 0
         for: 1d
         labels: {severity: warning}
-        annotations: {summary: "{{ $value }} reports of abuse wait in {{ $labels.job }}."}
+        annotations: {summary: "{{ $value }} abuse reports are open in {{ $labels.job }}."}

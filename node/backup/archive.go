@@ -184,7 +184,7 @@ func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
 	case c.Encryption == "":
 		return false, nil
 	case c.Encryption != encryptionAge:
-		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " has an encryption that this program does not know: use a newer version"}
+		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " has an encryption that this version does not support: use a newer version"}
 	case a.key == nil:
 		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: a.address + " is encrypted: give its key with --backup-key-file"}
 	case c.KeyID != a.key.id():

@@ -186,7 +186,7 @@ func (b *bucket) failure(ctx context.Context, op string, err error) error {
 		e.Kind, e.Text = storage.KindNotFound, fmt.Sprintf("bucket %s at %s: %v", b.name, b.host, err)
 	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
 		e.Kind = storage.KindForbidden
-		e.Text = fmt.Sprintf("the store at %s refuses (%s: %v): check the credentials, their rights and the quota for bucket %s", b.host, response.Code, err, b.name)
+		e.Text = fmt.Sprintf("the store at %s rejects the request (%s: %v): check the credentials, their permissions and the quota for bucket %s", b.host, response.Code, err, b.name)
 	case untrusted:
 		e.Text += ": give its certificate with --backup-ca-file"
 	}

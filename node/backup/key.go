@@ -58,7 +58,7 @@ func readKey(file string) (*backupKey, error) {
 	}
 	k := &backupKey{}
 	if k.identity, err = age.ParseX25519Identity(strings.Join(lines, " ")); err != nil {
-		return nil, badOption(option, "%s must have one key that begins with AGE-SECRET-KEY-1: \"ringbin backup key\" makes one", file)
+		return nil, badOption(option, "%s must have one key that begins with AGE-SECRET-KEY-1: \"ringbin backup key\" generates one", file)
 	}
 	if k.names, err = hkdf.Key(sha256.New, []byte(k.identity.String()), nil, labelNames, sha256.Size); err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)

@@ -121,7 +121,7 @@ func DownText(down []DownMember, members int) string {
 	for _, m := range down {
 		named = append(named, fmt.Sprintf("%s (id %s, %s) since %s", m.Name, m.ID, m.RPC, m.Since.Format(time.RFC3339)))
 	}
-	return Where(fmt.Sprintf("%d of %d members do not answer", len(down), members), named)
+	return Where(fmt.Sprintf("%d of %d members are unreachable", len(down), members), named)
 }
 
 // OtherSecretReasons returns a health reason if any of the members that are down has a different cluster secret.
@@ -156,7 +156,7 @@ func JumpReasons(now clock.Times, proof time.Duration) []Reason {
 	}
 	return []Reason{{
 		Code: CodeClockJump, Count: 1,
-		Text: fmt.Sprintf("the clocks of the nodes show %s more than has passed while the cluster ran. Content that ended by that is hidden, and is removed within %s",
+		Text: fmt.Sprintf("the nodes' clocks are %s ahead of the time that the cluster has been running. Content that has expired by that date is hidden, and is removed within %s",
 			ahead.Round(time.Minute), 2*proof),
 	}}
 }

@@ -60,9 +60,9 @@ func ReportReasons(open int64) []Reason {
 	case 0:
 		return nil
 	case 1:
-		return []Reason{{Code: CodeReports, Count: 1, Text: "1 thing waits for your decision"}}
+		return []Reason{{Code: CodeReports, Count: 1, Text: "1 reported item is waiting for your decision"}}
 	}
-	return []Reason{{Code: CodeReports, Count: open, Text: fmt.Sprintf("%d things wait for your decision", open)}}
+	return []Reason{{Code: CodeReports, Count: open, Text: fmt.Sprintf("%d reported items are waiting for your decision", open)}}
 }
 
 // backupWithin is how old the last backup may be before health warns about it.

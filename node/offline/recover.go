@@ -273,7 +273,7 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 	}
 	return &storage.Error{
 		Op: "offline.Refusal", Kind: storage.KindConflict,
-		Text: "nothing was changed, because other members run: " + strings.Join(named, ", ") + ". A recovery now would make two clusters. " +
+		Text: "nothing was changed, because other members run: " + strings.Join(named, ", ") + ". A recovery now would create a second cluster. " +
 			"Find out why this node does not reach them: the network, or a cluster secret that is not theirs. To give them up all the same, stop them first",
 	}
 }

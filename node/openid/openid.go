@@ -98,7 +98,7 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who
 	case !a.Answers(query):
 		return who, failure(op, CodeStale, errors.New("the state is that of another login"))
 	case query.Has("iss") && query.Get("iss") != p.Issuer:
-		return who, failure(op, CodeUnusable, fmt.Errorf("the answer comes from the issuer %q", query.Get("iss")))
+		return who, failure(op, CodeUnusable, fmt.Errorf("the response comes from the issuer %q", query.Get("iss")))
 	case refusal != "":
 		return who, failure(op, codeOfRefusal(refusal), fmt.Errorf("the provider reports %q: %q", refusal, query.Get("error_description")))
 	}

@@ -135,7 +135,7 @@ func (l *Log) checkVersion() error {
 		return fmt.Errorf("read the log's version: %w", err)
 	}
 	if !known {
-		return errors.New("this program does not know the version of the log of requests")
+		return errors.New("this binary does not support the version of the log of requests")
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ type logger struct {
 // check Log.fault after each write.
 func (g logger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("pebble: "+format, args...)
-	g.Logger.Error("the log of requests can't go on", "err", err)
+	g.Logger.Error("the log of requests failed", "err", err)
 	g.l.broken.CompareAndSwap(nil, &err)
 }
 

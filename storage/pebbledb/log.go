@@ -37,7 +37,7 @@ func (l Log) Errorf(format string, args ...any) {
 // return. Otherwise Pebble would acknowledge a batch that was not written.
 func (l Log) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("pebble: "+format, args...)
-	l.Logger.Error("database can't go on", "err", err)
+	l.Logger.Error("the database failed", "err", err)
 	if l.Fatal != nil {
 		l.Fatal(err)
 	}

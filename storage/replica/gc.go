@@ -106,7 +106,7 @@ func (r *Replicator) RunCollect(ctx context.Context) {
 		case <-timer.C:
 		}
 		if err := r.Collect(ctx); err != nil && ctx.Err() == nil {
-			r.o.Logger.Warn("looking for copies to erase failed", "err", err)
+			r.o.Logger.Warn("garbage collection failed", "err", err)
 		}
 		timer.Reset(every)
 	}
@@ -125,7 +125,7 @@ func (r *Replicator) collectCondemned(ctx context.Context, batch []queued) {
 		g.Go(func() error { return r.collect(ctx, c.cid) })
 	}
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
-		r.o.Logger.Warn("condemned copies not erased yet", "err", err)
+		r.o.Logger.Warn("condemned replicas not erased yet", "err", err)
 		r.ScheduleCollect()
 	}
 }

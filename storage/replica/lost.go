@@ -30,7 +30,7 @@ func (p *pass) countLost(cid storage.CID) {
 	if len(p.lostCIDs) < lostListMax {
 		p.lostCIDs = append(p.lostCIDs, cid)
 	}
-	p.r.o.Logger.Error("lost: no owner has a good copy", "blob", cid)
+	p.r.o.Logger.Error("lost: no owner has a good replica", "blob", cid)
 }
 
 // setLost records the blobs for which a repair pass found no good copy on any node, and stores their count

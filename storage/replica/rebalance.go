@@ -73,7 +73,7 @@ func (r *Replicator) runRebalancer(ctx context.Context) {
 		wait := reconcileEvery // OnRingChange ends this wait early
 		if err := r.rebalance(ctx); err != nil {
 			if ctx.Err() == nil {
-				r.o.Logger.Info("not all copies for the new ring fetched, trying again", "in", retry, "err", err)
+				r.o.Logger.Info("not all replicas for the new ring were fetched, trying again", "in", retry, "err", err)
 			}
 			wait, retry = retry, min(2*retry, retryMax)
 		} else {

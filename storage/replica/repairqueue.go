@@ -110,7 +110,7 @@ func (r *Replicator) runWants(ctx context.Context) {
 			if err == nil {
 				r.regained(cid)
 			} else {
-				r.o.Logger.Warn("requested copy not restored yet", "blob", cid, "err", err)
+				r.o.Logger.Warn("requested replica not restored yet", "blob", cid, "err", err)
 				r.fetchFailed() // before wants.release, so that Status never omits the missing copy
 			}
 			r.wants.release(cid, err == nil)

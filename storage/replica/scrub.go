@@ -141,7 +141,7 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 	}
 	infos, err := store.List(after, scrubPage)
 	if err != nil {
-		s.r.o.Logger.Error("scrub can't list copies", "err", err)
+		s.r.o.Logger.Error("scrub cannot list replicas", "err", err)
 		sleep(ctx, scrubRetry)
 		return
 	}
@@ -177,9 +177,9 @@ func (s *scrubber) read(ctx context.Context, info storage.BlobInfo) {
 			return
 		case err != nil && storage.KindOf(err) == storage.KindCorrupt:
 			s.at.Found++
-			s.r.o.Logger.Error("scrub found a bad copy", "blob", info.CID, "err", err)
+			s.r.o.Logger.Error("scrub found a corrupt replica", "blob", info.CID, "err", err)
 		case err != nil:
-			s.r.o.Logger.Warn("scrub could not read a copy", "blob", info.CID, "err", err)
+			s.r.o.Logger.Warn("scrub could not read a replica", "blob", info.CID, "err", err)
 		}
 	}
 	if held {

@@ -88,7 +88,7 @@ func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCo
 				err = errors.New("the reply has another number of blobs")
 			}
 			if err != nil {
-				r.o.Logger.Debug("node did not report its copies", "node", string(id), "blobs", len(cids), "err", err)
+				r.o.Logger.Debug("node did not report its replicas", "node", string(id), "blobs", len(cids), "err", err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -182,7 +182,7 @@ func (p *pass) current(window []*missingCopy) bool {
 		return false
 	}
 	if err := p.r.o.CatchUp(p.ctx); err != nil {
-		p.r.o.Logger.Debug("not known whether copies are lost", "err", err)
+		p.r.o.Logger.Debug("cannot determine whether content is lost", "err", err)
 		p.unsure = true
 	}
 	return !p.unsure
@@ -201,7 +201,7 @@ func (p *pass) claimLost(l *missingCopy) {
 func (p *pass) fetch(l *missingCopy) {
 	if err := p.r.pullOf(p.ctx, l.cid, l.good); err != nil {
 		p.missing.Add(1)
-		p.r.o.Logger.Debug("copy not restored yet", "blob", l.cid, "err", err)
+		p.r.o.Logger.Debug("replica not restored yet", "blob", l.cid, "err", err)
 		return
 	}
 	p.r.progress(func(g *Progress) { g.Restored++; g.RestoredBytes += l.cid.Size() })

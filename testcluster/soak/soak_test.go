@@ -385,7 +385,7 @@ func (s *soak) census() (c census) {
 }
 
 // falseAlarms are the beginnings of log messages for which a run gives no cause.
-var falseAlarms = []string{"ERROR lost:", "ERROR scrub found", "ERROR node can't go on", "WARN another member has this node's name"}
+var falseAlarms = []string{"ERROR lost:", "ERROR scrub found", "ERROR node cannot continue", "WARN another member has this node's name"}
 
 // judgeYear fails the test if an event was too rare, a node raised an alarm, or a resource kept growing.
 func (s *soak) judgeYear() {

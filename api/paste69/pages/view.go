@@ -158,10 +158,10 @@ func (page Paste) Ready() site.Ready {
 	route := "/delete/" + page.ID + "/" + page.DeleteKey
 	card := site.Ready{
 		Title: "Your paste is ready", Link: page.Link(), Delete: page.Path(route), Home: page.Path("/"),
-		Facts: []string{"Everybody with the link can read it"}, Expires: page.Expires,
+		Facts: []string{"Anyone with the link can read it"}, Expires: page.Expires,
 	}
 	if encrypted.Is(page.Text) {
-		card.Encrypted, card.Facts[0] = true, "Only the whole link opens it, and nobody can bring back a lost one"
+		card.Encrypted, card.Facts[0] = true, "Only the complete link opens it, and a lost link cannot be recovered"
 	} else if page.Rendered {
 		card.Link += "?view=rendered"
 	}

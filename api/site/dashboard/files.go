@@ -59,7 +59,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 			return err
 		}
 		page := filePage{item: ofUpload(v, r)}
-		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Everybody with the link can read it"}, Expires: r.Expires}
+		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Anyone with the link can read it"}, Expires: r.Expires}
 		for _, days := range extensionDays {
 			page.Extensions = append(page.Extensions, extension{days, d.s.Content.Quote(cid.Size(), days)})
 		}

@@ -60,7 +60,7 @@ var keyChoices = []keyChoice{
 	{"access", "JSON", "for programs that read and change your JSON bins"},
 	{accounts.APIJSONBin, "All JSON", "the one master key, which also creates and deletes bins"},
 	{accounts.APIPasteWizard, "Secret pastes", "for programs that send texts with a password, or to be read once"},
-	{accounts.APIHashBin, "Full access", "for the ringbin command: it can spend your balance and make keys"},
+	{accounts.APIHashBin, "Full access", "for the ringbin command: it can spend your balance and create keys"},
 }
 
 type keysPage struct {

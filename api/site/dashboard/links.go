@@ -87,7 +87,7 @@ func (d *Dashboard) link(v *forms.Visit) error {
 		return err
 	}
 	shown := ofLink(v, l)
-	card := site.Ready{Link: shown.Link, Facts: []string{"Everybody can follow it"}, Expires: l.Expires}
+	card := site.Ready{Link: shown.Link, Facts: []string{"Anyone can follow it"}, Expires: l.Expires}
 	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card})
 }
 

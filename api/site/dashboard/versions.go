@@ -113,7 +113,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	}
 	if b.Versioning != meta.VersionsEnabled {
 		return &storage.Error{
-			Op: "dashboard.restoreVersion", Kind: storage.KindConflict, Text: "This would replace the newest version for good: let the bucket keep old versions first",
+			Op: "dashboard.restoreVersion", Kind: storage.KindConflict, Text: "This would replace the newest version permanently: enable versioning for the bucket first",
 		}
 	}
 	old, err := d.s.Objects.Object(ctx, v.Caller, n)

@@ -17,7 +17,7 @@ const codePlainHTTP = "plain_http"
 // by the identity provider's name, and OTHERWISE by a sentence on how to log in without the provider.
 var messages = map[string]string{
 	openid.CodeDown:     "PROVIDER can't be reached. Try again later. OTHERWISE",
-	openid.CodeUnusable: "The answer of PROVIDER is not valid here. The node's log has the cause for the operator. OTHERWISE",
+	openid.CodeUnusable: "The response from PROVIDER is not valid. The operator can find the cause in the node's log. OTHERWISE",
 	openid.CodeDenied:   "PROVIDER has declined the login, or you have cancelled it",
 	openid.CodeStale:    "This login was used already, took too long, or began in another browser or tab. Begin it again",
 
@@ -43,7 +43,7 @@ func explain(err error, purpose accounts.Purpose, provider string) (status int, 
 	}
 	otherwise := "Keys work as usual, also to log in"
 	if purpose == accounts.AsOperator {
-		otherwise = "The operator's token works as usual"
+		otherwise = "The admin token works as usual"
 	}
 	return status, strings.NewReplacer("PROVIDER", provider, "OTHERWISE", otherwise).Replace(own)
 }

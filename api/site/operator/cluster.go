@@ -88,7 +88,7 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 		page.Blobs, page.Bytes = max(page.Blobs, m.Blobs), max(page.Bytes, m.Bytes)
 	}
 	page.Need, page.Away = voters/2+1, awayOf(s.Nodes)
-	page.Verdict = verdict{What: "All is well.", Meaning: "Every node answers, and every file has all its copies."}
+	page.Verdict = verdict{What: "All is well.", Meaning: "All nodes are reachable, and every file has all its replicas."}
 	down := page.Up < len(s.Nodes)
 	if down {
 		page.Verdict = downOf(page, there, now)
@@ -159,17 +159,17 @@ func downOf(page clusterPage, there int, now int64) verdict {
 			}
 		}
 	}
-	v := verdict{Class: "warn", Do: "Start it again. If it never comes back, remove it: the others then make new copies."}
+	v := verdict{Class: "warn", Do: "Start it again. If it is permanently lost, remove it, and the other nodes create new replicas."}
 	verb := "has"
 	if len(names) > 1 {
 		verb = "have"
 	}
-	v.What = fmt.Sprintf("%s %s not answered for %s.", strings.Join(names, ", "), verb, site.Span(now-since))
+	v.What = fmt.Sprintf("%s %s been unreachable for %s.", strings.Join(names, ", "), verb, site.Span(now-since))
 	spare := there - page.Need
 	switch {
 	case spare < 0:
 		v.Class = "bad"
-		v.Meaning = fmt.Sprintf("Known content can be read, and nothing can be written: %d voters answer, and %d are needed.", there, page.Need)
+		v.Meaning = fmt.Sprintf("Writes are stopped, and only known content can be read: %d voters are reachable, and %d are needed.", there, page.Need)
 	case spare == 0:
 		v.Meaning = "Everything can be read and written. One more node lost, and nothing can be written."
 	default:

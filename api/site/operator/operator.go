@@ -98,7 +98,7 @@ func AfterLogin(to string) string {
 }
 
 // tokenRefused is the message for a wrong token.
-const tokenRefused = "This is not the operator's token"
+const tokenRefused = "This is not the admin token"
 
 func (p *Pages) login(v *forms.Visit) error {
 	cookie, err := p.s.Accounts.OpenOperatorLogin(v.R.Context(), strings.TrimSpace(v.Field("token")))

@@ -32,10 +32,10 @@ func TestVerdict(t *testing.T) {
 		want   string // in what it says
 	}{
 		"all well":            {members(3, 0), node.Health{}, "", "All is well."},
-		"a reason":            {members(1, 0), short, "warn", "There is one copy of each content"},
-		"one of three down":   {members(2, 1), node.Health{}, "warn", "c has not answered for 14\u00a0minutes. Everything can be read and written. One more node lost, and nothing can be written."},
+		"a reason":            {members(1, 0), short, "warn", "Content has only one replica"},
+		"one of three down":   {members(2, 1), node.Health{}, "warn", "c has been unreachable for 14\u00a0minutes. Everything can be read and written. One more node lost, and nothing can be written."},
 		"one of five down":    {members(4, 1), short, "warn", "even if 1\u00a0voter more is lost"},
-		"no majority":         {members(1, 2), node.Health{}, "bad", "b, c have not answered for 14\u00a0minutes. Known content can be read, and nothing can be written"},
+		"no majority":         {members(1, 2), node.Health{}, "bad", "b, c have been unreachable for 14\u00a0minutes. Writes are stopped, and only known content can be read"},
 		"down and other news": {members(2, 1), short, "warn", "c has not answered"},
 	} {
 		page := clusterOf(c.status, c.health, now.UnixMilli())
@@ -48,17 +48,17 @@ func TestVerdict(t *testing.T) {
 // Each reason is on the page once: in the first sentence, in what waits for the operator, or in what ends by itself.
 func TestWaitingForOperator(t *testing.T) {
 	t.Parallel()
-	reports := health.Reason{Code: health.CodeReports, Text: "2 things wait for your decision"}
+	reports := health.Reason{Code: health.CodeReports, Text: "2 reported items are waiting for your decision"}
 	for name, c := range map[string]struct {
 		alive   bool
 		reasons []health.Reason
 		want    string // the first sentence, what waits, and how much ends by itself
 	}{
-		"only advice":      {true, []health.Reason{reports}, "All is well.|Something was reported as abuse. 2 things wait for your decision. /admin/takedowns|0"},
-		"a worse reason":   {true, []health.Reason{reports, {Code: health.CodeDisk, Text: "nodes: a"}}, "Nodes have less free space than their floor, and take no content.|Something was reported as abuse. 2 things wait for your decision. /admin/takedowns|0"},
-		"two of them":      {true, []health.Reason{{Code: health.CodeDisk}, {Code: health.CodeSecretOpen, Text: "run: x"}}, "Nodes have less free space than their floor, and take no content.|Every user of this node's machine can read a file with one of its secrets. Run: x. |0"},
-		"a node down":      {false, []health.Reason{{Code: health.CodeNodeDown}, {Code: health.CodeNoTolerance}, {Code: health.CodeVoters}}, "b has not answered for a moment.||1"},
-		"ends by itself":   {true, []health.Reason{{Code: health.CodeRingChange}}, "Copies are on their way to new owners: members came, went, or changed.||0"},
+		"only advice":      {true, []health.Reason{reports}, "All is well.|There are open abuse reports. 2 reported items are waiting for your decision. /admin/takedowns|0"},
+		"a worse reason":   {true, []health.Reason{reports, {Code: health.CodeDisk, Text: "nodes: a"}}, "Nodes are below their minimum free space and reject content.|There are open abuse reports. 2 reported items are waiting for your decision. /admin/takedowns|0"},
+		"two of them":      {true, []health.Reason{{Code: health.CodeDisk}, {Code: health.CodeSecretOpen, Text: "run: x"}}, "Nodes are below their minimum free space and reject content.|Every user of this node's machine can read a file with one of its secrets. Run: x. |0"},
+		"a node down":      {false, []health.Reason{{Code: health.CodeNodeDown}, {Code: health.CodeNoTolerance}, {Code: health.CodeVoters}}, "b has been unreachable for a moment.||1"},
+		"ends by itself":   {true, []health.Reason{{Code: health.CodeRingChange}}, "The cluster is rebalancing, because members were added, removed or changed.||0"},
 		"nothing is wrong": {true, nil, "All is well.||0"},
 	} {
 		page := clusterOf(node.ClusterStatus{Nodes: []node.MemberStatus{{Name: "a", Alive: true, Voter: true}, {Name: "b", Alive: c.alive, Voter: true}}}, node.Health{Reasons: c.reasons}, 0)

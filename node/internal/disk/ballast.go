@@ -131,7 +131,7 @@ func (b *Ballast) shrink(size int64) bool {
 		return false
 	}
 	if b.in.Swap(false) {
-		b.logger.Error("the disk is full: the node uses its ballast and refuses content", "bytes", b.bytes)
+		b.logger.Error("the disk is full: the node uses its ballast and rejects content", "bytes", b.bytes)
 		b.set(false)
 	}
 	return true

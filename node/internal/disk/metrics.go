@@ -21,8 +21,8 @@ func StoreWrites(read func() blob.DiskStats) prometheus.Collector {
 	return &storeWrites{
 		read:      read,
 		written:   prometheus.NewDesc(name("written_bytes_total"), "Bytes that the blob store has written.", []string{"by"}, nil),
-		unflushed: prometheus.NewDesc(name("unflushed_bytes"), "Bytes of blobs that only the write-ahead log has.", nil, nil),
-		running:   prometheus.NewDesc(name("compactions"), "Flushes and compactions of the blob store under way.", nil, nil),
+		unflushed: prometheus.NewDesc(name("unflushed_bytes"), "Bytes of blobs that are only in the write-ahead log.", nil, nil),
+		running:   prometheus.NewDesc(name("compactions"), "Flushes and compactions in progress in the blob store.", nil, nil),
 	}
 }
 

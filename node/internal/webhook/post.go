@@ -65,7 +65,7 @@ func postEvent(ctx context.Context, client *http.Client, to, token string, e met
 	_, _ = io.CopyN(io.Discard, response.Body, responseMax) // only the status counts
 	_ = response.Body.Close()
 	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("the target answers with status %d", response.StatusCode)
+		return fmt.Errorf("the target responded with status %d", response.StatusCode)
 	}
 	return nil
 }

@@ -268,7 +268,7 @@ func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
 	after, malformed := strconv.ParseInt(cursor, 10, 64)
 	_, known, err := s.state.Applied.Token(after) // records of revoked tokens stay
 	if err == nil && (malformed != nil || !known) {
-		err = storage.Invalid(op, "invalid_parameter", "cursor", "one that a former answer gave")
+		err = storage.Invalid(op, "invalid_parameter", "cursor", "a value from an earlier response")
 	}
 	return after, err
 }

@@ -371,11 +371,11 @@ func (c *Counts) Metrics(register func(name, help string, read func() float64)) 
 	counter := func(name, help string, read *atomic.Int64) {
 		register(name, help, func() float64 { return float64(read.Load()) })
 	}
-	counter("pastes_made_total", "Pastes made through this node.", &c.PastesMade)
-	counter("links_made_total", "Short links made through this node.", &c.LinksMade)
-	counter("notes_made_total", "Pastes of PasteWizard made through this node.", &c.NotesMade)
+	counter("pastes_made_total", "Paste69 pastes created through this node.", &c.PastesMade)
+	counter("links_made_total", "Short links created through this node.", &c.LinksMade)
+	counter("notes_made_total", "PasteWizard pastes created through this node.", &c.NotesMade)
 	counter("notes_burned_total", "Pastes of PasteWizard that a reader at this node has burned.", &c.NotesBurned)
 	counter("counts_gathered_total", "Views and clicks that this node has counted.", &c.gathered)
-	counter("counts_flushed_total", "Of those, written down.", &c.flushed)
-	counter("counts_dropped_total", "Of those, dropped: they could not be written, and there was no room to keep them.", &c.dropped)
+	counter("counts_flushed_total", "Views and clicks that this node has committed to the metadata.", &c.flushed)
+	counter("counts_dropped_total", "Views and clicks that were dropped because they could not be committed and the buffer was full.", &c.dropped)
 }

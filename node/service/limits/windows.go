@@ -63,7 +63,7 @@ type keyState struct {
 	alone    int64 // number of requests admitted that way
 }
 
-var errUnanswered = errors.New("the counter did not answer")
+var errUnanswered = errors.New("the rate limit counter is unreachable")
 
 // admit counts one request against a key's cluster-wide per-minute limit. Above the limit it returns KindRateLimited
 // (rate_limited) with RetryAfter and the detail limit_per_minute. Concurrent calls for one key share a single request

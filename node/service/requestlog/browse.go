@@ -115,7 +115,7 @@ func (s *Service) logQuery(op string, q Query) (apilog.Query, bool, error) {
 	if q.Cursor != "" {
 		var err error
 		if query.Before, err = ulid.ParseStrict(q.Cursor); err != nil || !s.wasCursor(query.Before) {
-			return query, false, storage.Invalid(op, "invalid_parameter", "cursor", "one that a former answer gave")
+			return query, false, storage.Invalid(op, "invalid_parameter", "cursor", "a value from an earlier response")
 		}
 	}
 	if q.User == 0 {

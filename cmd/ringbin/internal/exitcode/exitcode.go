@@ -43,11 +43,11 @@ var Table = []Row{
 	{Usage, "the command line, the configuration or an input is wrong", "correct what the message names"},
 	{Denied, "a key, secret or certificate is missing or not accepted (401, 403)", `"ringbin login" stores a key`},
 	{NotFound, "there is no such content, file, account or member (404, 410)", "check the name"},
-	{Refused, "no money, a full quota or disk, or a conflict (402, 409, 412, 413, 507)", "change what the message names"},
-	{Unavailable, "no node could do it within --timeout (429, 503, no answer)", "try again later"},
-	{Corrupt, "the bytes that came are not those that the CID names", "try another node"},
-	{Removed, "the cluster has removed this node and never takes it back", "\"ringbin cluster rejoin\" makes a new member of it"},
-	{Interrupted, "Ctrl-C or SIGTERM ended the command", ""},
+	{Refused, "insufficient balance, a full quota or disk, or a conflict (402, 409, 412, 413, 507)", "change what the message names"},
+	{Unavailable, "no node completed the request within --timeout (429, 503, no response)", "try again later"},
+	{Corrupt, "the downloaded bytes do not match the CID", "try another node"},
+	{Removed, "this node has been permanently removed from the cluster", "run \"ringbin cluster rejoin\" to turn it into a new node"},
+	{Interrupted, "the command was interrupted by Ctrl-C or SIGTERM", ""},
 }
 
 // codedError is an error with its exit code.

@@ -145,7 +145,7 @@ func (d *directory) read() error {
 		return fmt.Errorf("%s: %w", headerFile, err)
 	}
 	if d.header.Format != format {
-		return fmt.Errorf("%s has format %d, and this program reads format %d: use the version that wrote it", headerFile, d.header.Format, format)
+		return fmt.Errorf("%s has format %d, and this version reads format %d: use the version that wrote it", headerFile, d.header.Format, format)
 	}
 	index, err := d.root.Open(indexFile)
 	if errors.Is(err, fs.ErrNotExist) && d.header.Finished.IsZero() {
@@ -178,7 +178,7 @@ func (d *directory) readIndex(index io.Reader) error {
 		case err != nil:
 			return fmt.Errorf("%s, line %d: %w", indexFile, n, err)
 		case !slices.Contains(kinds, e.Kind):
-			return fmt.Errorf("%s, line %d: this program does not know the kind %q", indexFile, n, e.Kind)
+			return fmt.Errorf("%s, line %d: this version does not know the kind %q", indexFile, n, e.Kind)
 		case len(d.entries) == entriesMax:
 			return errTooMany
 		}
@@ -188,7 +188,7 @@ func (d *directory) readIndex(index io.Reader) error {
 	return lines.Err()
 }
 
-var errTooMany = fmt.Errorf("a move has at most %d items: move large buckets with rclone", entriesMax)
+var errTooMany = fmt.Errorf("an export has at most %d items: migrate large buckets with rclone", entriesMax)
 
 // create opens dir to receive an export of the account that h describes. The directory must be
 // new or empty, or hold an earlier export of the same account.

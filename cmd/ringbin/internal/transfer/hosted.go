@@ -136,14 +136,14 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	}
 	p := response.Paste
 	if p.Content == "" {
-		return leaveOutf("the answer has no content")
+		return leaveOutf("the response has no content")
 	}
 	e.Name, e.Language, e.Privacy, e.Burn = p.Title, p.Language, p.Privacy, p.Burn != 0
 	e.Created, e.Expires, e.Uses = p.Created.at, p.Expires.at, int64(p.Views)
 	_, e.Code, _ = strings.Cut(p.ShortURL, "/s/")
 	if refused != nil && e.Privacy != transfer.Private {
 		e.Privacy = transfer.Private
-		r.addRemark("note %s becomes private: strangers can't open it on the old host, and its password can't be fetched", e.ID)
+		r.addRemark("note %s becomes private: it is password-protected on the old host, and its password can't be fetched", e.ID)
 	}
 	if e.Burn {
 		r.addRemark("note %s has burned on the old host: the directory has its only copy", e.ID)

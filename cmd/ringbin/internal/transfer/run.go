@@ -71,7 +71,7 @@ func leaveOutf(format string, args ...any) error {
 }
 
 // errWrongBytes means that a download's length or checksum is not the expected one.
-var errWrongBytes = itemError{error: errors.New("the bytes that came are not those that the source has listed"), again: true}
+var errWrongBytes = itemError{error: errors.New("the downloaded bytes do not match the source's listing"), again: true}
 
 // statusOf returns the HTTP status code in err, or 0 if err is not an error response.
 func statusOf(err error) int {

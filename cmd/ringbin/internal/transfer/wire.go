@@ -166,7 +166,7 @@ func call(ctx context.Context, c *client.Client, r client.Request) (text []byte,
 	err = send(ctx, c, r, func(resp *http.Response, body io.Reader) error {
 		h = resp.Header
 		if text, err = io.ReadAll(io.LimitReader(body, responseMax+1)); len(text) > responseMax {
-			return leaveOutf("the answer has more than %d bytes", responseMax)
+			return leaveOutf("the response has more than %d bytes", responseMax)
 		}
 		return err
 	})
@@ -180,7 +180,7 @@ func callJSON[T any](ctx context.Context, c *client.Client, r client.Request) (v
 		return v, err
 	}
 	if err := json.Unmarshal(text, &v); err != nil {
-		return v, leaveOutf("the answer of %s%s is not what this API answers: %w", c.URL(), r.Path, err)
+		return v, leaveOutf("the response of %s%s does not match this API: %w", c.URL(), r.Path, err)
 	}
 	return v, nil
 }
