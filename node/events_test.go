@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -112,7 +113,9 @@ func TestEventsArrive(t *testing.T) {
 	if err != nil || len(waiting) != 5 {
 		t.Fatalf("%d events wait: %v", len(waiting), err)
 	}
-	if err := r.nodes[0].Propose(t.Context(), meta.PassEvents{Target: "thumbs", Number: target.Number, Through: waiting[0].Position, Lost: true}); err != nil {
+	drop := target.Pass(waiting[:1])
+	drop.Lost = true
+	if err := r.nodes[0].Propose(t.Context(), drop); err != nil {
 		t.Fatal(err)
 	}
 	want = want[1:]
@@ -188,4 +191,69 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 	}
 	waitUntil(t, "both events at the resumed target", paused.has(func() bool { return len(paused.got) == 2 }))
 	waitUntil(t, "a health report without the paused target", func() bool { return !reported() })
+}
+
+// pickyHook is a target that rejects the events whose keys start with a prefix.
+type pickyHook struct {
+	hook
+
+	rejects string // protected by mu; "/" matches no event
+}
+
+func (h *pickyHook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var in struct{ Key string }
+	err := json.NewDecoder(r.Body).Decode(&in)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err != nil || strings.HasPrefix(in.Key, h.rejects) {
+		h.refused++
+		w.WriteHeader(http.StatusInternalServerError)
+	} else if !slices.Contains(h.got, in.Key) {
+		h.got = append(h.got, in.Key)
+	}
+}
+
+// TestFailingBucketDelaysNoOther checks that a brief failure keeps the order of all events, and that a bucket whose
+// events keep failing is overtaken and catches up later.
+func TestFailingBucketDelaysNoOther(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r, h := newBinRig(t, 1), &pickyHook{rejects: "/"}
+	waitUntil(t, "newest cluster level", func() bool {
+		level, knows := r.nodes[0].Levels()
+		return level == knows
+	})
+	var first sync.Once
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		serve := h.ServeHTTP
+		first.Do(func() { serve = http.NotFound })
+		serve(w, r)
+	}))
+	t.Cleanup(server.Close)
+	if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", server.URL, ""); err != nil {
+		t.Fatal(err)
+	}
+	k := newObjectKey(t, r)
+	c := k.caller(t, r.s(0))
+	for _, bucket := range []string{"one", "two"} {
+		must(r.s(0).Objects.CreateBucket(t.Context(), c, objects.NewBucket{Name: bucket}))(t)
+		if err := r.s(0).Objects.SetEvents(t.Context(), c, bucket, []byte("<a/>"), []meta.EventRule{{Target: "thumbs", Created: true}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, step := range []struct{ rejects, puts, want string }{
+		{"/", "one/a two/b one/c", "one/a two/b one/c"},
+		{"one/", "one/d two/e one/f two/g", "two/e two/g"},
+		{"one/", "two/h", "two/h"},
+		{"/", "one/i", "one/d one/f one/i"},
+	} {
+		h.has(func() bool { h.rejects, h.got = step.rejects, nil; return true })()
+		for name := range strings.FieldsSeq(step.puts) {
+			bucket, key, _ := strings.Cut(name, "/")
+			if err := k.put(t, r.s(0), objects.Write{Bucket: bucket, Key: key}, "x"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		waitUntil(t, "the events "+step.want, h.has(func() bool { return strings.Join(h.got, " ") == step.want }))
+	}
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 
 	"ringbin/cluster"
@@ -15,10 +16,17 @@ import (
 // webhookTokenMax is the maximum length in bytes of a webhook's authorization token.
 const webhookTokenMax = 512
 
-// SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their
-// events. If `token` is empty, requests to it have no Authorization header. Only the operator may call it.
+// SetEventTarget is like [Service.SetEventTargetFor], but keeps the accounts of an existing target. A new target is
+// open to all accounts.
 func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string) error {
-	const op = "node.SetEventTarget"
+	return s.SetEventTargetFor(ctx, c, name, to, token, nil)
+}
+
+// SetEventTargetFor creates or changes a named webhook target, which bucket owners can choose for their events. If
+// `token` is empty, requests to it have no Authorization header. `owners` lists the ids of the accounts that may use
+// the target: an empty list means all accounts, and nil changes nothing. Only the operator may call it.
+func (s *Service) SetEventTargetFor(ctx context.Context, c accounts.Caller, name, to, token string, owners *[]string) error {
+	const op = "node.SetEventTargetFor"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
@@ -33,6 +41,9 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 		return storage.Invalid(op, "invalid_parameter", "token", "at most 512 printable ASCII characters")
 	}
 	set := meta.SetWebhook{Name: name, URL: to}
+	if owners != nil {
+		set.Accounts, set.AllAccounts = slices.Compact(slices.Sorted(slices.Values(*owners))), len(*owners) == 0
+	}
 	if token != "" {
 		sealer, err := s.n.keys.sealer(cluster.SealWebhooks)
 		if err != nil {

@@ -12,12 +12,13 @@ import (
 
 // webhookJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.
 type webhookJSON struct {
-	Name    string `json:"name"`
-	URL     string `json:"url"`
-	Token   bool   `json:"token"`            // whether the target has a token
-	Waiting int64  `json:"waiting"`          // events that it has not accepted yet
-	Lost    int64  `json:"lost"`             // events that it never got
-	Paused  bool   `json:"paused,omitempty"` // since a restore
+	Name     string   `json:"name"`
+	URL      string   `json:"url"`
+	Token    bool     `json:"token"`              // whether the target has a token
+	Waiting  int64    `json:"waiting"`            // events that it has not accepted yet
+	Lost     int64    `json:"lost"`               // events that it never got
+	Paused   bool     `json:"paused,omitempty"`   // since a restore
+	Accounts []string `json:"accounts,omitempty"` // that may use it; empty: all
 }
 
 func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -27,7 +28,7 @@ func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprou
 	}
 	webhooks := make([]webhookJSON, len(all))
 	for i, t := range all {
-		webhooks[i] = webhookJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused}
+		webhooks[i] = webhookJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused, t.Accounts}
 	}
 	return rest.Respond(w, http.StatusOK, map[string]any{"targets": webhooks})
 }
@@ -37,12 +38,12 @@ func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	to, token := in.String("url"), in.String("token")
+	to, token, owners := in.String("url"), in.String("token"), in.Strings("accounts")
 	address, err := required("admin.setWebhook", in, to, "url")
 	if err != nil {
 		return err
 	}
-	if err := d.s.SetEventTarget(r.Context(), c, p.ByName("name"), address, rest.Or(token, "")); err != nil {
+	if err := d.s.SetEventTargetFor(r.Context(), c, p.ByName("name"), address, rest.Or(token, ""), owners); err != nil {
 		return err
 	}
 	return rest.Respond(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})

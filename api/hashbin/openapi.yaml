@@ -2781,6 +2781,11 @@ components:
       properties:
         url: {type: string}
         token: {type: string, description: 'Sent as Authorization: Bearer TOKEN; left out: none'}
+        accounts:
+          type: array
+          maxItems: 100
+          items: {type: string}
+          description: IDs of the accounts that may use the target. An empty list allows all accounts. If omitted, an existing target keeps its list and a new target allows all accounts
     EventTargetSet:
       type: object
       additionalProperties: false
@@ -2814,6 +2819,7 @@ components:
         waiting: {type: integer, format: int64, description: Events that it has not accepted yet}
         lost: {type: integer, format: int64, description: 'Events that it never got, because too many waited or for too long'}
         paused: {type: boolean, description: 'Present if a restore has paused the delivery'}
+        accounts: {type: array, items: {type: string}, description: 'IDs of the accounts that may use the target; omitted if all accounts may'}
     EventsResumed:
       type: object
       additionalProperties: false

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,12 +17,13 @@ const webhooksPath = "/api/admin/s3/targets"
 
 // webhook is an address to which the cluster posts events of buckets, as the API returns it.
 type webhook struct {
-	Name    string `json:"name"`
-	URL     string `json:"url"`
-	Token   bool   `json:"token"`
-	Waiting int64  `json:"waiting"`
-	Lost    int64  `json:"lost"`
-	Paused  bool   `json:"paused"`
+	Name     string   `json:"name"`
+	URL      string   `json:"url"`
+	Token    bool     `json:"token"`
+	Waiting  int64    `json:"waiting"`
+	Lost     int64    `json:"lost"`
+	Paused   bool     `json:"paused"`
+	Accounts []string `json:"accounts,omitempty"`
 }
 
 func s3Command() *cobra.Command {
@@ -30,20 +33,35 @@ func s3Command() *cobra.Command {
 
 func webhookAdd() *cobra.Command {
 	var tokenFile string
+	var owners []string
+	var all bool
 	cmd := &cobra.Command{
 		Use: "add NAME URL", Short: "Add or change a webhook target for S3 events", Args: cobra.ExactArgs(2),
 		Long: `Add a target for events of buckets, or change the one of this name. Users name it in
 the configuration of their buckets, as arn:minio:sqs::NAME:webhook. They can't give
-an address of their own. Events that wait for a target stay when it is changed.`,
+an address of their own. Events that wait for a target stay when it is changed.
+
+Name the accounts that may use the target with --account. Without it, a new target is
+open to all accounts, and an existing target keeps its accounts.`,
 	}
 	o := bindOperator(cmd)
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with the token that the target expects (Authorization: Bearer TOKEN)")
+	cmd.Flags().StringArrayVar(&owners, "account", nil, "id of an account that may use the target; repeat it for several; replaces the previous list")
+	cmd.Flags().BoolVar(&all, "all-accounts", false, "let all accounts use the target")
+	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
 	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		token, err := secretOr("", "token-file", tokenFile)
 		if err != nil {
 			return err
 		}
-		in := map[string]string{"url": args[1], "token": token}
+		in := struct {
+			URL      string   `json:"url"`
+			Token    string   `json:"token"`
+			Accounts []string `json:"accounts,omitzero"`
+		}{args[1], token, owners}
+		if all {
+			in.Accounts = []string{}
+		}
 		return printResponse(cmd, c, http.MethodPut, webhooksPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t struct {
 			Name string `json:"name"`
 			URL  string `json:"url"`
@@ -65,8 +83,8 @@ func webhookList() *cobra.Command {
 		if err := c.Call(cmd.Context(), http.MethodGet, webhooksPath, nil, &all); err != nil {
 			return err
 		}
-		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED", func(t webhook) []any {
-			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost, t.Paused}
+		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED\tACCOUNTS", func(t webhook) []any {
+			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost, t.Paused, cmp.Or(strings.Join(t.Accounts, ","), "all")}
 		})
 	})
 	return cmd

@@ -64,6 +64,7 @@ func (t *tx) carryOut(d decoded) Result {
 	var known Result
 	var replay bool
 	var value any
+	t.actor = d.header.Actor
 	bug := storage.BugEnabled(storage.BugNoRequestIDs)
 	err := t.attempt(func() {
 		t.admit(d.header)

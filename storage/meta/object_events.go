@@ -2,7 +2,6 @@ package meta
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 // the operator has configured:
 //
 //   1. Apply queues an event in tableEvents for each webhook whose rule matches the change.
-//   2. The leader posts each webhook's events in order.
+//   2. The leader posts each bucket's events in order.
 //   3. A PassEvents command removes the events that the webhook has accepted.
 //
 // So a write never waits for a webhook.
@@ -29,11 +28,30 @@ type Webhook struct {
 	// webhook inherits no events from a removed one of the same name.
 	Number  int64         `cbor:"4,keyasint"`
 	Waiting int64         `cbor:"5,keyasint,omitempty"` // events that it has not accepted yet
-	Passed  EventPosition `cbor:"6,keyasint,omitzero"`  // all events up to here are removed
+	Passed  EventPosition `cbor:"6,keyasint,omitzero"`  // all events of SharedQueue up to here are removed
 	Lost    int64         `cbor:"7,keyasint,omitempty"` // events that were removed before the webhook accepted them, ever
 	Told    int64         `cbor:"8,keyasint,omitempty"` // the value of Lost that was last reported to the webhook
 	// Paused is set by a restore, until [ResumeEvents]. Events are queued for a paused webhook, but not posted.
 	Paused bool `cbor:"9,keyasint,omitempty"`
+	// Accounts are the ids of the accounts whose buckets may use the webhook. If it is empty, all accounts may.
+	Accounts []string `cbor:"10,keyasint,omitempty"`
+	// InQueues is the part of Waiting that is in the queues of buckets. The rest is in [SharedQueue].
+	InQueues int64 `cbor:"11,keyasint,omitempty"`
+}
+
+func (v Webhook) allows(account string) bool {
+	return len(v.Accounts) == 0 || slices.Contains(v.Accounts, account)
+}
+
+// Pass returns the command that removes events, which must be the start of a result of [FSM.Events] and not empty.
+func (v Webhook) Pass(events []Event) PassEvents {
+	c := PassEvents{Target: v.Name, Number: v.Number, Through: events[len(events)-1].Position}
+	for _, e := range events {
+		if e.Queue != SharedQueue && !slices.Contains(c.Queues, e.Queue) {
+			c.Queues = append(c.Queues, e.Queue)
+		}
+	}
+	return c
 }
 
 // EventTarget is the former name of [Webhook].
@@ -72,6 +90,7 @@ func (c EventChange) removes() bool { return c == EventDelete || c == EventMarke
 // Event is a notification about a change to an S3 object, queued for delivery to a webhook ([Webhook]).
 type Event struct {
 	Position    EventPosition `cbor:"-"` // part of the key of the stored record
+	Queue       int64         `cbor:"-"` // number of its queue; also part of that key
 	Change      EventChange   `cbor:"1,keyasint"`
 	Bucket      string        `cbor:"2,keyasint"`
 	Account     string        `cbor:"3,keyasint"` // that owns the bucket
@@ -85,6 +104,9 @@ type Event struct {
 	// Offset is [Epoch].EventOffset at the time of the change. It is stored so that an event that was queued before a
 	// restore keeps its sequencer, by which the receiver recognizes a duplicate.
 	Offset uint64 `cbor:"11,keyasint,omitempty"`
+	// Guest is the account that made the change, if that is not the bucket's owner. Like Meta, it is stored from Level4 on.
+	Guest string            `cbor:"12,keyasint,omitempty"`
+	Meta  map[string]string `cbor:"13,keyasint,omitempty"` // the user metadata of a written object
 }
 
 // Sequencer returns 24 hexadecimal digits that increase with each event, also across restores and recoveries.
@@ -111,12 +133,13 @@ func (r EventRule) wants(c EventChange, name string) bool {
 
 // Limits of events and webhooks.
 const (
-	WebhooksMax     = 100       // of the cluster
-	WebhookURLMax   = 1024      // bytes
-	EventsMax       = 1_000_000 // events queued for one webhook; beyond that, the oldest are dropped
-	EventsPassedMax = 1000      // events that one command removes
-	webhookMax      = 64        // bytes of a name
-	eventTypeMax    = 100       // bytes of [Event].ContentType; small, because every node stores each event
+	WebhooksMax        = 100       // of the cluster
+	WebhookURLMax      = 1024      // bytes
+	EventsMax          = 1_000_000 // events in one queue; beyond that, the oldest are dropped
+	EventsPassedMax    = 1000      // events that one command removes from a queue
+	WebhookAccountsMax = 100       // accounts that one webhook names
+	webhookMax         = 64        // bytes of a name
+	eventTypeMax       = 100       // bytes of [Event].ContentType; small, because every node stores each event
 )
 
 // SetWebhook creates or updates the webhook of this name, and keeps its queued events. Applying it returns nothing.
@@ -127,6 +150,16 @@ type SetWebhook struct {
 	// Was is set only when the webhook's token is being re-encrypted, and holds the previous value of Sealed. The
 	// command is refused if the stored value differs, because the token has changed in the meantime.
 	Was []byte `cbor:"4,keyasint,omitempty"`
+	// Accounts replaces [Webhook].Accounts, unless it is empty. AllAccounts clears that list.
+	Accounts    []string `cbor:"5,keyasint,omitempty"`
+	AllAccounts bool     `cbor:"6,keyasint,omitempty"`
+}
+
+func (c SetWebhook) needs() Level {
+	if len(c.Accounts) > 0 || c.AllAccounts {
+		return Level4
+	}
+	return LevelReleased
 }
 
 // RemoveWebhook removes a webhook with its events. Rules of buckets that name it stay, and have no effect until there
@@ -135,7 +168,7 @@ type RemoveWebhook struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-// PassEvents removes the oldest events from the delivery queue of a webhook ([Webhook]). It stops after the
+// PassEvents removes the oldest events from queues of a webhook ([Webhook]). In each queue it stops after the
 // position Through, or after EventsPassedMax events. Applying it returns nothing.
 type PassEvents struct {
 	Target  string        `cbor:"1,keyasint"`
@@ -143,6 +176,14 @@ type PassEvents struct {
 	Through EventPosition `cbor:"3,keyasint"`
 	Lost    bool          `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the webhook never accepted them
 	Told    int64         `cbor:"5,keyasint,omitempty"` // total number of lost events that has been reported to the webhook
+	Queues  []int64       `cbor:"6,keyasint,omitempty"` // numbers of the queues; empty: SharedQueue
+}
+
+func (c PassEvents) needs() Level {
+	if len(c.Queues) > 0 {
+		return Level4
+	}
+	return LevelReleased
 }
 
 // ResumeEvents resumes the delivery to all webhooks that a restore has paused. Applying it returns their names.
@@ -169,7 +210,9 @@ func eventKey(webhook int64, p EventPosition) []byte {
 }
 
 // positionIn extracts an event's position in the Raft log from a key of tableEvents.
-func positionIn(k []byte) EventPosition { return EventPosition(table.ParseResultPosition(k[1+8:])) }
+func positionIn(k []byte) EventPosition {
+	return EventPosition(table.ParseResultPosition(k[len(k)-8-4:]))
+}
 
 func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 	refuseInvalidIf(!IsWebhookName(c.Name), "name", "1 to 64 letters, digits, hyphens and underscores")
@@ -181,6 +224,14 @@ func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 		all := []byte{tableWebhooks}
 		refuseInvalidIf(len(table.Keys(t, all, table.Past(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")
 		v.Name, v.Number = c.Name, t.nextNumber(singleWebhookNumber)
+	}
+	refuseInvalidIf(len(c.Accounts) > WebhookAccountsMax, "accounts", "at most 100 account ids")
+	for _, id := range c.Accounts {
+		_, known := t.account(id)
+		refuseInvalidIf(!known, "accounts", "ids of existing accounts")
+	}
+	if len(c.Accounts) > 0 || c.AllAccounts {
+		v.Accounts = c.Accounts
 	}
 	v.URL, v.Sealed = c.URL, c.Sealed
 	webhooks.put(t, v)
@@ -216,7 +267,13 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	if !ok || v.Number != c.Number { // removed by now
 		return none{}
 	}
-	n := t.dropEvents(&v, c.Through)
+	var n int64
+	if len(c.Queues) == 0 {
+		n = t.dropEvents(&v, c.Through)
+	}
+	for _, queue := range c.Queues {
+		n += t.dequeue(&v, queue, c.Through)
+	}
 	if c.Lost {
 		v.Lost += n
 	}
@@ -225,7 +282,7 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	return none{}
 }
 
-// dropEvents removes the oldest queued events of the webhook v and returns their number; the caller must store v. It
+// dropEvents removes the oldest events of the shared queue of v and returns their number; the caller must store v. It
 // stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the last event
 // removed before, to skip the tombstones that would slow it down until the next compaction.
 func (t *tx) dropEvents(v *Webhook, through EventPosition) int64 {
@@ -250,27 +307,46 @@ func (t *tx) notify(b Bucket, o Object, c EventChange) {
 			continue
 		}
 		v, ok := webhooks.Get(t, r.Target)
-		if !ok {
+		if !ok || !v.allows(b.Account) {
 			continue
 		}
-		if v.Waiting >= EventsMax {
-			v.Lost += t.dropEvents(&v, EventPosition{Index: t.index})
+		e := t.newEvent(b, o, c)
+		if t.level() >= Level4 {
+			t.enqueue(&v, e)
+		} else {
+			t.enqueueShared(&v, e)
 		}
-		e := Event{
-			Change: c, Bucket: b.Name, Account: b.Account, Key: o.Key, Version: b.VersionID(o),
-			Date: t.now.Date, Running: t.now.Running, Offset: t.cache.epoch.EventOffset,
-		}
-		if !c.removes() {
-			e.Size, e.ETag = o.Size, o.ETag
-			if len(o.Header.ContentType) <= eventTypeMax {
-				e.ContentType = o.Header.ContentType
-			}
-		}
-		table.Put(t, eventKey(v.Number, EventPosition{Index: t.index, N: t.events}), e)
 		t.events++
-		v.Waiting++
 		webhooks.put(t, v)
 	}
+}
+
+func (t *tx) newEvent(b Bucket, o Object, c EventChange) Event {
+	e := Event{
+		Position: EventPosition{Index: t.index, N: t.events}, Queue: b.Number,
+		Change: c, Bucket: b.Name, Account: b.Account, Key: o.Key, Version: b.VersionID(o),
+		Date: t.now.Date, Running: t.now.Running, Offset: t.cache.epoch.EventOffset,
+	}
+	if !c.removes() {
+		e.Size, e.ETag, e.Meta = o.Size, o.ETag, o.Header.Meta
+		if len(o.Header.ContentType) <= eventTypeMax {
+			e.ContentType = o.Header.ContentType
+		}
+	}
+	if t.actor.Account != b.Account {
+		e.Guest = t.actor.Account
+	}
+	return e
+}
+
+// enqueueShared queues an event by the rule of Level3; the caller must store v.
+func (t *tx) enqueueShared(v *Webhook, e Event) {
+	if v.Waiting >= EventsMax {
+		v.Lost += t.dropEvents(v, EventPosition{Index: t.index})
+	}
+	e.Guest, e.Meta = "", nil
+	table.Put(t, eventKey(v.Number, e.Position), e)
+	v.Waiting++
 }
 
 // checkEventRules refuses the command if a bucket's notification rules are invalid or exceed the limits.
@@ -279,8 +355,9 @@ func (t *tx) checkEventRules(rules []EventRule) {
 	for _, r := range rules {
 		text += len(r.Target) + len(r.Prefix) + len(r.Suffix)
 		refuseInvalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
-		_, ok := webhooks.Get(t, r.Target)
+		v, ok := webhooks.Get(t, r.Target)
 		refuseIf(!ok, storage.KindInvalid, "unknown_target")
+		refuseIf(!v.allows(t.actor.Account), storage.KindForbidden, "target_denied") // only a bucket's owner sets its rules
 	}
 	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }
@@ -301,37 +378,5 @@ func webhooksIn(r table.Reader) (all []Webhook) {
 
 // Webhook returns the webhook with this name, and up to limit of its undelivered events, oldest first.
 func (f *FSM) Webhook(name string, limit int) (v Webhook, waiting []Event, err error) {
-	err = f.viewAtOnce("EventTarget", func(r table.Reader) {
-		v, _ = webhooks.Get(r, name)
-		if v.Waiting == 0 || limit == 0 {
-			return
-		}
-		table.ScanRange(r, table.Past(eventKey(v.Number, v.Passed)), table.Past(eventsOf(v.Number)), func(k, stored []byte) bool {
-			e := table.Decode[Event](k, stored)
-			e.Position = positionIn(k)
-			waiting = append(waiting, e)
-			return len(waiting) < limit
-		})
-	})
-	return v, waiting, err
-}
-
-// checkEvents checks each webhook's count of queued events, and that events of removed webhooks are scheduled for removal.
-func (c *check) checkEvents() {
-	waiting := map[int64]int64{} // by the number of the webhook
-	c.scan(tableEvents, func(k, v []byte) {
-		table.Decode[Event](k, v)
-		waiting[int64(binary.BigEndian.Uint64(k[1:]))]++
-	})
-	each(c, tableWebhooks, func(_ []byte, v Webhook) {
-		if n := waiting[v.Number]; n != v.Waiting {
-			c.report("target %s counts %d events and has %d", v.Name, v.Waiting, n)
-		}
-		delete(waiting, v.Number)
-	})
-	for number, n := range waiting {
-		if !c.waits(dueEvents, bucketID(number)) {
-			c.report("the removal of %d events of target number %d, which is gone, is not scheduled", n, number)
-		}
-	}
+	return f.Events(name, limit, func(int64) bool { return true })
 }

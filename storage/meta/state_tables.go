@@ -89,7 +89,7 @@ const (
 	tableVersions     byte = 0x78 // number of the bucket, key, newest first -> Object; versions that are not current, and markers
 	tableNulls        byte = 0x79 // number of the bucket, key -> Sequence of a version in tableVersions whose id is "null"
 	tableBucketTexts  byte = 0x7a // number of the bucket, kind -> BucketText
-	tableEvents       byte = 0x7b // number of the target, log index, place in the entry -> Event
+	tableEvents       byte = 0x7b // number of the target, then its events and their queues; see rowEvent
 	tableWebhooks     byte = 0x7c // name -> Webhook
 )
 

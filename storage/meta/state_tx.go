@@ -14,6 +14,7 @@ type tx struct {
 	index  uint64      // log index of the entry that is being applied
 	now    clock.Times // the times of that entry
 	clocks clock.Record
+	actor  Actor  // of the command that is being applied
 	newest Level  // the highest level that this program knows
 	stored Counts // the counts as last written to the database
 

@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,7 +30,7 @@ const lostHeader = "X-Ringbin-Lost"
 // newClient returns a client that follows no redirects: only the operator chooses where events go.
 func newClient(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
 	return &http.Client{
-		Transport:     &http.Transport{DialContext: dial, TLSHandshakeTimeout: eventTimeout, IdleConnTimeout: eventPauseMax, MaxIdleConnsPerHost: 1},
+		Transport:     &http.Transport{DialContext: dial, TLSHandshakeTimeout: eventTimeout, IdleConnTimeout: eventPauseMax, MaxIdleConnsPerHost: 2},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
@@ -85,6 +86,18 @@ var changeNames = map[meta.EventChange]string{
 	meta.EventDelete: "s3:ObjectRemoved:Delete", meta.EventMarker: "s3:ObjectRemoved:DeleteMarkerCreated",
 }
 
+// userMetadata returns an object's metadata under the names that MinIO uses, such as X-Amz-Meta-Order.
+func userMetadata(e meta.Event) map[string]string {
+	all := map[string]string{}
+	if e.ContentType != "" {
+		all["content-type"] = e.ContentType
+	}
+	for name, value := range e.Meta {
+		all[http.CanonicalHeaderKey("x-amz-meta-"+name)] = value
+	}
+	return all
+}
+
 // eventMessage returns the message about an event, in the form that MinIO's webhooks have.
 func eventMessage(e meta.Event) any {
 	type principal struct {
@@ -96,12 +109,13 @@ func eventMessage(e meta.Event) any {
 		ARN   string    `json:"arn"`
 	}
 	type object struct {
-		Key         string `json:"key"` // encoded as in a query
-		Size        int64  `json:"size,omitempty"`
-		ETag        string `json:"eTag,omitempty"`
-		ContentType string `json:"contentType,omitempty"`
-		Version     string `json:"versionId,omitempty"`
-		Sequencer   string `json:"sequencer"` // increases with each event, also when compared as a string
+		Key         string            `json:"key"` // encoded as in a query
+		Size        int64             `json:"size,omitempty"`
+		ETag        string            `json:"eTag,omitempty"`
+		ContentType string            `json:"contentType,omitempty"`
+		Metadata    map[string]string `json:"userMetadata,omitempty"`
+		Version     string            `json:"versionId,omitempty"`
+		Sequencer   string            `json:"sequencer"` // increases with each event, also when compared as a string
 	}
 	type entity struct {
 		Schema        string `json:"s3SchemaVersion"`
@@ -120,7 +134,7 @@ func eventMessage(e meta.Event) any {
 		Response map[string]string `json:"responseElements"`
 		S3       entity            `json:"s3"`
 	}
-	name, owner := changeNames[e.Change], principal{e.Account}
+	name, owner, writer := changeNames[e.Change], principal{e.Account}, principal{cmp.Or(e.Guest, e.Account)}
 	return struct {
 		EventName string
 		Key       string
@@ -129,12 +143,12 @@ func eventMessage(e meta.Event) any {
 		EventName: name, Key: e.Bucket + "/" + e.Key,
 		Records: []record{{
 			Version: "2.0", Source: "minio:s3", Region: "ringbin", Time: time.UnixMilli(e.Date).UTC().Format("2006-01-02T15:04:05.000Z"), Name: name,
-			User: owner, Request: map[string]string{"principalId": e.Account}, Response: map[string]string{},
+			User: writer, Request: map[string]string{"principalId": writer.ID}, Response: map[string]string{},
 			S3: entity{
 				Schema: "1.0", Configuration: "Config", Bucket: bucket{Name: e.Bucket, Owner: owner, ARN: "arn:aws:s3:::" + e.Bucket},
 				Object: object{
 					Key: url.QueryEscape(e.Key), Size: e.Size, ETag: e.ETag, ContentType: e.ContentType, Version: e.Version,
-					Sequencer: e.Sequencer(),
+					Metadata: userMetadata(e), Sequencer: e.Sequencer(),
 				},
 			},
 		}},

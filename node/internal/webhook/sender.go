@@ -1,0 +1,235 @@
+package webhook
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"ringbin/storage/meta"
+)
+
+// triesInOrder is how often in a row a delivery must fail before the events of other buckets may overtake it.
+const triesInOrder = 3
+
+// backoff is the retry schedule of a failing delivery. The zero value is due.
+type backoff struct {
+	failures int // in a row
+	pause    time.Duration
+	next     time.Time
+}
+
+func (b backoff) failed() backoff {
+	pause := min(max(2*b.pause, eventPauseFirst), eventPauseMax)
+	return backoff{failures: b.failures + 1, pause: pause, next: time.Now().Add(pause)}
+}
+
+func (b backoff) due() bool { return !time.Now().Before(b.next) }
+
+// sender delivers the events of one webhook.
+//
+// Receivers may detect duplicates by comparing sequencers across buckets, so deliver keeps the order of all events as
+// long as it can, also through an outage of the receiver. It gives that order up only for a bucket whose event fails
+// repeatedly while the receiver accepts an event of another bucket. Such a bucket is isolated: retryIsolated takes over
+// its queue, in a second goroutine, until the queue is empty. The order within a bucket always holds.
+type sender struct {
+	*poster
+
+	name   string
+	number int64 // a later webhook of the same name has another sender
+
+	delivering, retrying sync.Mutex // held by the goroutines that run deliver and retryIsolated
+
+	// Only deliver uses these fields.
+	url     string
+	retry   backoff
+	refused map[int64]bool // queues whose first event has failed in the last round; nil: no other queue needs a try
+	checked time.Time      // when due last searched for such another queue
+
+	mu       sync.Mutex        // protects the fields below
+	isolated map[int64]backoff // by the number of the queue
+	lost     int64             // number of dropped events that was last logged, see [meta.Webhook]
+}
+
+// start runs `work` in a goroutine, unless the previous one still holds `running`.
+func (s *sender) start(running *sync.Mutex, work func()) {
+	if running.TryLock() {
+		s.wg.Go(func() {
+			defer running.Unlock()
+			work()
+		})
+	}
+}
+
+func (s *sender) isolatedQueues() map[int64]backoff {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.isolated)
+}
+
+func (s *sender) isolate(queue int64, b backoff) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isolated[queue] = b
+}
+
+// due reports whether deliver should start a round: the pause is over, the URL has changed, or a bucket has events
+// that have not been tried.
+func (s *sender) due(t meta.Webhook) bool {
+	if t.URL != s.url {
+		s.url = t.URL
+		for queue := range s.isolatedQueues() {
+			s.isolate(queue, backoff{})
+		}
+		return true
+	}
+	if s.retry.due() {
+		return true
+	}
+	if s.refused == nil || time.Since(s.checked) < eventsEvery {
+		return false
+	}
+	s.checked = time.Now()
+	isolated := s.isolatedQueues()
+	queues, _ := s.State.Applied.EventQueues(t) // after an error the node halts
+	return slices.ContainsFunc(queues, func(q meta.EventQueue) bool {
+		_, is := isolated[q.Number]
+		return !is && !s.refused[q.Number]
+	})
+}
+
+// deliver posts the events of all buckets that are not isolated, until none is left or the receiver accepts none.
+func (s *sender) deliver(ctx context.Context) {
+	refused := map[int64]bool{}
+	for s.leads(ctx) {
+		isolated := s.isolatedQueues()
+		b := s.postBatch(ctx, func(queue int64) bool {
+			_, is := isolated[queue]
+			return !is && !refused[queue]
+		})
+		if b.accepted > 0 {
+			for queue := range refused {
+				s.isolate(queue, s.retry.failed())
+			}
+			clear(refused)
+			s.retry = backoff{}
+		}
+		switch {
+		case b.err == nil && b.empty && len(refused) > 0:
+			s.retry, s.refused = s.retry.failed(), refused
+			return
+		case b.err == nil && b.empty:
+			s.retry, s.refused = backoff{}, nil
+			if len(isolated) > 0 { // their events stay, so every write in the cluster would start a round
+				s.retry.next = time.Now().Add(eventsEvery)
+			}
+			return
+		case b.err == nil:
+		case !b.rejected || s.retry.failures+1 < triesInOrder:
+			s.retry, s.refused = s.retry.failed(), nil
+			s.logFailure(ctx, b, s.retry)
+			return
+		default:
+			if len(refused) == 0 { // one line per round
+				s.logFailure(ctx, b, s.retry.failed())
+			}
+			refused[b.event.Queue] = true
+		}
+	}
+}
+
+// retryIsolated posts one batch of each isolated bucket that is due, and repeats that while the receiver accepts them.
+func (s *sender) retryIsolated(ctx context.Context) {
+	for again := true; again; {
+		again = false
+		for queue, retry := range s.isolatedQueues() {
+			if !retry.due() || !s.leads(ctx) {
+				continue
+			}
+			switch b := s.postBatch(ctx, func(number int64) bool { return number == queue }); {
+			case b.err != nil:
+				s.isolate(queue, retry.failed())
+				s.logFailure(ctx, b, retry.failed())
+			case b.empty:
+				s.mu.Lock()
+				delete(s.isolated, queue)
+				s.mu.Unlock()
+			default:
+				s.isolate(queue, backoff{})
+				again = true
+			}
+		}
+	}
+}
+
+func (s *sender) leads(ctx context.Context) bool { return ctx.Err() == nil && s.Raft.IsLeader() }
+
+func (s *sender) logFailure(ctx context.Context, b batch, retry backoff) {
+	if ctx.Err() == nil {
+		s.Logger.Warn("an event was not delivered", "target", s.name, "account", b.event.Account, "waiting", b.waiting, "again_in", retry.pause, "err", b.err)
+	}
+}
+
+// batch is the outcome of postBatch.
+type batch struct {
+	waiting  int64 // events of the webhook, before the batch
+	empty    bool  // the queues have no events
+	accepted int
+	err      error
+	event    meta.Event // the last one that was posted
+	rejected bool       // err may be specific to this event: the receiver was reached
+}
+
+// postBatch posts the oldest events of the wanted queues one by one, until one fails, and removes the accepted ones.
+// If the oldest events have expired, it only removes those.
+func (s *sender) postBatch(ctx context.Context, wanted func(queue int64) bool) batch {
+	t, events, err := s.State.Applied.Events(s.name, BatchMax, wanted)
+	b := batch{waiting: t.Waiting, empty: len(events) == 0 || t.Number != s.number, err: err}
+	if err != nil || b.empty {
+		return b
+	}
+	old := 0
+	for old < len(events) && events[old].Running <= s.State.Running()-eventsKept.Milliseconds() {
+		old++
+	}
+	if old > 0 {
+		drop := t.Pass(events[:old])
+		drop.Lost = true
+		b.err = s.State.Run(ctx, drop)
+		return b
+	}
+	s.logLost(t)
+	token, err := s.Token(t)
+	if b.err = err; err != nil {
+		return b
+	}
+	for lost := t.Lost - t.Told; b.accepted < len(events) && s.Raft.IsLeader(); b.accepted, lost = b.accepted+1, 0 {
+		b.event = events[b.accepted]
+		if b.err = postEvent(ctx, s.client, t.URL, token, b.event, lost); b.err != nil {
+			failed, _ := errors.AsType[*net.OpError](b.err)
+			b.rejected = failed == nil || failed.Op != "dial"
+			break
+		}
+	}
+	if b.accepted > 0 {
+		pass := t.Pass(events[:b.accepted])
+		pass.Told = t.Lost
+		if err := s.State.Run(ctx, pass); err != nil {
+			b.err, b.rejected = fmt.Errorf("delivered, but not removed: %w", err), false
+		}
+	}
+	return b
+}
+
+func (s *sender) logLost(t meta.Webhook) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := t.Lost - max(t.Told, s.lost); n > 0 {
+		s.Logger.Warn("events were dropped, because too many waited for their target or for too long", "target", t.Name, "events", n)
+		s.lost = t.Lost
+	}
+}
