@@ -80,6 +80,7 @@ var errorResponses = map[string]errorResponse{
 	"invalid_bucket_name": {400, "InvalidBucketName", "A bucket's name has 3 to 63 of the characters a-z, 0-9, . and -, and begins and ends with a letter or digit"},
 	"invalid_key":         {400, "InvalidArgument", "A key must be UTF-8 without NUL"},
 	codeUnknownWebhook:    {400, "InvalidArgument", "Queue must be arn:minio:sqs::NAME:webhook, with the name of a target that the operator has added"},
+	"target_denied":       {403, "AccessDenied", "This account may not use the event target; ask the operator to add the account to it"},
 	"invalid_tag":         {400, "InvalidTag", "A tag is not valid"},
 	"invalid_part":        {400, "InvalidPart", "A part is missing or has another ETag: upload it again"},
 	codeNoPart:            {416, "InvalidPartNumber", "The object has no part of this number"},
