@@ -57,7 +57,8 @@ const (
 	// configurations and events.
 	Level3 Level = 3
 
-	// Level4 is the feature level of version 1.1.0. It adds [FenceEpoch] and [ResumeEvents].
+	// Level4 is the feature level of version 1.1.0. It adds [FenceEpoch], [ResumeEvents], public objects at any
+	// host, wildcards in policies, permissions by effect, caps on an account's records, and event queues per bucket.
 	Level4 Level = 4
 
 	// LevelNewest is the highest feature level that this program supports.
