@@ -189,7 +189,7 @@ func TestReplaceByOrder(t *testing.T) {
 					strings.HasPrefix(r.Members[0].Replace, "ringbin serve --replace b --name b --join ")
 			})
 		})
-		for i, says := range map[int]string{4: `"nobody"`, 5: "answers"} {
+		for i, says := range map[int]string{4: `"nobody"`, 5: "is running"} {
 			c.Join(i)
 			if why := refused(t, c, i); !strings.Contains(why, says) {
 				t.Errorf("--replace %s is refused with %q", replace[i], why)

@@ -37,6 +37,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/use/s3-clients.md", "aws", "the client may not be installed"},
 	{"docs/use/s3-clients.md", "s3cmd", "the client may not be installed"},
 	{"docs/use/s3-clients.md", "export AWS_ACCESS_KEY_ID=ID", "ID stands for the reader's key"},
+	{"docs/use/s3.md", "ringbin serve", "it runs until it is stopped"},
 	{"docs/use/s3.md", "aws", "the client may not be installed"},
 	{"docs/use/s3.md", "mc", "the client may not be installed"},
 	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},

@@ -36,7 +36,7 @@ func TestVerdict(t *testing.T) {
 		"one of three down":   {members(2, 1), node.Health{}, "warn", "c has been unreachable for 14\u00a0minutes. Everything can be read and written. One more node lost, and nothing can be written."},
 		"one of five down":    {members(4, 1), short, "warn", "even if 1\u00a0voter more is lost"},
 		"no majority":         {members(1, 2), node.Health{}, "bad", "b, c have been unreachable for 14\u00a0minutes. Writes are stopped, and only known content can be read"},
-		"down and other news": {members(2, 1), short, "warn", "c has not answered"},
+		"down and other news": {members(2, 1), short, "warn", "c has been unreachable"},
 	} {
 		page := clusterOf(c.status, c.health, now.UnixMilli())
 		if got := page.Verdict.What + " " + page.Verdict.Meaning; page.Verdict.Class != c.class || !strings.Contains(got, c.want) {

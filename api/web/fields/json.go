@@ -24,7 +24,7 @@ type jsonFields struct {
 
 // membersMax limits the members of an object. Each costs far more than its few bytes, and the body of an upload
 // may be large.
-const membersMax = 10_000
+const membersMax = 20_000
 
 // JSON returns a Reader for the members of a JSON object. It detects the character encoding with [JSONText].
 func JSON(r io.Reader, contentType string) Reader {
@@ -48,7 +48,7 @@ func (j *jsonFields) Next() (*Field, error) {
 			continue // a brace, or the comma between two members
 		}
 		if j.seen++; j.seen > membersMax {
-			return nil, malformed("JSON", "more than 10000 members")
+			return nil, malformed("JSON", "more than 20000 members")
 		}
 		if f, err := j.readMember(); f != nil || err != nil {
 			return f, err
