@@ -20,7 +20,7 @@ func TestTellWaiting(t *testing.T) {
 		last error
 		want string
 	}{
-		{busy, "ringbin: http://b answers: No leader (no_leader, 503). Trying for another 58s\n"},
+		{busy, "ringbin: http://b responded: No leader (no_leader, 503). Trying for another 58s\n"},
 		{errors.New("refused"), `ringbin: no node is reachable at http://a, http://b (refused). Trying for another 58s. Start a node with "ringbin serve --data-dir DIR", or give the address of a running one with --url` + "\n"},
 	} {
 		var out strings.Builder
