@@ -41,7 +41,7 @@ func addAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 
 // scheduleFlags adds the options for a node's scheduled backups.
 func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
-	f.StringVar(&s.To, "backup-to", "", "directory or s3:https://HOST/BUCKET/PREFIX to which the leader writes scheduled backups")
+	f.StringVar(&s.To, "backup-to", "", "where the leader writes scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
 	option.TimeVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
 	option.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
 	addAccessFlags(f, &s.Access)

@@ -95,7 +95,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 	o := bindNodes(cmd)
 	o.bindPasteKey()
 	f := cmd.Flags()
-	f.StringVar(&name, "name", "", "file name of the paste, whose extension selects the syntax highlighting; default: the file's name")
+	f.StringVar(&name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
 	ignoreEnvironment(f, "name")
 	f.StringVar(&expires, "expires", "", "retention period, such as 1h, 7d or never; default: depends on the size")
 	f.BoolVar(&encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")

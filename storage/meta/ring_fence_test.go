@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"ringbin/storage/table"
 )
 
 // restored returns a new cluster that begins an epoch from a snapshot of w at the time `now`, as a restore does.
@@ -26,12 +28,30 @@ func (w *world) restored(t *testing.T, former string, now time.Time) *world {
 	return c
 }
 
+// newestEvent returns a webhook's last event. FSM.Events would hide it behind the events from before Level4.
+func (w *world) newestEvent(name string) Event {
+	w.t.Helper()
+	v, events := w.webhook(name)
+	newest := events[len(events)-1]
+	err := w.f.viewAtOnce("Events", func(r table.Reader) {
+		table.Scan(r, eventsOf(v.Number).byte(rowEvent), func(k, stored []byte) bool {
+			newest = table.Decode[Event](k, stored)
+			newest.Position = positionIn(k)
+			return true
+		})
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return newest
+}
+
 // issue makes the cluster give out one number of each kind that clients see. Each is returned in a form that sorts.
 func (w *world) issue(bin string) map[string]string {
 	w.t.Helper()
 	id := fmt.Sprint("id", w.ids)
 	written := valueOf[ObjectWritten](w.t, w.must(PutObject{Bucket: "one", Key: "a", CID: sized(1, 1), ETag: "e"}))
-	_, events := w.webhook("a")
+	event := w.newestEvent("a")
 	account := valueOf[Account](w.t, w.must(CreateAccount{ID: id, Email: id + "@example.org", Numbered: true, BalanceCents: 1, EntryID: id}))
 	token := valueOf[Key](w.t, w.must(CreateToken{ID: id, Account: id, Name: id, Hash: secret(byte(w.ids)), Scopes: []string{TokenRead}}))
 	renamed := valueOf[Bin](w.t, w.must(RenameBin{ID: bin, Name: id}))
@@ -41,7 +61,7 @@ func (w *world) issue(bin string) map[string]string {
 	}
 	padded := func(n int64) string { return fmt.Sprintf("%020d", n) }
 	return map[string]string{
-		"version id": written.Version, "sequencer": events[len(events)-1].Sequencer(), "account number": padded(account.Number),
+		"version id": written.Version, "sequencer": event.Sequencer(), "account number": padded(account.Number),
 		"token number": padded(token.Number), "bin revision": padded(int64(renamed.Revision)), "activity number": padded(activity[0].Number),
 	}
 }
