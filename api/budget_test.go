@@ -315,7 +315,7 @@ func (b *budgetDesk) measure(route budgetRoute, s shape, times int) cost {
 	runtime.ReadMemStats(&before)
 	handler.ServeHTTP(w, r)
 	runtime.ReadMemStats(&after)
-	allocated := int64(after.TotalAlloc - before.TotalAlloc) //nolint:gosec // far below 2^63
+	allocated := int64(after.TotalAlloc - before.TotalAlloc)
 	return cost{what: fmt.Sprintf("%s, %s, %d times the limit", route, s.name, times), status: w.Code, read: body.read, allocated: allocated}
 }
 

@@ -45,7 +45,7 @@ var unsupportedElements = map[string][]string{
 func decodeXML(ctx context.Context, text []byte, v any) error {
 	source := &xmlSource{Reader: bytes.NewReader(bytes.TrimPrefix(text, []byte("\uFEFF")))}
 	tokens := &strictTokens{cancelled: ctx.Err, source: source, decoder: xml.NewDecoder(source), root: schemaOf(reflect.TypeOf(v))}
-	err := xml.NewTokenDecoder(tokens).Decode(v) //nolint:gosec // it fills only the type of v
+	err := xml.NewTokenDecoder(tokens).Decode(v)
 	if err == nil {
 		err = tokens.finish()
 	}

@@ -86,7 +86,7 @@ var xmlPieces = regexp.MustCompile(`<[^>]*>|[^<]+`)
 // FuzzDecodeXML checks that every rejection is the client's error, and that no text of an accepted document is
 // lost. Its seeds are valid documents with some tags and texts moved, repeated or removed.
 func FuzzDecodeXML(f *testing.F) {
-	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the seeds must be reproducible
+	random := rand.New(rand.NewPCG(1, 2))
 	for _, document := range slices.Sorted(maps.Keys(xmlSeeds)) {
 		f.Add(document)
 		for range 250 {
