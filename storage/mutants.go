@@ -27,4 +27,7 @@ const (
 	BugRulesUnlock     Bug = "rules-unlock"         // a bucket's lifecycle rules delete locked versions
 	BugLogGap          Bug = "log-gap"              // entries from before an installed snapshot stay, and the gap counts as damage
 	BugSplitCommit     Bug = "split-commit"         // the first part of an append commits entries that a later part replaces
+
+	BugDriveDirUnsynced   Bug = "drive-dir-unsynced"   // a blob on a drive is acknowledged before its directory is synced
+	BugReceiptWithoutFile Bug = "receipt-without-file" // a node confirms a blob on a drive from its index row alone
 )

@@ -29,6 +29,7 @@ type File struct {
 	n      int    // bytes of buf that are not written yet
 	begun  bool   // the first page is written
 	direct bool
+	failed bool // a write has failed; if it timed out, it may still use buf
 }
 
 // Create creates a file. The argument `reserve` is the maximum number of bytes for one call of Reserve.
@@ -37,13 +38,18 @@ func Create(fs vfs.FS, path string, reserve int) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}
+	return New(f, reserve), nil
+}
+
+// New is like Create for a new, empty file that is already open.
+func New(f vfs.File, reserve int) *File {
 	size := directWrite + directAlign + reserve
 	buf, ok := directBuffers.Get().(*[]byte)
 	if !ok || len(*buf) < size {
 		b := pages(size)
 		buf = &b
 	}
-	return &File{f: f, buf: *buf}, nil
+	return &File{f: f, buf: *buf}
 }
 
 var directBuffers sync.Pool
@@ -113,6 +119,7 @@ func (d *File) put(p []byte) error {
 		_, err = d.f.Write(p)
 	}
 	if err != nil {
+		d.failed = true
 		return fmt.Errorf("write: %w", err)
 	}
 	return nil
@@ -138,9 +145,10 @@ func (d *File) Finish() error {
 // Close closes the file and returns its buffer to the pool. A file that is closed without Finish is
 // incomplete.
 func (d *File) Close() error {
-	buf := d.buf
+	if buf := d.buf; !d.failed {
+		directBuffers.Put(&buf)
+	}
 	d.buf = nil
-	directBuffers.Put(&buf)
 	if err := d.f.Close(); err != nil {
 		return fmt.Errorf("close: %w", err)
 	}

@@ -1,0 +1,325 @@
+// Package drive keeps files of large blobs on a drive, and isolates the node from that drive's
+// failures. Package blob decides what is stored where, and keeps the index.
+//
+// A drive is a directory with a [Marker]. All other files are below a directory that is named by
+// the drive's id, and [Add] creates all directories. So if the drive is unmounted, or
+// another one takes its place, operations fail instead of writing to the wrong volume.
+//
+// No file stays open between operations, and nothing is polled, so an idle drive can spin down.
+package drive
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	iofs "io/fs"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/storage/durable"
+)
+
+const (
+	// defaultTimeout is well above the time that a hard drive needs to spin up.
+	defaultTimeout = 30 * time.Second
+	// closeWait is how long Close waits for operations in progress, and closePoll how often it checks.
+	closeWait = time.Second
+	closePoll = 5 * time.Millisecond
+)
+
+var errClosed = errors.New("the drive is closed")
+
+// Options configure a Drive.
+type Options struct {
+	FS       vfs.FS
+	Timeout  time.Duration // an operation that takes longer fails the drive; 0: 30 s
+	ReadOnly bool
+	// OnFail is called once, when the drive fails. It must not block. It may be nil.
+	OnFail func(*Drive)
+}
+
+// Drive is one period of use of a drive. After its first failure every operation fails
+// immediately, and using the drive again takes a new Drive.
+type Drive struct {
+	opts Options
+	fs   vfs.FS
+	path string
+	id   ID // set by Load, before the Drive is shared
+
+	running atomic.Int64 // operations whose system calls have not returned
+	cutOff  atomic.Bool  // an operation was refused or abandoned
+	noLinks atomic.Bool  // hard links from the data directory are impossible
+
+	failOnce sync.Once
+	failed   chan struct{}
+	failure  error // set before failed is closed
+
+	mu       sync.Mutex // protects the fields below
+	marker   Marker
+	usage    vfs.DiskUsage // zero if the file system does not report it
+	measured time.Time
+	reserved int64
+	writers  int
+}
+
+// New returns a Drive for a path, without any I/O. The caller must call Load next.
+func New(path string, o Options) *Drive {
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
+	return &Drive{opts: o, fs: o.FS, path: path, failed: make(chan struct{})}
+}
+
+// ID returns the id that Load has read.
+func (d *Drive) ID() ID { return d.id }
+
+// Path returns the drive's directory.
+func (d *Drive) Path() string { return d.path }
+
+// Marker returns the marker as it was last read or written.
+func (d *Drive) Marker() Marker {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.marker
+}
+
+// Load reads the marker. If the path has none, the error is fs.ErrNotExist.
+func (d *Drive) Load() error {
+	m, err := call(d, func() (Marker, error) { return ReadMarker(d.fs, d.path) })
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.id, d.marker = m.ID, m
+	return nil
+}
+
+// UpdateMarker changes the marker durably. It fails if the marker has changed since Load, so of two
+// nodes that claim a drive concurrently, only one succeeds.
+func (d *Drive) UpdateMarker(change func(*Marker)) error {
+	old := d.Marker()
+	m := old
+	change(&m)
+	unchanged := func() error {
+		now, err := ReadMarker(d.fs, d.path)
+		if err == nil && now != old {
+			return errors.New("another process has changed the marker")
+		}
+		return err
+	}
+	err := d.write(func() error {
+		if err := unchanged(); err != nil { // before the lock, which creates a file
+			return err
+		}
+		lock, err := d.fs.Lock(d.fs.PathJoin(d.path, claimLockFile))
+		if err != nil {
+			return fmt.Errorf("lock the marker: %w", err)
+		}
+		if err = unchanged(); err == nil {
+			err = writeMarker(d.fs, d.path, m)
+		}
+		return errors.Join(err, lock.Close())
+	})
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.marker = m
+	return nil
+}
+
+// Prepare makes the drive ready for use. Unless it is read-only, Prepare deletes unfinished files,
+// recreates directories that were lost, and tests a write.
+func (d *Drive) Prepare() error {
+	_, err := call(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.root()) })
+	if errors.Is(err, iofs.ErrNotExist) {
+		return fmt.Errorf("%s is missing: the marker or the file system is damaged", d.root())
+	}
+	if err == nil && !d.opts.ReadOnly {
+		err = d.write(func() error { return errors.Join(createDirectories(d.fs, d.root()), d.emptyStaging()) })
+	}
+	if err == nil {
+		err = d.run(d.probe)
+	}
+	if err != nil {
+		return err
+	}
+	d.MeasureUsage()
+	return d.Err()
+}
+
+// createDirectories creates the directories below root that are missing.
+func createDirectories(fs vfs.FS, root string) error {
+	existing, err := fs.List(root)
+	if err != nil {
+		return err
+	}
+	names := []string{stagingDir}
+	for shard := range Shards {
+		names = append(names, shardName(shard))
+	}
+	slices.Sort(existing)
+	for _, name := range names {
+		if _, found := slices.BinarySearch(existing, name); !found {
+			if err := fs.MkdirAll(fs.PathJoin(root, name), dirMode); err != nil {
+				return err
+			}
+		}
+	}
+	return durable.SyncDir(fs, root)
+}
+
+func (d *Drive) emptyStaging() error {
+	staging := d.fs.PathJoin(d.root(), stagingDir)
+	names, err := d.fs.List(staging)
+	for _, name := range names {
+		err = errors.Join(err, d.fs.Remove(d.fs.PathJoin(staging, name)))
+	}
+	return err
+}
+
+// probe checks that the drive is still at its path and works. It syncs a write, because the page
+// cache still answers reads for a device that is gone.
+func (d *Drive) probe() error {
+	m, err := ReadMarker(d.fs, d.path)
+	switch {
+	case err != nil:
+		return err
+	case m.ID != d.id:
+		return fmt.Errorf("the path now has drive %s", m.ID)
+	case d.opts.ReadOnly:
+		return nil
+	}
+	name := d.newStagingPath()
+	f, err := d.fs.Create(name, vfs.WriteCategoryUnspecified)
+	if err == nil {
+		_, err = f.Write([]byte{1})
+		err = errors.Join(err, f.Sync(), f.Close(), d.fs.Remove(name))
+	}
+	if isFull(err) {
+		return nil
+	}
+	return err
+}
+
+// Probe checks that the drive is still at its path and works, and fails it otherwise.
+func (d *Drive) Probe() error { return d.write(d.probe) }
+
+// ClosedCleanly reports whether the drive was closed without failing or interrupting any operation.
+func (d *Drive) ClosedCleanly() bool { return errors.Is(d.Err(), errClosed) && !d.cutOff.Load() }
+
+// Err returns why the drive has failed or is closed, or nil.
+func (d *Drive) Err() error {
+	select {
+	case <-d.failed:
+		return d.failure
+	default:
+		return nil
+	}
+}
+
+// Busy reports whether a system call on the drive is still in progress. If the Drive has failed,
+// that call may yet rename or delete a file, so the drive must not be used again until it returns.
+func (d *Drive) Busy() bool { return d.running.Load() > 0 }
+
+func (d *Drive) fail(err error) {
+	first := false
+	d.failOnce.Do(func() {
+		d.failure, first = err, true
+		close(d.failed)
+	})
+	if first && d.opts.OnFail != nil && !errors.Is(err, errClosed) {
+		d.opts.OnFail(d)
+	}
+}
+
+// Close makes all operations fail, including those in progress. It waits only briefly for their
+// system calls, because nothing can interrupt a call on a hanging device.
+func (d *Drive) Close() {
+	hanging := d.Err() != nil
+	d.fail(errClosed)
+	for waited := time.Duration(0); !hanging && d.Busy() && waited < closeWait; waited += closePoll {
+		time.Sleep(closePoll)
+	}
+}
+
+// call runs op in its own goroutine, and returns when op does or the drive fails. If op takes longer
+// than the timeout, that fails the drive. After a failure op may still be running, so the caller
+// must not reuse memory that op uses.
+func call[T any](d *Drive, op func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	var zero T
+	d.running.Add(1) // before the check, so that Busy sees every operation that passes it
+	if err := d.Err(); err != nil {
+		d.running.Add(-1)
+		d.cutOff.Store(true)
+		return zero, err
+	}
+	done := make(chan result, 1)
+	go func() {
+		value, err := op()
+		d.running.Add(-1)
+		done <- result{value, err}
+	}()
+	timer := time.NewTimer(d.opts.Timeout)
+	defer timer.Stop()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-timer.C:
+		d.fail(fmt.Errorf("an operation did not return within %s", d.opts.Timeout))
+	case <-d.failed:
+	}
+	d.cutOff.Store(true)
+	return zero, d.failure
+}
+
+// run is call for an operation without a result.
+func (d *Drive) run(op func() error) error {
+	_, err := call(d, func() (struct{}, error) { return struct{}{}, op() })
+	return err
+}
+
+// write runs an operation that changes the drive.
+func (d *Drive) write(op func() error) error { return d.judgeWrite(d.run(op)) }
+
+// judgeWrite fails the drive if err, the result of a write, is the drive's fault. It returns err.
+func (d *Drive) judgeWrite(err error) error {
+	if err != nil && !isFull(err) && !isExhausted(err) {
+		d.fail(err)
+	}
+	return err
+}
+
+// ErrBadFile is wrapped by the error for a file that is missing or unreadable on a drive that works.
+var ErrBadFile = errors.New("the file is missing or damaged")
+
+// judgeRead finds out whether err, the result of reading a file, is the fault of the drive or of
+// that file. In the first case it fails the drive; in the second it wraps ErrBadFile.
+func (d *Drive) judgeRead(err error) error {
+	if err == nil || isExhausted(err) {
+		return err
+	}
+	if err := d.Probe(); err != nil {
+		return err
+	}
+	if errors.Is(err, iofs.ErrPermission) { // the content is intact, and chown makes it readable
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrBadFile, err)
+}
+
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// isExhausted reports whether err means that the process lacks descriptors or memory.
+func isExhausted(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOMEM)
+}

@@ -1,0 +1,193 @@
+package drive
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	iofs "io/fs"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/storage"
+	"ringbin/storage/durable"
+)
+
+// Shards is the number of directories for blobs on a drive. The first byte of a blob's digest selects one.
+const Shards = 256
+
+const (
+	stagingDir = "staging"
+	dirMode    = 0o700
+)
+
+func (d *Drive) root() string { return d.fs.PathJoin(d.path, d.id.String()) }
+
+func shardName(shard int) string { return fmt.Sprintf("%02x", shard) }
+
+func shardOf(cid storage.CID) int { return int(cid.Digest()[0]) }
+
+func (d *Drive) shardPath(shard int) string { return d.fs.PathJoin(d.root(), shardName(shard)) }
+
+// BlobPath returns the path of a blob's file.
+func (d *Drive) BlobPath(cid storage.CID) string {
+	return d.fs.PathJoin(d.shardPath(shardOf(cid)), cid.String())
+}
+
+func (d *Drive) newStagingPath() string {
+	return d.fs.PathJoin(d.root(), stagingDir, newID().String()+".sst")
+}
+
+// CreateStaged creates a file in the staging directory. The caller syncs and closes it, and passes
+// its path to Commit or Remove. After a failed write, the caller must not reuse the buffer.
+func (d *Drive) CreateStaged() (vfs.File, string, error) {
+	path := d.newStagingPath()
+	f, err := call(d, func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
+	if err != nil {
+		return nil, "", d.judgeWrite(err)
+	}
+	return &stagedFile{File: f, drive: d, inUse: make(chan struct{}, 1)}, path, nil
+}
+
+// stagedFile subjects the writes to a file to the drive's timeout.
+type stagedFile struct {
+	vfs.File
+	drive *Drive
+	inUse chan struct{} // has an element during a system call, so that Close waits for an abandoned write
+
+	closed bool // protected by inUse
+}
+
+func (f *stagedFile) use() (done func()) {
+	f.inUse <- struct{}{}
+	return func() { <-f.inUse }
+}
+
+// Write implements vfs.File.
+func (f *stagedFile) Write(p []byte) (int, error) {
+	n, err := call(f.drive, func() (int, error) {
+		defer f.use()()
+		if f.closed {
+			return 0, iofs.ErrClosed
+		}
+		return f.File.Write(p)
+	})
+	if errors.Is(err, syscall.EINVAL) { // the file system has no direct I/O, and the caller retries without it
+		return n, err
+	}
+	return n, f.drive.judgeWrite(err)
+}
+
+// Sync implements vfs.File.
+func (f *stagedFile) Sync() error {
+	return f.drive.write(func() error {
+		defer f.use()()
+		if f.closed {
+			return iofs.ErrClosed
+		}
+		return f.File.Sync()
+	})
+}
+
+// Close implements vfs.File. It releases the descriptor even if the drive has failed, so that the
+// drive can be unmounted.
+func (f *stagedFile) Close() error {
+	err := f.drive.write(f.closeOnce)
+	if err != nil {
+		f.drive.running.Add(1)
+		go func() {
+			defer f.drive.running.Add(-1)
+			_ = f.closeOnce() // the caller has the first error
+		}()
+	}
+	return err
+}
+
+func (f *stagedFile) closeOnce() error {
+	defer f.use()()
+	if f.closed {
+		return nil
+	}
+	f.closed = true
+	return f.File.Close()
+}
+
+// MayLink reports whether LinkStaged could succeed.
+func (d *Drive) MayLink() bool { return !d.noLinks.Load() }
+
+// LinkStaged creates a hard link to a complete, synced file in the staging directory, and returns
+// its path. It fails if the file is on another volume.
+func (d *Drive) LinkStaged(from string) (string, error) {
+	path := d.newStagingPath()
+	err := d.run(func() error { return d.fs.Link(from, path) })
+	if err != nil && !errors.Is(err, iofs.ErrNotExist) {
+		d.noLinks.Store(true)
+	}
+	return path, err
+}
+
+// Commit gives a staged file the name of its blob, and returns once that name survives power loss.
+func (d *Drive) Commit(staged string, cid storage.CID) error {
+	return d.write(func() error {
+		if err := d.fs.Rename(staged, d.BlobPath(cid)); err != nil || storage.BugEnabled(storage.BugDriveDirUnsynced) {
+			return err
+		}
+		return durable.SyncDir(d.fs, d.shardPath(shardOf(cid)))
+	})
+}
+
+// Remove deletes a file, if it exists. Power loss may bring the file back.
+func (d *Drive) Remove(path string) error {
+	err := d.run(func() error { return d.fs.Remove(path) })
+	if errors.Is(err, iofs.ErrNotExist) {
+		err = d.run(d.probe)
+	}
+	return d.judgeWrite(err)
+}
+
+// Read opens a file and returns the result of `read` for it. The error wraps ErrBadFile if the file
+// is at fault. If the drive has failed, `read` may still be running.
+func (d *Drive) Read(path string, read func(io.ReaderAt) ([]byte, error)) ([]byte, error) {
+	b, err := call(d, func() ([]byte, error) {
+		f, err := d.fs.Open(path, vfs.SequentialReadsOption)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = f.Close() }()
+		return read(f)
+	})
+	return b, d.judgeRead(err)
+}
+
+// CheckSize checks that a blob's file exists and has at least `size` bytes. The error wraps
+// ErrBadFile if the file is at fault.
+func (d *Drive) CheckSize(cid storage.CID, size int64) error {
+	return d.judgeRead(d.run(func() error {
+		info, err := d.fs.Stat(d.BlobPath(cid))
+		if err == nil && info.Size() < size {
+			return fmt.Errorf("%s has %d bytes, and needs %d", d.BlobPath(cid), info.Size(), size)
+		}
+		return err
+	}))
+}
+
+// ListShard returns the CIDs of the files in one shard, and ignores files with other names. It
+// first syncs the directory, because a process that crashed may have left a name that is not durable.
+func (d *Drive) ListShard(shard int) ([]storage.CID, error) {
+	names, err := call(d, func() ([]string, error) {
+		if err := durable.SyncDir(d.fs, d.shardPath(shard)); err != nil {
+			return nil, err
+		}
+		return d.fs.List(d.shardPath(shard))
+	})
+	if err != nil {
+		return nil, d.judgeWrite(err)
+	}
+	cids := make([]storage.CID, 0, len(names))
+	for _, name := range names {
+		if cid, err := storage.ParseCID(name); err == nil && !cid.Inline() && shardOf(cid) == shard {
+			cids = append(cids, cid)
+		}
+	}
+	return cids, nil
+}
