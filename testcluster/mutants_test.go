@@ -37,6 +37,7 @@ const (
 	formCluster = "cluster in one process"
 	formSim     = "cluster in virtual time"
 	formStore   = "power loss at each write of one store"
+	formBlobs   = "blob store alone"
 	formFSM     = "metadata alone"
 	formRaft    = "Raft alone, in virtual time"
 )
@@ -47,6 +48,8 @@ var mutants = []mutant{
 	{storage.BugNoBarrier, "", "TestNewLeaderKnowsAll", `I4: node`, formCluster},
 	{storage.BugReceiptUnsynced, "", "TestPowerLossOfAll", `I1: acknowledged`, formCluster},
 	{storage.BugReceiptUnsynced, "storage/blob", "TestPowerLossAtEveryWrite", `Stat of .* bytes: .* false, <nil>`, formStore},
+	{storage.BugDriveDirUnsynced, "storage/blob", "TestPowerLossWithDrives", `promises broken by power loss`, formStore},
+	{storage.BugReceiptWithoutFile, "storage/blob", "TestNoReceiptWithoutFile", `I3: a receipt`, formBlobs},
 	{storage.BugOneCopy, "", "TestOneCopyIsNotEnough", `I1: `, formCluster},
 	{storage.BugSkipUnknown, "storage/meta", "TestHalts", `OnHalt's calls: got 0, want 1`, formFSM},
 	{storage.BugRingFromGossip, "", "TestGossipPlacesNothing", `I11: gossip`, formCluster},

@@ -2,7 +2,7 @@ package blob
 
 import (
 	"bytes"
-	"errors"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -33,6 +33,7 @@ type blobFile struct {
 	vfs.File
 	files *blobFiles
 	cid   storage.CID
+	path  string
 
 	mu     sync.RWMutex // read-locked during reads, so that Close waits for them
 	closed bool
@@ -56,7 +57,7 @@ func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	// Linux caches a file in large pages if it is read sequentially from the first read. Copying
 	// from large pages takes a third of the time.
 	vfs.SequentialReadsOption.Apply(f)
-	table, ok := fs.files.register(f)
+	table, ok := fs.files.register(f, name)
 	if !ok {
 		vfs.RandomReadsOption.Apply(f)
 	}
@@ -69,7 +70,7 @@ func (fs blobFS) Unwrap() vfs.FS { return fs.FS }
 // register records f as the open table of a large blob, if it is one. Such a table begins with a
 // row without content (see leadKey). register returns the file that Pebble must use. The bool is
 // false for any other table.
-func (b *blobFiles) register(f vfs.File) (vfs.File, bool) {
+func (b *blobFiles) register(f vfs.File, path string) (vfs.File, bool) {
 	const keyBytes = blobKeyBytes - chunkNumberBytes
 	row := make([]byte, blockBytes(keyBytes, 0))
 	if _, err := f.ReadAt(row, 0); err != nil {
@@ -88,7 +89,7 @@ func (b *blobFiles) register(f vfs.File) (vfs.File, bool) {
 	if err != nil {
 		return f, false
 	}
-	table := &blobFile{File: f, files: b, cid: cid}
+	table := &blobFile{File: f, files: b, cid: cid, path: path}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.open[cid] = table
@@ -115,6 +116,25 @@ func (b *blobFiles) has(cid storage.CID) bool {
 	return b.open[cid] != nil
 }
 
+// openTable makes Pebble open the table that begins with a large blob, and returns its path. The bool is
+// false if there is no such table.
+func (s *Store) openTable(cid storage.CID) (string, bool) {
+	if s.get(cid, s.lay.leadKey(cid), func([]byte) error { return nil }) != nil {
+		return "", false
+	}
+	return s.files.pathOf(cid)
+}
+
+// pathOf returns the path of a blob's table, if it is open.
+func (b *blobFiles) pathOf(cid storage.CID) (string, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f := b.open[cid]; f != nil {
+		return f.path, true
+	}
+	return "", false
+}
+
 // drop unregisters a blob's open table file, so that readers go through Pebble.
 func (b *blobFiles) drop(cid storage.CID) {
 	b.mu.Lock()
@@ -122,9 +142,8 @@ func (b *blobFiles) drop(cid storage.CID) {
 	delete(b.open, cid)
 }
 
-// read reads a blob's chunks into buf, starting with chunk i. It stops at the first chunk that
-// fails a check, begins at or after the offset `end`, or does not fit into buf with its checksum.
-// If the bool is false, it read nothing, and the caller must read chunk i through Pebble.
+// read reads chunks from a blob's open table, as [layout.readChunks] does. If the bool is false, it
+// read nothing, and the caller must read chunk i through Pebble.
 func (b *blobFiles) read(cid storage.CID, i, end int64, buf []byte) ([]byte, bool) {
 	b.mu.Lock()
 	f := b.open[cid]
@@ -132,39 +151,50 @@ func (b *blobFiles) read(cid storage.CID, i, end int64, buf []byte) ([]byte, boo
 	if f == nil {
 		return nil, false
 	}
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if f.closed {
+		return nil, false
+	}
+	chunks, _ := b.lay.readChunks(f.File, cid, i, end, buf) // Pebble classifies the error
+	return chunks, len(chunks) > 0
+}
+
+// readChunks reads chunks from a blob's table into buf, starting with chunk i. The table may be in
+// the database or on a drive. It stops at the first chunk that fails a check, begins at or after the
+// offset `end`, or does not fit into buf with its checksum. It returns an error only if chunk i fails.
+func (l layout) readChunks(f io.ReaderAt, cid storage.CID, i, end int64, buf []byte) ([]byte, error) {
 	filled := 0
-	for at := i * b.lay.chunk; at < min(end, cid.Size()); at += b.lay.chunk {
-		size := int(min(b.lay.chunk, cid.Size()-at))
+	for at := i * l.chunk; at < min(end, cid.Size()); at += l.chunk {
+		size := int(min(l.chunk, cid.Size()-at))
 		if cap(buf) < filled+size+checksumBytes {
 			break
 		}
 		// The next chunk overwrites this chunk's checksum in buf, so that the content is contiguous.
 		framed := buf[filled : filled+size+checksumBytes]
-		number := at / b.lay.chunk
-		key := b.lay.key(cid, uint32(number))
-		if f.readValue(key, number, framed) != nil {
-			break
+		key := l.key(cid, uint32(at/l.chunk))
+		_, err := f.ReadAt(framed, l.blockOffset(at/l.chunk)+int64(len(appendRowHead(nil, key, size))))
+		if err == nil {
+			_, err = unframe(key, framed)
 		}
-		if _, err := unframe(key, framed); err != nil {
+		if err != nil && filled == 0 {
+			return nil, err
+		}
+		if err != nil {
 			break
 		}
 		filled += size
 	}
-	return buf[:filled], filled > 0
+	return buf[:filled], nil
 }
 
-var errClosed = errors.New("the file is closed")
+// blockOffset returns where the block of chunk i begins in a blob's table.
+func (l layout) blockOffset(i int64) int64 {
+	return blockBytes(blobKeyBytes-chunkNumberBytes, 0) + i*blockBytes(blobKeyBytes, int(l.chunk))
+}
 
-// readValue reads the stored value of chunk i, which ends in its checksum.
-func (f *blobFile) readValue(key []byte, i int64, framed []byte) error {
-	full := int(f.files.lay.chunk)
-	at := blockBytes(len(key)-chunkNumberBytes, 0) + i*blockBytes(len(key), full)
-	at += int64(len(appendRowHead(nil, key, len(framed)-checksumBytes)))
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	if f.closed {
-		return errClosed
-	}
-	_, err := f.ReadAt(framed, at)
-	return err
+// chunksEnd returns where the block of the last chunk ends in the table of a blob of this size.
+func (l layout) chunksEnd(size int64) int64 {
+	last := (size - 1) / l.chunk
+	return l.blockOffset(last) + blockBytes(blobKeyBytes, int(size-last*l.chunk))
 }

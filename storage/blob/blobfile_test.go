@@ -88,8 +88,8 @@ func TestBlobFileCloses(t *testing.T) {
 	s.files.mu.Lock()
 	f := s.files.open[cid]
 	s.files.mu.Unlock()
-	closed := &blobFile{File: f.File, files: s.files, cid: cid, closed: true}
-	if err := closed.readValue(s.lay.key(cid, 0), 0, make([]byte, s.lay.chunk+checksumBytes)); err == nil {
+	closed := blobFiles{lay: s.lay, open: map[storage.CID]*blobFile{cid: {File: f.File, cid: cid, closed: true}}}
+	if _, ok := closed.read(cid, 0, cid.Size(), chunkBuffers.get(s.lay)); ok {
 		t.Fatal("a closed file is read")
 	}
 	if erased, err := s.Erase(cid, 2); err != nil || !erased {

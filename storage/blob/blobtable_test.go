@@ -151,7 +151,7 @@ func checkBlobTable(t *testing.T, fs vfs.FS, path string, values [][]byte, sum u
 // erased.
 func TestTableWithoutLead(t *testing.T) {
 	t.Parallel()
-	s := openTest(t, testOptions(vfs.NewMem()))
+	s := openWithoutIndex(t, testOptions(vfs.NewMem()))
 	before, after := content(1, 700), content(2, 701)
 	put(t, s, before, Mark{Generation: 1, Time: 1})
 	cid := storage.SumCID(after)
@@ -202,6 +202,8 @@ func TestBlobLeads(t *testing.T) {
 	if err := s.db.Compact(t.Context(), start, end, false); err != nil { // Pebble rewrites it in its own format
 		t.Fatal(err)
 	}
+	mustHold(t, s, b)
+	completeIndex(t, s)
 	mustHold(t, s, b)
 	if infos, err := s.List(nil, 10); err != nil || len(infos) != 1 || infos[0].CID != cid {
 		t.Fatalf("%v are listed, %v", infos, err)

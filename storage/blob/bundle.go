@@ -137,8 +137,10 @@ func (b *bundle) commit() error {
 	}
 	batch := b.s.db.NewBatchWithSize(size)
 	defer func() { _ = batch.Close() }()
+	indexed, done := b.s.index.beginWrite()
+	defer done()
 	for _, w := range b.writes {
-		if err := b.add(batch, w); err != nil {
+		if err := b.add(batch, w, indexed); err != nil {
 			return err
 		}
 	}
@@ -148,7 +150,12 @@ func (b *bundle) commit() error {
 	return nil
 }
 
-func (b *bundle) add(batch *pebble.Batch, w bundleWrite) error {
+func (b *bundle) add(batch *pebble.Batch, w bundleWrite, indexed bool) error {
+	if w.whole && indexed {
+		if err := b.s.addIndexRow(batch, b.blobs[w.i].cid, indexRow{Mark: b.m}); err != nil {
+			return err
+		}
+	}
 	if w.whole {
 		return b.s.addSmall(batch, b.blobs[w.i].cid, b.blobs[w.i].content, b.m, w.newMark)
 	}
@@ -166,7 +173,7 @@ func (b *bundle) finish(err error) {
 		case w.whole:
 			b.s.damage.forget(cid)
 			if !w.held {
-				b.s.counts.add(cid, 1)
+				b.s.counts.add(cid, inDatabase, 1)
 			}
 		}
 	}

@@ -8,9 +8,11 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -74,6 +76,7 @@ type crashed struct {
 	unsynced int
 	disk     *crashDisk
 	promises map[storage.CID]promise
+	drives   []string
 }
 
 // crasher runs a workload on a disk and loses power before each write operation.
@@ -83,19 +86,22 @@ type crasher struct {
 	disk     *crashDisk
 	fs       vfs.FS
 	noSync   bool
+	percents []int // of the unsynced data that survives, one for each power loss at a write
+	scanning atomic.Bool
 	mu       sync.Mutex // protects the fields below; held during a clone, so that no promise is added then
 	promises map[storage.CID]promise
 	crashes  []crashed
+	drives   []string
 	rng      *rand.Rand
 }
 
 func newCrasher(t *testing.T) *crasher {
 	t.Helper()
 	disk := newCrashDisk()
-	c := &crasher{t: t, disk: disk, promises: map[storage.CID]promise{}, rng: rand.New(rand.NewPCG(1, 2))}
+	c := &crasher{t: t, disk: disk, promises: map[storage.CID]promise{}, rng: rand.New(rand.NewPCG(1, 2)), percents: []int{0, 50, 50, 50, 100}}
 	c.fs = errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		// Closing a file changes nothing on the disk.
-		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose {
+		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose && !c.isRepetition(op) {
 			c.crash(fmt.Sprintf("operation %d on %s", op.Kind, op.Path))
 		}
 		return nil
@@ -103,12 +109,18 @@ func newCrasher(t *testing.T) *crasher {
 	return c
 }
 
+// isRepetition reports whether op scans one of a drive's many directories, other than the first.
+func (c *crasher) isRepetition(op errorfs.Op) bool {
+	name := path.Base(op.Path)
+	return len(name) == 2 && name != "00" && strings.HasPrefix(op.Path, "drive") && c.scanning.Load()
+}
+
 func (c *crasher) crash(before string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, percent := range []int{0, 50, 50, 50, 100} {
+	for _, percent := range c.percents {
 		c.crashes = append(c.crashes, crashed{
-			before: before, unsynced: percent, promises: maps.Clone(c.promises),
+			before: before, unsynced: percent, promises: maps.Clone(c.promises), drives: c.drives,
 			disk: c.disk.losePower(percent, c.rng),
 		})
 	}
@@ -126,7 +138,7 @@ func (c *crasher) change(cid storage.CID, f func(*promise)) {
 func (c *crasher) open() *Store {
 	c.t.Helper()
 	o := testOptions(c.fs)
-	o.noSync = c.noSync
+	o.noSync, o.Node, o.Drives = c.noSync, testNode, c.drives
 	s, err := Open(testDir, o)
 	if err != nil {
 		c.t.Fatal(err)
@@ -202,7 +214,7 @@ func crashBlobs() (tiny, small, large [2][]byte) {
 }
 
 // run is the workload: each kind of write for each class of blob, with flushes, a
-// compaction and a restart.
+// compaction, a restart and the building of the index.
 func (c *crasher) run() {
 	c.t.Helper()
 	tiny, small, large := crashBlobs()
@@ -219,6 +231,9 @@ func (c *crasher) run() {
 	c.put(s, large[1], 1)
 	c.close(s)
 	s = c.open()
+	if err := s.EnableIndex(); err != nil { // the index is built during the next steps
+		c.t.Fatal(err)
+	}
 	c.put(s, large[0], 4)
 	c.put(s, large[0], 5)
 	c.erase(s, tiny[0])
@@ -230,6 +245,7 @@ func (c *crasher) run() {
 	if err := s.db.Compact(context.Background(), []byte{0}, []byte{0xff, 0xff}, false); err != nil {
 		c.t.Fatal(err)
 	}
+	completeIndex(c.t, s)
 	c.confirm(s, large[1], 6)
 	c.put(s, small[1], 6)
 	c.erase(s, large[0])
@@ -245,6 +261,49 @@ func TestPowerLossAtEveryWrite(t *testing.T) {
 	t.Parallel()
 	c := newCrasher(t)
 	c.run()
+	c.checkCrashes()
+}
+
+// TestPowerLossWithDrives is TestPowerLossAtEveryWrite for claiming drives, moving blobs to them by
+// link and by copy, writing and erasing there, and removing the drives again.
+func TestPowerLossWithDrives(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := newCrasher(t)
+	c.percents = nil
+	_, small, large := crashBlobs()
+	s := c.open()
+	c.put(s, small[0], 1)
+	c.put(s, large[0], 1)
+	c.confirm(s, large[0], 2)
+	c.close(s)
+	addDrives(t, c.disk, testDrives...)
+	c.drives, c.percents = testDrives, []int{0, 50, 100}
+
+	s = c.open()
+	c.scanning.Store(true)
+	attach(t, s)
+	c.scanning.Store(false)
+	waitFor(t, "the move to the drives", func() bool { return s.IndexStatus().Complete && s.IndexStatus().LargeBlobs == 0 })
+	c.put(s, large[1], 3)
+	c.confirm(s, large[1], 4)
+	c.erase(s, large[1])
+	c.put(s, large[1], 5)
+	first := slices.IndexFunc(s.Drives(), func(d storage.DriveStatus) bool { return d.Blobs > 0 })
+	for _, path := range []string{testDrives[first], testDrives[1-first]} {
+		if err := s.RemoveDrive(path); err != nil {
+			t.Fatal(err)
+		}
+		waitState(t, s, path, storage.DriveRemoved)
+	}
+	c.erase(s, large[0])
+	c.close(s)
+	c.checkCrashes()
+}
+
+func (c *crasher) checkCrashes() {
+	t := c.t
+	t.Helper()
 	t.Logf("%d power losses", len(c.crashes))
 	for i, crash := range c.crashes {
 		if lost := crash.check(t); lost > 0 || t.Failed() {
@@ -259,7 +318,7 @@ func (c crashed) check(t *testing.T) (lost int) {
 	t.Helper()
 	var told corruptions
 	o := testOptions(c.disk)
-	o.OnCorrupt = told.told
+	o.OnCorrupt, o.Node, o.Drives = told.told, testNode, c.drives
 	s, err := Open(testDir, o)
 	if err != nil {
 		t.Errorf("the store does not open: %v", err)
@@ -299,7 +358,12 @@ func (c crashed) check(t *testing.T) (lost int) {
 	if infos, err := s.List(nil, 100); err != nil || len(infos) != held {
 		t.Errorf("List has %d blobs, Stat %d, %v", len(infos), held, err)
 	}
-	mustStageNothing(t, s)
+	if len(c.drives) == 0 { // otherwise a move may be in progress
+		mustStageNothing(t, s)
+	} else if lost == 0 {
+		attach(t, s)
+		mustAgreeWithFiles(t, s, c.disk)
+	}
 	for i, b := range contents { // half of them are written again
 		if i%2 == 0 {
 			put(t, s, b, Mark{Generation: 9})

@@ -30,20 +30,21 @@ func (s *Store) Erase(cid storage.CID, below uint64) (bool, error) {
 func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held storage.BlobInfo) (bool, error)) (bool, error) {
 	unlock := s.locks.lock(cid)
 	defer unlock()
-	held, ok, err := s.Stat(cid)
+	held, ok, err := s.lookUp(cid)
 	if err != nil || !ok {
 		return false, err
 	}
-	if ok, err := may(held); err != nil || !ok {
+	if ok, err := may(held.BlobInfo); err != nil || !ok {
 		return false, err
 	}
 	small := s.lay.class(cid.Size()) == classSmall
+	indexed, done := s.index.beginWrite()
+	defer done()
 	if small {
-		err = s.eraseSmall(cid)
+		err = s.eraseSmall(cid, indexed)
 	} else {
 		s.uploadCache.drop(cid)
-		s.files.drop(cid) // readers now go through Pebble, and find no blob
-		err = s.eraseLarge(ctx, cid)
+		err = s.eraseLarge(ctx, held, indexed)
 	}
 	if err != nil {
 		return false, storage.E("blob.EraseIf", storage.KindInternal, err)
@@ -52,14 +53,17 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 		s.garbage.Add(cid.Size())
 	}
 	s.damage.forget(cid)
-	s.counts.add(cid, -1)
+	s.counts.add(cid, held.place, -1)
 	return true, nil
 }
 
-func (s *Store) eraseSmall(cid storage.CID) error {
+func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {
 	b := s.db.NewBatch()
 	defer func() { _ = b.Close() }()
 	err := b.Delete(markKey(cid), nil)
+	if indexed {
+		err = errors.Join(err, b.Delete(indexKey(cid), nil))
+	}
 	if s.lay.chunks(cid.Size()) == 0 { // only one key: a range deletion would cost more than it frees
 		err = errors.Join(err, b.Delete(s.lay.key(cid, headerChunk), nil))
 	} else {
@@ -72,10 +76,38 @@ func (s *Store) eraseSmall(cid storage.CID) error {
 	return b.Commit(s.sync)
 }
 
-// eraseLarge removes a large blob's SSTable with Pebble's Excise, which frees the disk space at once. A range
-// deletion would instead make a compaction rewrite the neighboring large blobs. The row with the blob's
-// generation and time is deleted separately, so power loss may leave it behind. The next Put overwrites it.
-func (s *Store) eraseLarge(ctx context.Context, cid storage.CID) error {
+// eraseLarge removes a large blob. On a drive, the row goes before the file, so power loss may leave a
+// file to adopt, but never a row without its file. Without the index, power loss may leave the mark
+// behind, and the next Put overwrites it.
+func (s *Store) eraseLarge(ctx context.Context, c copyState, indexed bool) error {
+	if c.place != inDatabase {
+		err := s.settle(ctx, c.CID)
+		if err == nil {
+			err = s.deleteIndexRow(c.CID, s.sync)
+		}
+		if err == nil {
+			s.removeFile(c.CID, c.place)
+		}
+		return err
+	}
+	if indexed {
+		if err := s.writeIndexRow(c.CID, indexRow{Mark: c.mark(), pending: true}, false, s.sync); err != nil {
+			return err
+		}
+	}
+	if err := s.removeTable(ctx, c.CID); err != nil {
+		return err
+	}
+	if indexed && !c.Corrupt {
+		return s.deleteIndexRow(c.CID, pebble.NoSync) // a pending row without a table is no blob
+	}
+	return s.deleteIndexRow(c.CID, s.sync)
+}
+
+// removeTable removes a large blob's SSTable with Pebble's Excise, which frees the disk space immediately. A range
+// deletion would instead make a compaction rewrite the neighboring large blobs.
+func (s *Store) removeTable(ctx context.Context, cid storage.CID) error {
+	s.files.drop(cid) // readers now go through Pebble, and find no blob
 	start, end := s.lay.span(cid)
 	var err error
 	// Do not excise while countHeld is still counting the blobs at startup. An excise would also
@@ -89,10 +121,7 @@ func (s *Store) eraseLarge(ctx context.Context, cid storage.CID) error {
 	if !counted || err != nil && pebble.IsCorruptionError(err) {
 		err = s.db.DeleteRange(start, end, s.sync)
 	}
-	if err != nil {
-		return err
-	}
-	return s.db.Delete(markKey(cid), s.sync)
+	return err
 }
 
 // Thresholds for the compaction that frees the space of erased small blobs. It runs only once the erased
@@ -108,7 +137,7 @@ const (
 // other calls.
 func (s *Store) Reclaim(ctx context.Context) (bool, error) {
 	garbage := s.garbage.Load()
-	if garbage < max(garbageMin, s.counts.small.Load()/garbageShare) {
+	if small, _ := s.counts.read(); garbage < max(garbageMin, small.bytes/garbageShare) {
 		return false, nil
 	}
 	err := s.db.Flush()

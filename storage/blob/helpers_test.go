@@ -56,11 +56,30 @@ func (c *corruptions) take() []storage.CID {
 }
 
 func testOptions(fs vfs.FS) Options {
-	return Options{FS: fs, CacheBytes: 1 << 20, MemTableBytes: 256 << 10, layout: testLayout}
+	return Options{FS: fs, CacheBytes: 1 << 20, MemTableBytes: 256 << 10, layout: testLayout, pageSize: 3}
 }
 
-// openTest opens a store that is closed at the end of the test.
+// openTest opens an indexed store that is closed at the end of the test.
 func openTest(t *testing.T, o Options) *Store {
+	t.Helper()
+	s := openWithoutIndex(t, o)
+	if !o.ReadOnly {
+		completeIndex(t, s)
+	}
+	return s
+}
+
+// completeIndex enables the index and returns once it is complete.
+func completeIndex(t tester, s *Store) {
+	t.Helper()
+	if err := s.EnableIndex(); err != nil {
+		t.Fatalf("EnableIndex: %v", err)
+	}
+	waitFor(t, "the index", func() bool { return s.IndexStatus().Complete && s.Stats().Counted })
+}
+
+// openWithoutIndex opens a store as it runs below cluster level 4. It is closed at the end of the test.
+func openWithoutIndex(t *testing.T, o Options) *Store {
 	t.Helper()
 	s, err := Open(testDir, o)
 	if err != nil {
@@ -153,7 +172,9 @@ func mustBeEmpty(t *testing.T, s *Store) {
 		t.Fatal(err)
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		t.Errorf("key %x is left", it.Key())
+		if it.Key()[0] != classSaved {
+			t.Errorf("key %x is left", it.Key())
+		}
 	}
 	if err := it.Close(); err != nil {
 		t.Fatal(err)

@@ -15,6 +15,8 @@ import (
 //
 //	0x00 CID chunk    small blobs
 //	0x40 CID          marks: what has changed about a copy since its header was written
+//	0x50 name         saved values
+//	0x60 CID          the index, see indexRow
 //	0xff CID          the empty first row of a large blob, see leadKey
 //	0xff CID chunk    large blobs, in tables of their own
 //
@@ -24,6 +26,8 @@ import (
 const (
 	classSmall byte = 0x00
 	classMark  byte = 0x40
+	classSaved byte = 0x50
+	classIndex byte = 0x60
 	classLarge byte = 0xff
 
 	headerChunk = 1<<32 - 1
@@ -79,15 +83,17 @@ func (l layout) span(cid storage.CID) (start, end []byte) {
 	return l.leadKey(cid), append(end, 0)
 }
 
-func markKey(cid storage.CID) []byte {
+func markKey(cid storage.CID) []byte { return classKey(classMark, cid) }
+
+func classKey(class byte, cid storage.CID) []byte {
 	b := make([]byte, 0, 1+hashedCIDBytes)
-	b = append(b, classMark)
+	b = append(b, class)
 	b, _ = cid.AppendBinary(b) // never fails
 	return b
 }
 
 // blobRow and markRow return the hashes under which Store.rows, a filter of the rows that may exist, records
-// a blob's two metadata rows: its header, and its mark (later updates to the header). A writer must add the
+// a blob's two metadata rows: its header or index row, and its mark (later updates to the header). A writer must add the
 // hash to the filter before it writes the row.
 func blobRow(cid storage.CID) [rowfilter.HashBytes]byte {
 	digest := cid.Digest()

@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
-	"ringbin/storage/internal/directfile"
 )
 
 // Put reads body to its end, verifies it against cid and stores it. It returns after the fsync. If
@@ -23,18 +22,21 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 	if cid.Inline() {
 		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.discard(ctx, cid, body)
 	}
-	held, ok, err := s.Stat(cid)
+	held, ok, err := s.CheckCopy(cid)
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
 	if ok && !held.Corrupt {
 		return s.putAgain(ctx, cid, body, m)
 	}
-	if err := s.space.admit(cid.Size()); err != nil {
-		return storage.BlobInfo{}, err
-	}
 	if s.lay.class(cid.Size()) == classSmall {
+		if err := s.space.admit(cid.Size()); err != nil {
+			return storage.BlobInfo{}, err
+		}
 		return s.putSmall(ctx, cid, body, m)
+	}
+	if err := s.space.checkNotFull(); err != nil { // even a blob on a drive needs an index row
+		return storage.BlobInfo{}, err
 	}
 	return s.putLarge(ctx, cid, body, m)
 }
@@ -94,7 +96,9 @@ func (s *Store) putSmall(ctx context.Context, cid storage.CID, body io.Reader, m
 }
 
 // smallBatchBytes estimates how many bytes a small blob takes in a batch.
-func smallBatchBytes(content []byte) int { return len(content) + 4*blobKeyBytes + headerBytes }
+func smallBatchBytes(content []byte) int {
+	return len(content) + 5*blobKeyBytes + headerBytes + indexRowBytes
+}
 
 // addSmall adds all rows of a small blob to a batch. It builds each value and its checksum directly
 // in the batch's memory, which saves a copy.
@@ -141,130 +145,17 @@ func (s *Store) header(cid storage.CID, m Mark) (key, value []byte) {
 	return s.lay.key(cid, headerChunk), appendHeader(nil, cid, m)
 }
 
-// putLarge hashes the body while it streams into a table file outside the
-// database. Pebble ingests the file only if the hash matches.
-func (s *Store) putLarge(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
-	path := s.fs.PathJoin(s.staging, fmt.Sprintf("%d.sst", s.staged.Add(1)))
-	var cached *cachedUpload
-	if _, upload := body.(verifiedBody); upload { // nobody waits to read the copies that repair makes
-		cached = s.uploadCache.begin(cid)
-		defer s.uploadCache.release(cached)
-	}
-	if err := s.writeTable(ctx, path, newVerifier(cid, body), m, cached); err != nil {
-		return storage.BlobInfo{}, errors.Join(err, s.unstage(path))
-	}
-	unlock := s.locks.lock(cid)
-	defer unlock()
-	held, ok, err := s.lookUp(cid)
-	info := storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}
-	switch {
-	case err != nil:
-	case ok && !held.Corrupt: // another Put has stored the blob in the meantime
-		info, err = s.raiseMark(held.BlobInfo, m)
-	default:
-		if err = s.ingest(ctx, path, info, ok || held.marked); err == nil && !ok {
-			s.counts.add(cid, 1)
-			s.uploadCache.publish(cached)
-		}
-	}
-	return info, errors.Join(err, s.unstage(path))
-}
-
-// ingest adds a large blob's SSTable to the database, and syncs the directory and the manifest. If newMark is
-// true, it also overwrites the row with the copy's generation and time. The caller holds the CID's lock.
-//
-// With newMark, the same step removes (excises) the table of an earlier, corrupt copy. Otherwise every
-// listing and compaction would still read that table. The removal is skipped while countHeld is counting the
-// blobs at startup, because the table would also vanish from countHeld's snapshot.
-func (s *Store) ingest(ctx context.Context, path string, info storage.BlobInfo, newMark bool) error {
-	var err error
-	if start, end := s.lay.span(info.CID); newMark && s.counts.counted.Load() {
-		_, err = s.db.IngestAndExcise(ctx, []string{path}, nil, nil, pebble.KeyRange{Start: start, End: end})
-	} else {
-		err = s.ingests.do(path, func(paths []string) error { return s.db.Ingest(context.WithoutCancel(ctx), paths) })
-	}
-	if err != nil {
-		return DiskError("blob.Put", err)
-	}
-	if newMark {
-		err = s.writeMark(info)
-	}
-	s.damage.forget(info.CID)
-	return err
-}
-
-// unstage removes a file from the staging directory. After an ingest the file is gone already.
-func (s *Store) unstage(path string) error {
-	if err := s.fs.Remove(path); err != nil && !isNotExist(err) {
-		return storage.E("blob.Put", storage.KindInternal, err)
-	}
-	return nil
-}
-
-func (s *Store) writeTable(ctx context.Context, path string, v *verifier, m Mark, cached *cachedUpload) error {
-	f, err := directfile.Create(s.fs, path, valueOverhead+int(s.lay.chunk))
-	if err != nil {
-		return DiskError("blob.Put", err)
-	}
-	t := blobTable{out: f}
-	if err := s.writeChunks(ctx, &t, v, m, cached); err != nil {
-		_ = f.Close() // the file is discarded
-		return err
-	}
-	if err := t.finish(); err != nil {
-		return DiskError("blob.Put", err)
-	}
-	return nil
-}
-
-// writeChunks reads the body directly into the table's write buffer. It also copies the body to `cached`, unless that is nil.
-func (s *Store) writeChunks(ctx context.Context, t *blobTable, v *verifier, m Mark, cached *cachedUpload) error {
-	cid := v.cid
-	if err := t.set(s.lay.leadKey(cid), nil); err != nil {
-		return DiskError("blob.Put", err)
-	}
-	for i := range s.lay.chunks(cid.Size()) {
-		if err := s.CheckFreeSpace(); err != nil { // other writers have taken the space that Put found free
-			return err
-		}
-		value, err := t.reserveValue(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
-		if err != nil {
-			return DiskError("blob.Put", err)
-		}
-		n, err := v.fill(ctx, value.bytes)
-		if err != nil {
-			return err
-		}
-		if n < len(value.bytes) {
-			return v.verdict() // the body ended early
-		}
-		sum := v.sum(value.bytes)
-		cached.add(value.bytes, sum)
-		value.finish(sum)
-	}
-	if _, err := v.fill(ctx, nil); err != nil {
-		return err
-	}
-	if err := v.verdict(); err != nil {
-		return err
-	}
-	if err := t.set(s.header(cid, m)); err != nil {
-		return DiskError("blob.Put", err)
-	}
-	return nil
-}
-
 // Confirm raises the generation and time of a good copy to those of m, and returns after the fsync.
 // The caller can then give a receipt: this node's confirmation that it stores the blob. The bool is
 // false if there is no good copy.
 func (s *Store) Confirm(cid storage.CID, m Mark) (storage.BlobInfo, bool, error) {
 	unlock := s.locks.lock(cid)
 	defer unlock()
-	held, ok, err := s.Stat(cid)
+	held, ok, err := s.lookUpChecked(cid)
 	if err != nil || !ok || held.Corrupt {
 		return storage.BlobInfo{}, false, err
 	}
-	info, err := s.raiseMark(held, m)
+	info, err := s.raiseMark(held.BlobInfo, m)
 	return info, err == nil, err
 }
 

@@ -1,7 +1,6 @@
 package blob
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,79 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/drive"
 )
-
-// Stat returns what is known of a blob's copy without reading its bytes. The bool is false if there
-// is no copy. Inline content never has a copy.
-func (s *Store) Stat(cid storage.CID) (storage.BlobInfo, bool, error) {
-	c, ok, err := s.lookUp(cid)
-	return c.BlobInfo, ok, err
-}
-
-// copyState is the result of lookUp.
-type copyState struct {
-	storage.BlobInfo
-	fault  error  // corruption that this look-up found; nil if none, or if quarantined earlier
-	marked bool   // a mark row exists, even if it is unreadable or there is no copy
-	tiny   []byte // the content of a tiny blob, which is part of the header
-}
-
-// lookUp reads a copy's header row and its mark row, which holds later changes of generation, time
-// and flags. The bool is false if there is no copy.
-func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
-	if cid.Inline() || s.rows.Excludes(blobRow(cid)) && s.rows.Excludes(markRow(cid)) {
-		return copyState{}, false, nil
-	}
-	// Read the mark row first. If it flags the copy as corrupt, the header need not be read again.
-	c, err := s.readMark(cid)
-	if err != nil || c.Corrupt && c.fault == nil {
-		return c, err == nil, err
-	}
-	key := s.lay.key(cid, headerChunk)
-	err = s.get(cid, key, func(v []byte) error {
-		b, err := unframe(key, v)
-		if err != nil {
-			return err
-		}
-		m, tiny, err := parseHeader(cid, b)
-		c.Generation, c.Time, c.tiny = max(c.Generation, m.Generation), max(c.Time, m.Time), bytes.Clone(tiny)
-		return err
-	})
-	switch {
-	case errors.Is(err, pebble.ErrNotFound):
-		return c, false, nil
-	case err != nil && storage.KindOf(err) == storage.KindCorrupt:
-		c.Corrupt, c.fault = true, err
-	case err != nil:
-		return copyState{}, false, err
-	}
-	return c, true, nil
-}
-
-// readMark reads a copy's mark row, which holds later changes of generation, time and flags. If the
-// row is corrupt, the copy's generation is lost, so the copy counts as corrupt.
-func (s *Store) readMark(cid storage.CID) (copyState, error) {
-	c := copyState{BlobInfo: storage.BlobInfo{CID: cid}}
-	if s.rows.Excludes(markRow(cid)) {
-		return c, nil
-	}
-	key := markKey(cid)
-	err := s.get(cid, key, func(v []byte) error {
-		m, flags, err := parseMark(key, v)
-		c.Generation, c.Time, c.Corrupt = m.Generation, m.Time, flags&flagCorrupt != 0
-		return err
-	})
-	switch {
-	case errors.Is(err, pebble.ErrNotFound):
-		return c, nil
-	case err != nil && storage.KindOf(err) == storage.KindCorrupt:
-		c.Corrupt, c.fault = true, err
-	case err != nil:
-		return c, err
-	}
-	c.marked = true
-	return c, nil
-}
 
 // Open returns a reader for `length` bytes of a blob, starting at `offset`. A negative length reads to the
 // end. The error is KindNotFound if there is no copy, KindCorrupt if the copy failed a check now or earlier,
@@ -259,6 +187,9 @@ func (r *Reader) readPiece() ([]byte, error) {
 		r.offset += int64(len(piece))
 		return piece, nil
 	}
+	if r.buf == nil { // an earlier read was abandoned
+		r.takeBuffer()
+	}
 	i, end, buf := r.offset/r.s.lay.chunk, r.end, r.buf
 	type loaded struct {
 		chunks []byte
@@ -272,6 +203,9 @@ func (r *Reader) readPiece() ([]byte, error) {
 	select {
 	case l := <-done:
 		if l.err != nil {
+			if errors.Is(l.err, errDriveOut) {
+				r.dropBuffer() // a hanging read may still write into it
+			}
 			return nil, l.err
 		}
 		start := i * r.s.lay.chunk
@@ -284,10 +218,59 @@ func (r *Reader) readPiece() ([]byte, error) {
 	}
 }
 
+// readAttempts is how often a chunk is read from a blob that has moved, or whose drive gave an error.
+const readAttempts = 3
+
+var errDriveOut = errors.New("its drive is out of service")
+
 // fetch reads chunk i into buf. If it can bypass Pebble, it also reads further chunks that begin before the offset
-// `end`. It must not use the Reader's mutable fields, because its caller, Reader.readPiece, may have returned already.
-func (r *Reader) fetch(i, end int64, buf []byte) ([]byte, error) {
+// `end`. It follows a blob that is moved during the read. It must not use the Reader's mutable fields, because its
+// caller, Reader.readPiece, may have returned already.
+func (r *Reader) fetch(i, end int64, buf []byte) (chunks []byte, err error) {
+	place := r.s.PlaceOf(r.cid)
+	for range readAttempts {
+		if place == inDatabase {
+			chunks, err = r.fetchFromDatabase(i, end, buf)
+		} else {
+			chunks, err = r.fetchFromDrive(place, i, end, buf)
+		}
+		if err == nil || !errors.Is(err, pebble.ErrNotFound) && storage.KindOf(err) != storage.KindCorrupt {
+			return chunks, err
+		}
+		before := place
+		if place = r.s.PlaceOf(r.cid); place == inDatabase && before == inDatabase {
+			break
+		}
+	}
+	return nil, r.lost(err)
+}
+
+func (r *Reader) fetchFromDrive(id drive.ID, i, end int64, buf []byte) ([]byte, error) {
+	const op = "blob.Open"
+	d := r.s.drives.inService(id)
+	if d == nil {
+		return nil, storage.E(op, storage.KindNotFound, errDriveOut)
+	}
+	chunks, err := d.Read(d.BlobPath(r.cid), func(f io.ReaderAt) ([]byte, error) { return r.s.lay.readChunks(f, r.cid, i, end, buf) })
+	switch {
+	case err == nil:
+		if r.scrub {
+			d.RefreshUsage() // the drive is awake, and other programs may use its volume
+		}
+		return chunks, nil
+	case d.Err() != nil:
+		return nil, storage.E(op, storage.KindNotFound, fmt.Errorf("%w: %w", errDriveOut, err))
+	case errors.Is(err, drive.ErrBadFile):
+		return nil, storage.E(op, storage.KindCorrupt, err)
+	}
+	return nil, storage.E(op, storage.KindInternal, err)
+}
+
+func (r *Reader) fetchFromDatabase(i, end int64, buf []byte) ([]byte, error) {
 	if !r.scrub {
+		if r.s.lay.class(r.cid.Size()) == classLarge && !r.s.files.has(r.cid) {
+			_, _ = r.s.openTable(r.cid) // if that fails, Pebble reads the chunk and classifies the error
+		}
 		if chunks, ok := r.s.files.read(r.cid, i, end, buf); ok {
 			return chunks, nil
 		}
@@ -303,9 +286,6 @@ func (r *Reader) fetch(i, end int64, buf []byte) ([]byte, error) {
 		chunk = append(buf[:0], b...)
 		return err
 	})
-	if errors.Is(err, pebble.ErrNotFound) || err != nil && storage.KindOf(err) == storage.KindCorrupt {
-		return nil, r.lost(err)
-	}
 	return chunk, err
 }
 
@@ -321,21 +301,25 @@ func (r *Reader) lost(err error) error {
 // quarantineCorrupt quarantines a copy and returns a KindCorrupt error. A quarantined copy stays on disk, but
 // is no longer served. The next Put replaces it. A read-only store forgets the quarantine when it is
 // closed.
-func (s *Store) quarantineCorrupt(cid storage.CID, err error) error {
-	unlock := s.locks.lock(cid)
+func (s *Store) quarantineCorrupt(cid storage.CID, cause error) error {
+	defer s.locks.lock(cid)()
+	return storage.E("blob.quarantineCorrupt", storage.KindCorrupt, errors.Join(cause, s.quarantineLocked(cid, cause)))
+}
+
+// quarantineLocked quarantines a copy whose CID the caller has locked. It returns only its own errors.
+func (s *Store) quarantineLocked(cid storage.CID, cause error) error {
 	s.uploadCache.drop(cid)
-	info, ok, statErr := s.Stat(cid)
+	info, ok, err := s.Stat(cid)
 	switch {
-	case statErr != nil || !ok:
+	case err != nil || !ok:
 	case s.opts.ReadOnly:
-		s.damage.remember(cid, markKey(cid), err)
+		s.damage.remember(cid, markKey(cid), cause)
 	default:
 		info.Corrupt = true
-		statErr = s.writeMark(info)
+		err = s.writeMark(info)
 	}
-	unlock()
 	if s.opts.OnCorrupt != nil {
-		s.opts.OnCorrupt(cid, err)
+		s.opts.OnCorrupt(cid, cause)
 	}
-	return storage.E("blob.quarantineCorrupt", storage.KindCorrupt, errors.Join(err, statErr))
+	return err
 }

@@ -9,9 +9,8 @@ import (
 	"ringbin/storage"
 )
 
-// classSaved is the first key byte of small named values that a node stores beside its blobs, such
-// as the progress of the scrub (the background integrity check).
-const classSaved byte = 0x50
+// Saved values are small named values that a node stores beside its blobs, such as the progress of
+// the scrub (the background integrity check).
 
 func savedKey(name string) []byte { return append([]byte{classSaved}, name...) }
 
@@ -19,11 +18,9 @@ func savedKey(name string) []byte { return append([]byte{classSaved}, name...) }
 // or if it can't be read. When a corrupt database is replaced, the new one has no saved values.
 func (s *Store) SavedValue(name string) ([]byte, error) {
 	var saved []byte
-	key := savedKey(name)
-	err := s.get(storage.CID{}, key, func(v []byte) error {
-		b, err := unframe(key, v)
+	err := s.readSaved(name, func(b []byte) error {
 		saved = bytes.Clone(b)
-		return err
+		return nil
 	})
 	if errors.Is(err, pebble.ErrNotFound) || err != nil && storage.KindOf(err) == storage.KindCorrupt {
 		return nil, nil // callers can do without the value
@@ -31,12 +28,28 @@ func (s *Store) SavedValue(name string) ([]byte, error) {
 	return saved, err
 }
 
+// readSaved passes a saved value to `use`. Its errors are those of [Store.get].
+func (s *Store) readSaved(name string, use func([]byte) error) error {
+	key := savedKey(name)
+	return s.get(storage.CID{}, key, func(v []byte) error {
+		b, err := unframe(key, v)
+		if err != nil {
+			return err
+		}
+		return use(b)
+	})
+}
+
 // SaveValue stores a value under a name. It does not wait for the fsync, so power
 // loss may undo the last writes.
 func (s *Store) SaveValue(name string, value []byte) error {
+	return storage.Wrap("blob.SaveValue", storage.KindInternal, s.writeSaved(name, value, pebble.NoSync))
+}
+
+func (s *Store) writeSaved(name string, value []byte, o *pebble.WriteOptions) error {
 	key := savedKey(name)
-	if err := s.db.Set(key, frame(key, bytes.Clone(value)), pebble.NoSync); err != nil {
-		return storage.E("blob.SaveValue", storage.KindInternal, err)
+	if err := s.db.Set(key, frame(key, bytes.Clone(value)), o); err != nil {
+		return err
 	}
 	s.damage.forget(storage.CID{})
 	return nil

@@ -71,14 +71,19 @@ func DiskError(op string, err error) *storage.Error {
 	return storage.E(op, storage.KindInternal, err)
 }
 
+// checkNotFull returns KindFull while SetFull(true) is in effect.
+func (w *spaceWatch) checkNotFull() error {
+	if w.full.Load() {
+		return &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: "insufficient_storage"}
+	}
+	return nil
+}
+
 // admit returns KindFull if writing `size` bytes would leave less than the minimum of free disk space.
 func (w *spaceWatch) admit(size int64) error {
 	const op = "blob.Put"
-	if w.full.Load() {
-		return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage"}
-	}
-	if w.floor < 0 {
-		return nil
+	if err := w.checkNotFull(); err != nil || w.floor < 0 {
+		return err
 	}
 	free, total, known, err := w.usage()
 	if err != nil {
@@ -90,8 +95,8 @@ func (w *spaceWatch) admit(size int64) error {
 	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage"}
 }
 
-// FreeBytes returns the volume's free and total bytes, at most a second old. Both
-// are 0 if the file system does not report them.
+// FreeBytes returns the free and total bytes of the data directory's volume, at most a second old.
+// Both are 0 if the file system does not report them.
 func (s *Store) FreeBytes() (free, total int64, err error) {
 	free, total, _, err = s.space.usage()
 	if err != nil {

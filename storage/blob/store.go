@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 	"ringbin/storage/internal/rowfilter"
 	"ringbin/storage/pebbledb"
@@ -55,11 +57,22 @@ type Options struct {
 	// It must not block. It may be nil.
 	OnDiskSlow func(took time.Duration)
 	// ReadOnly opens an existing store without changing it. Copies that fail a check are not
-	// quarantined, and Stats returns zeros.
+	// quarantined, and Stats returns zeros unless the store has drives.
 	ReadOnly bool
 
-	layout layout // zero: defaultLayout; tests make chunks small
-	noSync bool   // for tests that must notice lost writes
+	// Drives are the paths of the drives for large blobs. The store also keeps using the drives that it had before.
+	Drives       []string
+	DriveFS      vfs.FS        // default: FS
+	DriveTimeout time.Duration // an operation that takes longer takes its drive out of service; 0: 30 s
+	// Node is the id of the store's node. With it, a new database recognizes the node's drives.
+	Node storage.NodeID
+	// OnDriveChange is called when copies may have gone missing, or a drive waits for AdoptFiles. It
+	// must not block. It may be nil.
+	OnDriveChange func()
+
+	pageSize int    // 0: defaultPageSize; tests make pages small
+	layout   layout // zero: defaultLayout; tests make chunks small
+	noSync   bool   // for tests that must notice lost writes
 }
 
 // Mark records when a node last received or confirmed its copy of a blob.
@@ -70,8 +83,9 @@ type Mark struct {
 
 // Store keeps blobs on this node.
 //
-// A blob consists of a header and its chunks. The header is written in the same atomic step as the
-// last chunk. So a blob without a header does not exist. A Store acknowledges only what it has
+// A blob in the database consists of a header and its chunks. The header is written in the same atomic
+// step as the last chunk. So a blob without a header does not exist. A blob on a drive consists of a
+// file and an index row, which is written once the file is durable. A Store acknowledges only what it has
 // fsynced (invariant I3), and returns only bytes that passed their checks (invariant I2). Content
 // of up to InlineMax bytes is part of its CID and is never stored.
 type Store struct {
@@ -103,8 +117,14 @@ type Store struct {
 	garbage atomic.Int64      // bytes of erased small blobs that still occupy disk space
 	rows    *rowfilter.Filter // which headers and marks the database may have; see blobRow
 	large   atomic.Int64      // readers that hold one of readBuffers; at most readBuffersMax
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
+	index   indexState
+	drives  driveSet
+
+	adopting       chan struct{} // has an element while AdoptFiles runs
+	maintenanceDue chan struct{}
+
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
 }
 
 // Open opens the store in dir, or creates one. Power loss during the first open does no harm:
@@ -120,14 +140,24 @@ func Open(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	if err := s.openOld(numbers[:len(numbers)-1]); err != nil {
+	err = s.openOld(numbers[:len(numbers)-1])
+	if err == nil {
+		err = s.loadIndexState()
+	}
+	if err == nil {
+		err = s.openDrives()
+	}
+	if err != nil {
 		return nil, errors.Join(storage.E(op, storage.KindInternal, err), s.Close())
+	}
+	if o.ReadOnly && s.drives.configured() {
+		_, _ = s.countHeld(context.Background(), s.newView()) // for Drives; a listing returns the same error
 	}
 	if !o.ReadOnly {
 		ctx, cancel := context.WithCancel(context.Background())
 		s.cancel = cancel
-		snapshot := s.db.NewSnapshot()
-		s.wg.Go(func() { s.countHeld(ctx, snapshot) })
+		v := s.newView()
+		s.wg.Go(func() { s.runMaintenance(ctx, v) })
 		s.wg.Go(func() { s.awaitDamage(ctx) })
 	}
 	return s, nil
@@ -141,6 +171,8 @@ func newStore(dir string, o Options) *Store {
 		uploadCache: &uploadCache{chunk: o.layout.chunk, bytesMax: o.CacheBytes / uploadCacheShare, blobs: map[storage.CID]*cachedUpload{}},
 		rows:        rowfilter.New(o.CacheBytes / rowFilterShare),
 		staging:     o.FS.PathJoin(dir, storeStagingDir), cancel: func() {},
+		counts:   counts{lay: o.layout, large: map[drive.ID]tally{}},
+		adopting: make(chan struct{}, 1), maintenanceDue: make(chan struct{}, 1),
 	}
 	if o.noSync || storage.BugEnabled(storage.BugReceiptUnsynced) {
 		s.sync = pebble.NoSync
@@ -164,6 +196,8 @@ func (s *Store) open(number int) error {
 
 func (o Options) withDefaults() Options {
 	o.FS = cmp.Or(o.FS, vfs.Default)
+	o.DriveFS = cmp.Or(o.DriveFS, o.FS)
+	o.pageSize = cmp.Or(o.pageSize, defaultPageSize)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
 	if o.MemTableBytes == 0 {
@@ -218,9 +252,11 @@ func (s *Store) prepare() ([]int, error) {
 // in progress.
 func (s *Store) Close() error {
 	s.cancel()
+	s.CloseDrives()
 	s.wg.Wait()
 	s.uploadCache.clear()
-	err := s.db.Close()
+	err := s.recordScanned(slices.DeleteFunc(s.drives.handles(isScanned), func(d *drive.Drive) bool { return !d.ClosedCleanly() }))
+	err = errors.Join(err, s.db.Close())
 	if s.old != nil {
 		err = errors.Join(err, s.old.Close())
 	}

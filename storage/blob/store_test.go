@@ -29,10 +29,11 @@ type storeModel struct {
 	held   map[storage.CID]Mark
 	bytes  map[storage.CID][]byte
 	opened int
+	added  map[string]bool // the paths that are drives in use
 }
 
 func newStoreModel(t *rapid.T) *storeModel {
-	m := &storeModel{fs: vfs.NewMem(), held: map[storage.CID]Mark{}, bytes: map[storage.CID][]byte{}}
+	m := &storeModel{fs: vfs.NewMem(), held: map[storage.CID]Mark{}, bytes: map[storage.CID][]byte{}, added: map[string]bool{}}
 	for _, size := range append([]int{0, 64}, borderSizes...) {
 		b := content(0, size)
 		m.pool = append(m.pool, b)
@@ -44,6 +45,7 @@ func newStoreModel(t *rapid.T) *storeModel {
 
 func (m *storeModel) open(t *rapid.T) {
 	o := testOptions(m.fs)
+	o.Node, o.Drives = testNode, slices.Sorted(maps.Keys(m.added))
 	o.OnCorrupt = func(cid storage.CID, err error) { t.Errorf("%v is corrupt: %v", cid, err) }
 	s, err := Open(testDir, o)
 	if err != nil {
@@ -160,6 +162,39 @@ func (m *storeModel) reopen(t *rapid.T) {
 	m.open(t)
 }
 
+func (m *storeModel) enableIndex(t *rapid.T) {
+	if err := m.s.EnableIndex(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// addDrive restarts the store with one more drive. The blobs move while the next steps run.
+func (m *storeModel) addDrive(t *rapid.T) {
+	path := rapid.SampledFrom(testDrives).Draw(t, "drive")
+	if m.added[path] {
+		t.Skip("it is in use")
+	}
+	addDrives(t, m.fs, path)
+	m.added[path] = true
+	m.reopen(t)
+	attach(t, m.s)
+}
+
+func (m *storeModel) removeDrive(t *rapid.T) {
+	path := rapid.SampledFrom(testDrives).Draw(t, "drive")
+	if !m.added[path] {
+		t.Skip("it is not in use")
+	}
+	attach(t, m.s)
+	if err := m.s.RemoveDrive(path); err != nil {
+		t.Fatal(err)
+	}
+	m.read(t)
+	m.put(t)
+	waitState(t, m.s, path, storage.DriveRemoved)
+	delete(m.added, path)
+}
+
 // check compares the whole store with the map.
 func (m *storeModel) check(t *rapid.T) {
 	want := slices.SortedFunc(maps.Keys(m.held), storage.CID.Compare)
@@ -185,7 +220,7 @@ func (m *storeModel) check(t *rapid.T) {
 }
 
 // TestStoreIsAMap (invariant I2): a Store is a map from CIDs to bytes and marks, also after it was
-// reopened.
+// reopened, while it is indexed, and while blobs move to and from drives.
 func TestStoreIsAMap(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -195,6 +230,7 @@ func TestStoreIsAMap(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"put": m.put, "put 2": m.put, "put all": m.putAll, "put wrong": m.putWrong, "confirm": m.confirm, "erase": m.erase, "read": m.read,
 			"flush": m.flush, "compact": m.compact, "reopen": m.reopen, "": m.check,
+			"enable index": m.enableIndex, "add drive": m.addDrive, "remove drive": m.removeDrive,
 		})
 	})
 }

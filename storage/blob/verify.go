@@ -140,16 +140,16 @@ func (s *Store) Verify(ctx context.Context, cid storage.CID) (bool, error) {
 	if err := hash.Err(); err != nil {
 		return false, s.quarantineCorrupt(cid, err)
 	}
-	if err := s.verifyLead(cid); err != nil {
+	if err := s.verifyLeadAndHeader(cid); err != nil {
 		return false, err
 	}
 	return true, nil
 }
 
-// verifyLead checks the lead, the empty first row of a large blob's table. List reads that row's
-// block, but reading the content does not. Older tables have no lead.
-func (s *Store) verifyLead(cid storage.CID) error {
-	if s.lay.class(cid.Size()) != classLarge {
+// verifyLeadAndHeader checks the first and the last row of a large blob's table in the database.
+// Compactions read them, but reading the content does not. Older tables have no lead.
+func (s *Store) verifyLeadAndHeader(cid storage.CID) error {
+	if s.lay.class(cid.Size()) != classLarge || s.PlaceOf(cid) != inDatabase {
 		return nil
 	}
 	key := s.lay.leadKey(cid)
@@ -157,6 +157,9 @@ func (s *Store) verifyLead(cid storage.CID) error {
 		_, err := unframe(key, v)
 		return err
 	})
+	if err == nil || errors.Is(err, pebble.ErrNotFound) {
+		err = s.readHeader(&copyState{BlobInfo: storage.BlobInfo{CID: cid}})
+	}
 	switch {
 	case err == nil, errors.Is(err, pebble.ErrNotFound):
 		return nil

@@ -1,0 +1,135 @@
+package blob
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// tally is the number and size of some blobs.
+type tally struct{ blobs, bytes int64 }
+
+// counts has the counters that Stats reports. countHeld adds the blobs that existed at startup, and
+// every later write keeps them up to date.
+type counts struct {
+	lay     layout
+	counted atomic.Bool
+
+	mu    sync.Mutex // protects the fields below
+	small tally
+	large map[drive.ID]tally // by place, including drives that are out of service
+}
+
+// add adds a blob at a place to the counters if n is 1, and subtracts it if n is -1.
+func (c *counts) add(cid storage.CID, place drive.ID, n int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.addLocked(cid, place, n)
+}
+
+// move changes the place of a blob in one step, so that the sum is always right.
+func (c *counts) move(cid storage.CID, from, to drive.ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.addLocked(cid, from, -1)
+	c.addLocked(cid, to, 1)
+}
+
+func (c *counts) addLocked(cid storage.CID, place drive.ID, n int64) {
+	if c.lay.class(cid.Size()) == classSmall {
+		c.small = tally{c.small.blobs + n, c.small.bytes + n*cid.Size()}
+		return
+	}
+	t := c.large[place]
+	if c.large[place] = (tally{t.blobs + n, t.bytes + n*cid.Size()}); c.large[place] == (tally{}) {
+		delete(c.large, place)
+	}
+}
+
+func (c *counts) largeAt(place drive.ID) tally {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.large[place]
+}
+
+// read returns a copy of all counters.
+func (c *counts) read() (small tally, large map[drive.ID]tally) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.small, maps.Clone(c.large)
+}
+
+// Stats returns the number and size of the stored blobs, without those on drives that are out of
+// service. It only reads counters.
+func (s *Store) Stats() storage.StoreStats {
+	counted := s.counts.counted.Load()
+	sum, large := s.counts.read()
+	for place, t := range large {
+		if s.drives.serves(place) {
+			sum = tally{sum.blobs + t.blobs, sum.bytes + t.bytes}
+		}
+	}
+	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
+}
+
+// StatsOn is like Stats for the drive with this id, or for the data directory if id is 0.
+func (s *Store) StatsOn(id drive.ID) storage.StoreStats {
+	counted := s.counts.counted.Load()
+	small, large := s.counts.read()
+	sum := large[id]
+	if id == inDatabase {
+		sum = tally{sum.blobs + small.blobs, sum.bytes + small.bytes}
+	}
+	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
+}
+
+// countHeld counts the blobs that exist at startup, and returns those whose index rows are pending.
+// It also adds their metadata rows to s.rows, the filter that lets look-ups skip rows that do not
+// exist. A blob that is written just as the count starts may be counted twice, or not at all. The
+// next start corrects that.
+func (s *Store) countHeld(ctx context.Context, v view) (pending []storage.CID, err error) {
+	defer v.close()
+	var after *storage.CID
+	for {
+		page, err := s.listIn(v, after, s.opts.pageSize, func(listed) bool { return true })
+		if err != nil {
+			return nil, err
+		}
+		for i := range page {
+			l := &page[i]
+			s.rows.Add(blobRow(l.CID))
+			if l.pending {
+				pending = append(pending, l.CID)
+			}
+			if !l.absent {
+				s.counts.add(l.CID, l.place, 1)
+			}
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if len(page) < s.opts.pageSize {
+			break
+		}
+		after = &page[len(page)-1].CID
+	}
+	marks, err := newMarks(v.snapshot, nil)
+	if err != nil {
+		return nil, err
+	}
+	for ; marks.ok && ctx.Err() == nil; marks.ok = marks.it.Next() {
+		if cid, err := cidOfKey(marks.it.Key()); err == nil {
+			s.rows.Add(markRow(cid))
+		}
+	}
+	if err := errors.Join(marks.it.Close(), ctx.Err()); err != nil {
+		return nil, err
+	}
+	s.rows.Complete()
+	return pending, nil
+}

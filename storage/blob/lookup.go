@@ -1,0 +1,189 @@
+package blob
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// Stat returns what is known of a blob's copy without reading its bytes or touching a drive. The
+// bool is false if there is no copy, or its drive is out of service. Inline content never has a copy.
+func (s *Store) Stat(cid storage.CID) (storage.BlobInfo, bool, error) {
+	c, ok, err := s.lookUp(cid)
+	return c.BlobInfo, ok, err
+}
+
+// CheckCopy is like Stat, but also checks that a blob on a drive still has its file. Other nodes
+// erase their copies on this answer, so an index row alone is not enough (invariant I13).
+func (s *Store) CheckCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
+	c, ok, err := s.lookUp(cid)
+	if err == nil && ok && c.place != inDatabase {
+		defer s.locks.lock(cid)()
+		c, ok, err = s.lookUpChecked(cid)
+	}
+	return c.BlobInfo, ok, err
+}
+
+// CopyStatus returns the state of a copy as CheckCopy finds it. While a corrupt database is being
+// replaced, a good copy in the old database counts as CopyGood, because other nodes can fetch it.
+func (s *Store) CopyStatus(cid storage.CID) (storage.CopyStatus, error) {
+	info, ok, err := s.CheckCopy(cid)
+	if err != nil {
+		return storage.CopyMissing, err
+	}
+	if ok && !info.Corrupt {
+		return storage.CopyGood, nil
+	}
+	if old, done := s.useOld(); old != nil {
+		defer done()
+		if status, err := old.CopyStatus(cid); err == nil && status == storage.CopyGood {
+			return storage.CopyGood, nil
+		}
+	}
+	if ok {
+		return storage.CopyCorrupt, nil
+	}
+	return storage.CopyMissing, nil
+}
+
+// copyState is the result of lookUp.
+type copyState struct {
+	storage.BlobInfo
+	fault   error    // corruption that this look-up found; nil if none, or if quarantined earlier
+	marked  bool     // a mark row exists, even if it is unreadable or there is no copy
+	tiny    []byte   // the content of a tiny blob, which is part of the header
+	place   drive.ID // from the index row, even if that drive is out of service
+	pending bool     // the index row is pending
+}
+
+func (c copyState) mark() Mark { return Mark{Generation: c.Generation, Time: c.Time} }
+
+func (c *copyState) raiseTo(m Mark) {
+	c.Generation, c.Time = max(c.Generation, m.Generation), max(c.Time, m.Time)
+}
+
+// noteCorruption records err as the copy's fault if it means corruption, and otherwise returns it.
+func (c *copyState) noteCorruption(err error) error {
+	if err != nil && storage.KindOf(err) == storage.KindCorrupt {
+		c.Corrupt, c.fault = true, err
+		return nil
+	}
+	return err
+}
+
+// lookUp reads a copy's mark row, which holds later changes of generation, time and flags, and its
+// index row or header. The bool is false if there is no copy, or its drive is out of service.
+func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
+	if cid.Inline() || s.rows.Excludes(blobRow(cid)) && s.rows.Excludes(markRow(cid)) {
+		return copyState{}, false, nil
+	}
+	c, err := s.readMark(cid)
+	if err != nil {
+		return c, false, err
+	}
+	quarantined := c.Corrupt && c.fault == nil
+	if s.lay.class(cid.Size()) == classLarge && s.index.enabled.Load() {
+		complete := s.index.complete.Load()
+		row, err := s.readIndexRow(cid)
+		switch {
+		case errors.Is(err, pebble.ErrNotFound):
+			if complete {
+				return c, false, nil
+			}
+		case err != nil && quarantined:
+		case err != nil:
+			err = c.noteCorruption(err)
+			return c, err == nil, err
+		case row.pending && row.place == inDatabase:
+			c.pending = true
+		default:
+			c.place, c.pending = row.place, row.pending
+			c.raiseTo(row.Mark)
+			return c, s.drives.serves(row.place), nil
+		}
+	}
+	if quarantined { // the header need not be read again
+		return c, true, nil
+	}
+	err = s.readHeader(&c)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return c, false, nil
+	}
+	err = c.noteCorruption(err)
+	return c, err == nil, err
+}
+
+// readHeader merges the header of a blob in the database into c.
+func (s *Store) readHeader(c *copyState) error {
+	key := s.lay.key(c.CID, headerChunk)
+	return s.get(c.CID, key, func(v []byte) error {
+		b, err := unframe(key, v)
+		if err != nil {
+			return err
+		}
+		m, tiny, err := parseHeader(c.CID, b)
+		c.raiseTo(m)
+		c.tiny = bytes.Clone(tiny)
+		return err
+	})
+}
+
+// readMark reads a copy's mark row, which holds later changes of generation, time and flags. If the
+// row is corrupt, the copy's generation is lost, so the copy counts as corrupt.
+func (s *Store) readMark(cid storage.CID) (copyState, error) {
+	c := copyState{BlobInfo: storage.BlobInfo{CID: cid}}
+	if s.rows.Excludes(markRow(cid)) {
+		return c, nil
+	}
+	key := markKey(cid)
+	err := s.get(cid, key, func(v []byte) error {
+		m, flags, err := parseMark(key, v)
+		c.Generation, c.Time, c.Corrupt = m.Generation, m.Time, flags&flagCorrupt != 0
+		return err
+	})
+	if errors.Is(err, pebble.ErrNotFound) {
+		return c, nil
+	}
+	if err := c.noteCorruption(err); err != nil {
+		return c, err
+	}
+	c.marked = true
+	return c, nil
+}
+
+// lookUpChecked is like lookUp, but quarantines a blob whose file is missing or too short. The
+// caller holds the CID's lock.
+func (s *Store) lookUpChecked(cid storage.CID) (copyState, bool, error) {
+	c, ok, err := s.lookUp(cid)
+	if err != nil || !ok || c.Corrupt || c.place == inDatabase || storage.BugEnabled(storage.BugReceiptWithoutFile) {
+		return c, ok, err
+	}
+	d := s.drives.inService(c.place)
+	if d == nil {
+		return c, false, nil
+	}
+	err = d.CheckSize(cid, s.lay.chunksEnd(cid.Size()))
+	switch {
+	case err == nil:
+		return c, true, nil
+	case d.Err() != nil:
+		return c, false, nil
+	case errors.Is(err, drive.ErrBadFile):
+		c.Corrupt, c.marked = true, true
+		return c, true, s.quarantineLocked(cid, err)
+	}
+	return c, false, storage.E("blob.CheckCopy", storage.KindInternal, err)
+}
+
+// PlaceOf returns the id of the drive that has a blob, or 0 if it is on no drive.
+func (s *Store) PlaceOf(cid storage.CID) drive.ID {
+	if s.lay.class(cid.Size()) == classSmall || !s.drives.configured() {
+		return inDatabase
+	}
+	row, _ := s.readIndexRow(cid) // without a readable row, the caller's read fails and finds the cause
+	return row.place
+}

@@ -1,0 +1,85 @@
+package blob
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Pauses before maintenance is repeated because it could not finish.
+const (
+	maintenanceRetry     = time.Minute
+	maintenanceBusyRetry = time.Second
+)
+
+// scheduleMaintenance makes runMaintenance look for work. It does not block.
+func (s *Store) scheduleMaintenance() {
+	select {
+	case s.maintenanceDue <- struct{}{}:
+	default: // it is scheduled already
+	}
+}
+
+// runMaintenance does the store's background work until ctx ends. It first counts the blobs in v, the
+// view at startup. Afterwards it has no timer, unless work is left over.
+func (s *Store) runMaintenance(ctx context.Context, v view) {
+	pending, err := s.countHeld(ctx, v)
+	if err != nil {
+		if ctx.Err() == nil {
+			s.logger.Error("blobs can't be counted", "err", err)
+		}
+	} else {
+		s.counts.counted.Store(true)
+	}
+	for _, cid := range pending {
+		unlock := s.locks.lock(cid)
+		if err := s.settle(ctx, cid); err != nil {
+			s.logger.Warn("an index row stays pending", "blob", cid, "err", err)
+		}
+		unlock()
+	}
+	for ctx.Err() == nil {
+		var retry <-chan time.Time
+		switch err := s.maintain(ctx); {
+		case err == nil || ctx.Err() != nil:
+		case errors.Is(err, errBusy):
+			retry = time.After(maintenanceBusyRetry)
+		default:
+			s.logger.Warn("indexing or moving blobs is not finished, and will be retried", "err", err)
+			retry = time.After(maintenanceRetry)
+		}
+		select {
+		case <-ctx.Done():
+		case <-s.maintenanceDue:
+		case <-retry:
+		}
+	}
+}
+
+// maintain does all background work that is due. A step that fails does not keep the others from running.
+func (s *Store) maintain(ctx context.Context) error {
+	if !s.index.enabled.Load() {
+		return nil
+	}
+	if !s.index.complete.Load() {
+		if err := s.buildIndex(ctx); err != nil {
+			return err
+		}
+	}
+	errs := []error{s.dropRowsOfForgottenDrives(ctx)}
+	for _, d := range s.drives.handles(func(slot *driveSlot) bool { return slot.scan == scanDuplicates }) {
+		errs = append(errs, s.removeDuplicates(ctx, d))
+	}
+	busy := false
+	for _, d := range s.drives.handles(isRemoving) {
+		if err := s.drainDrive(ctx, d); errors.Is(err, errBusy) {
+			busy = true
+		} else {
+			errs = append(errs, err)
+		}
+	}
+	if err := errors.Join(append(errs, s.moveToDrives(ctx))...); err != nil || !busy {
+		return err
+	}
+	return errBusy
+}

@@ -1,0 +1,184 @@
+package blob
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// A scan compares a drive's files with the index. One rule covers crashes, a new database and a drive
+// that returns: a file that the index lacks is adopted as a copy that was received just now. Garbage
+// collection then keeps or erases it like any other, so a scan adds no reason to erase content.
+
+// scanStage is the progress of a drive's scan.
+type scanStage uint8
+
+const (
+	scanDone       scanStage = iota
+	scanNeeded               // waits for AdoptFiles
+	scanDuplicates           // waits for removeDuplicates, which is slow and therefore runs in the background
+)
+
+func needsScan(slot *driveSlot) bool { return slot.scan == scanNeeded }
+
+func isScanned(slot *driveSlot) bool { return slot.scan == scanDone }
+
+// RequestScan asks for a scan of a drive, which finds files that have no index row.
+func (s *Store) RequestScan(id drive.ID) {
+	if d := s.drives.inService(id); d != nil {
+		s.setScanStage(d, scanNeeded)
+	}
+}
+
+// setScanStage records the stage of a drive's scan, unless the drive has been out of service since the caller got d.
+func (s *Store) setScanStage(d *drive.Drive, stage scanStage) {
+	s.drives.mu.Lock()
+	if slot := s.drives.slotOf(d.ID()); slot != nil && slot.handle == d {
+		slot.scan = stage
+	}
+	s.drives.mu.Unlock()
+	s.scheduleMaintenance()
+	if stage == scanNeeded && s.opts.OnDriveChange != nil {
+		s.opts.OnDriveChange()
+	}
+}
+
+// HasFilesToAdopt reports whether a drive waits for AdoptFiles.
+func (s *Store) HasFilesToAdopt() bool { return len(s.drives.handles(needsScan)) > 0 }
+
+// AdoptFiles scans the drives that are new to the database or have returned. Adopted files get the
+// generation and time of m, which must be at least those of every receipt that the node has given.
+// Callers that look for missing copies call AdoptFiles first, so that they fetch nothing that a drive has.
+func (s *Store) AdoptFiles(ctx context.Context, m Mark) error {
+	select {
+	case s.adopting <- struct{}{}:
+		defer func() { <-s.adopting }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	for _, d := range s.drives.handles(needsScan) {
+		if err := s.adoptFilesOf(ctx, d, m); err != nil && d.Err() == nil { // a drive that fails is scanned when it returns
+			return storage.E("blob.AdoptFiles", storage.KindInternal, err)
+		}
+	}
+	return nil
+}
+
+func (s *Store) adoptFilesOf(ctx context.Context, d *drive.Drive, m Mark) error {
+	var files []uint64
+	next := scanDone
+	err := s.forEachFile(ctx, d, func(cid storage.CID) error {
+		files = append(files, fingerprint(cid))
+		duplicate, err := s.adoptFile(ctx, d, cid, m)
+		if duplicate {
+			next = scanDuplicates
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	slices.Sort(files)
+	err = s.forEachAt(ctx, func(place drive.ID) bool { return place == d.ID() }, func(l listed) error {
+		if _, found := slices.BinarySearch(files, fingerprint(l.CID)); found {
+			return nil
+		}
+		_, _, err := s.CheckCopy(l.CID) // quarantines the blob unless its file is newer than the scan
+		return err
+	})
+	if err == nil {
+		s.setScanStage(d, next)
+	}
+	return err
+}
+
+// fingerprint stands for a CID in the set of a drive's files, at a tenth of its size.
+func fingerprint(cid storage.CID) uint64 {
+	digest := cid.Digest()
+	return binary.BigEndian.Uint64(digest[:])
+}
+
+// forEachFile calls `each` for every file of a large blob on a drive, until it returns an error.
+func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(storage.CID) error) error {
+	for shard := range drive.Shards {
+		cids, err := d.ListShard(shard)
+		for i := 0; err == nil && i < len(cids); i++ {
+			if err = ctx.Err(); err == nil && s.lay.class(cids[i].Size()) == classLarge {
+				err = each(cids[i])
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adoptFile makes a file its blob's copy, unless the index names that file or a good copy elsewhere.
+// In the second case it reports a duplicate. The row needs no fsync, because every drive is scanned
+// again after a crash.
+func (s *Store) adoptFile(ctx context.Context, d *drive.Drive, cid storage.CID, m Mark) (duplicate bool, err error) {
+	defer s.locks.lock(cid)()
+	old, held, err := s.lookUp(cid)
+	if err != nil || old.place == d.ID() {
+		return false, err
+	}
+	if held && !old.Corrupt {
+		return true, nil
+	}
+	err = d.CheckSize(cid, s.lay.chunksEnd(cid.Size()))
+	if errors.Is(err, drive.ErrBadFile) { // truncated, or erased since it was listed
+		return false, d.Remove(d.BlobPath(cid))
+	}
+	if err != nil {
+		return false, err
+	}
+	old.CID = cid
+	old.raiseTo(m)
+	return false, s.pointAtFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync)
+}
+
+// removeDuplicates deletes the files on a drive whose blobs have a copy elsewhere. It first hashes that
+// copy. If the copy is bad, the drive is scanned again, which adopts the file.
+func (s *Store) removeDuplicates(ctx context.Context, d *drive.Drive) error {
+	next := scanDone
+	err := s.forEachFile(ctx, d, func(cid storage.CID) error {
+		resolved, err := s.removeDuplicate(ctx, d, cid)
+		if !resolved {
+			next = scanNeeded
+		}
+		return err
+	})
+	if err == nil {
+		s.setScanStage(d, next)
+	}
+	return err
+}
+
+// removeDuplicate deletes a file unless the index names it. It reports false if the file must be adopted instead.
+func (s *Store) removeDuplicate(ctx context.Context, d *drive.Drive, cid storage.CID) (resolved bool, err error) {
+	place := s.PlaceOf(cid)
+	if place == d.ID() {
+		return true, nil
+	}
+	good, err := s.Verify(ctx, cid)
+	if !good {
+		if err != nil && storage.KindOf(err) != storage.KindCorrupt && storage.KindOf(err) != storage.KindNotFound {
+			return false, err
+		}
+		return false, nil
+	}
+	defer s.locks.lock(cid)()
+	c, held, err := s.lookUp(cid)
+	if err != nil || !held || c.Corrupt || c.place != place {
+		return false, err
+	}
+	s.removeFile(cid, d.ID())
+	return true, nil
+}
