@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"ringbin/storage"
@@ -23,6 +24,7 @@ const (
 	erasesPerSecond = 2000            // a limit, so that requests of users go first
 	asksPerSecond   = 500             // requests to owners about copies that have moved
 	askTimeout      = 5 * time.Second
+	erasuresAll     = 1 << 20 // units of collector.running
 )
 
 // Erased counts the copies that a node has erased for one reason since it started.
@@ -33,13 +35,14 @@ type Erased struct {
 
 // collector erases the copies that this node does not need to keep any more.
 type collector struct {
-	// running lets awaitErasing wait for the erasures in progress. Each erasure holds the read lock from
-	// before it reads the copy's metadata until it ends; awaitErasing takes the write lock. So no copy is
+	// running lets awaitErasing wait for the erasures in progress. Each erasure holds one unit from
+	// before it reads the copy's metadata until it ends; awaitErasing takes all of them. So no copy is
 	// erased because of stale metadata after this node has reported having it for a ring change.
-	running sync.RWMutex
+	running *semaphore.Weighted
 
 	kick      chan struct{} // a full collection is requested
 	condemned queue
+	listing   listingTime
 
 	erases, asks *rate.Limiter
 	blobs, bytes [storage.FateMoved + 1]atomic.Int64
@@ -47,7 +50,7 @@ type collector struct {
 
 func newCollector() *collector {
 	return &collector{
-		kick: make(chan struct{}, 1), condemned: newQueue(0),
+		kick: make(chan struct{}, 1), condemned: newQueue(0), running: semaphore.NewWeighted(erasuresAll),
 		erases: rate.NewLimiter(erasesPerSecond, erasesPerSecond), asks: rate.NewLimiter(asksPerSecond, asksPerSecond),
 	}
 }
@@ -80,12 +83,12 @@ func (r *Replicator) Erased(f storage.Fate) Erased {
 // awaitErasing waits until the erasures in progress have finished, because they may rest on outdated
 // metadata. Any later erasure sees metadata that is at least as new as what the caller has read.
 func (r *Replicator) awaitErasing() {
-	r.collector.running.Lock()
-	defer r.collector.running.Unlock()
+	_ = r.collector.running.Acquire(context.Background(), erasuresAll) // fails only if the context ends
+	r.collector.running.Release(erasuresAll)
 }
 
 // RunCollect garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
-// soon after the start, after ScheduleCollect, and every ten minutes. In between, it checks only the blobs
+// soon after the start, after ScheduleCollect, and every ten minutes (see listingTime). In between, it checks only the blobs
 // that were passed to [Replicator.OnCondemn].
 //
 // RunCollect must not run before this node has applied everything that was committed when it
@@ -108,7 +111,7 @@ func (r *Replicator) RunCollect(ctx context.Context) {
 		if err := r.Collect(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("garbage collection failed", "err", err)
 		}
-		timer.Reset(every)
+		timer.Reset(r.collector.listing.pause(every))
 	}
 }
 
@@ -144,8 +147,9 @@ func (r *Replicator) reclaim(ctx context.Context) {
 // store can't list its copies.
 func (r *Replicator) Collect(ctx context.Context) error {
 	var errs []error
+	r.collector.listing.reset()
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
-		page, err := r.o.Owner.store.List(after, pageSize)
+		page, err := r.collector.listing.list(r.o.Owner.store, after)
 		if err != nil {
 			return errors.Join(append(errs, err)...)
 		}
@@ -206,8 +210,10 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 	if err := r.collector.erases.Wait(ctx); err != nil {
 		return ctx.Err() // Wait fails only because of ctx
 	}
-	r.collector.running.RLock()
-	defer r.collector.running.RUnlock()
+	if err := r.collector.running.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer r.collector.running.Release(1)
 	erased, err := r.o.Owner.store.EraseIf(ctx, cid, func(held storage.BlobInfo) (bool, error) {
 		r.o.Owner.forget(cid)
 		now, err := r.standing(cid)

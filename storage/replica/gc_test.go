@@ -298,8 +298,8 @@ func TestRebalanceAwaitsErasing(t *testing.T) {
 	c.r.o.RingChanges = &oneRebalance{partition: cid.Partition()}
 	synced := make(chan error, 1)
 	go func() { synced <- c.r.rebalance(t.Context()) }()
-	for c.r.collector.running.TryRLock() { // until somebody waits for the exclusive lock
-		c.r.collector.running.RUnlock()
+	for c.r.collector.running.TryAcquire(1) { // until somebody waits for the exclusive lock
+		c.r.collector.running.Release(1)
 		select {
 		case err := <-synced:
 			t.Fatal("the look was over while a copy was on its way out", err)

@@ -101,6 +101,9 @@ func (r *Replicator) rebalance(ctx context.Context) error {
 		if err != nil || len(partitions) == 0 {
 			return err
 		}
+		if err := r.adoptFiles(ctx); err != nil {
+			return err
+		}
 		r.awaitErasing() // so that copies found now are not erased before the report
 		missing, err := r.findMissing(ctx, partitions)
 		if err != nil {

@@ -64,7 +64,7 @@ func (r *Replicator) SyncedFor() uint64 { return r.synced.Load() }
 func (r *Replicator) ScheduleReconcile() { notify(r.kick) }
 
 // Run keeps this node's copies complete until ctx ends. It runs Reconcile when the node's metadata is current,
-// after ScheduleReconcile, and every ten minutes. In between it checks each new commit. If a pass leaves
+// after ScheduleReconcile, and every ten minutes (see listingTime). In between it checks each new commit. If a pass leaves
 // copies missing, or a replaced blob database still exists, Run repeats the pass with exponential backoff.
 func (r *Replicator) Run(ctx context.Context) {
 	var wg sync.WaitGroup
@@ -79,13 +79,13 @@ func (r *Replicator) Run(ctx context.Context) {
 	r.awaitStart(ctx)
 	retry := retryFirst
 	for {
-		wait := reconcileEvery
 		st, err := r.Reconcile(ctx)
+		wait := r.listing.pause(reconcileEvery)
 		if err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("reconciling failed", "err", err)
 		}
 		if err != nil || st.Missing > 0 || r.Rebuilding() {
-			wait = retry
+			wait = max(retry, r.listing.total())
 			retry = min(2*retry, retryMax)
 		} else {
 			retry = retryFirst
@@ -134,6 +134,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	pass := &pass{r: r, ctx: ctx, cur: cur, slots: make(chan struct{}, pullsMax)}
 	finishesRebuild := r.finishesRebuild()
 	r.progress(func(g *Progress) { *g = Progress{} })
+	r.listing.reset()
 	err := pass.run()
 	pass.wg.Wait()
 	st := Status{Missing: pass.missing.Load(), Corrupt: pass.corrupt.Load(), Checked: pass.checked, Finished: time.Now()}
@@ -182,8 +183,8 @@ type pass struct {
 }
 
 func (p *pass) run() error {
-	if p.cur == nil {
-		return nil
+	if err := p.r.adoptFiles(p.ctx); err != nil || p.cur == nil {
+		return err
 	}
 	var after *storage.CID
 	for {
@@ -255,7 +256,7 @@ func (p *pass) find(cid storage.CID) (storage.BlobInfo, bool, error) {
 		if p.heldEnd {
 			return storage.BlobInfo{}, false, nil
 		}
-		page, err := p.r.o.Owner.store.List(p.lastOf, pageSize)
+		page, err := p.r.listing.list(p.r.o.Owner.store, p.lastOf)
 		if err != nil && storage.KindOf(err) == storage.KindCorrupt {
 			p.byStat = true
 			continue

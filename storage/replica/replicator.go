@@ -34,6 +34,7 @@ type Options struct {
 	// ScrubEvery is the time within which every copy is read and verified once; 0: two weeks;
 	// <0: never.
 	ScrubEvery time.Duration
+	ScrubHours Hours // the scrub reads only during these hours
 	// RebuildKeep is the minimum time for which a corrupt blob database is kept after it was replaced, counted only
 	// while the cluster runs; 0: 16 minutes. That is slightly more than the lifetime of a storage.Receipt.
 	RebuildKeep time.Duration
@@ -57,6 +58,7 @@ type Replicator struct {
 	commits   queue // newly committed content; r.look checks whether this node has it
 	lacking   queue // committed content that is missing here; r.fetch downloads it
 	collector *collector
+	listing   listingTime   // of the last Reconcile pass
 	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
 	pulls     *pulls
 
@@ -65,8 +67,8 @@ type Replicator struct {
 
 	mu     sync.Mutex // protects the fields below
 	status Status
-	lost   []storage.CID // blobs that the last pass found lost, sorted; up to lostListMax
-	scrubs ScrubStatus
+	lost   []storage.CID          // blobs that the last pass found lost, sorted; up to lostListMax
+	scrubs map[string]ScrubStatus // by the path of the drive; "" is the data directory
 	// rebuildFrom is when the first Reconcile pass began, in Unix milliseconds on the cluster's monotonic
 	// clock. That clock does not advance while the whole cluster is down.
 	rebuildFrom int64
@@ -81,6 +83,7 @@ func New(o Options) *Replicator {
 		collector:  newCollector(),
 		stragglers: make(chan struct{}, stragglersMax),
 		pulls:      newPulls(o.BytesPerSecond), ringChanged: make(chan struct{}, 1),
+		scrubs: map[string]ScrubStatus{},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.bundles = bundles{ctx: r.ctx, wg: &r.wg, deliver: r.deliver, queues: map[storage.NodeID]*ownerQueue{}}

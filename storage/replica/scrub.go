@@ -3,9 +3,11 @@ package replica
 import (
 	"context"
 	"encoding/json"
+	"sync"
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/drive"
 )
 
 // Limits and times of the scrub, the background job that reads and verifies all copies.
@@ -19,6 +21,7 @@ const (
 	scrubRetry        = time.Minute
 	scrubPoll         = 10 * time.Second
 	scrubNote         = "scrub"
+	scrubBursts       = 14 // a drive is read in so many bursts a round, so that it can spin down in between
 	scrubAheadPercent = 90 // a round is planned to take this percentage of ScrubEvery
 )
 
@@ -42,11 +45,29 @@ func (s ScrubStatus) Age(now time.Time) time.Duration {
 	return 0
 }
 
-// Scrub returns the progress of the scrub.
+// Scrub returns the progress of the scrubs of the data directory and of all drives in service. A round
+// counts as complete when it is complete on all of them.
 func (r *Replicator) Scrub() ScrubStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.scrubs
+	all, now := r.scrubs[""], time.Now()
+	for path, s := range r.scrubs {
+		if path == "" {
+			continue
+		}
+		all.Bytes, all.Found = all.Bytes+s.Bytes, all.Found+s.Found
+		if s.Age(now) > all.Age(now) {
+			all.Since, all.Finished = s.Since, s.Finished
+		}
+	}
+	return all
+}
+
+// ScrubOf returns the progress of the scrub of the drive at a path. It is zero if the drive is out of service.
+func (r *Replicator) ScrubOf(path string) ScrubStatus {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.scrubs[path]
 }
 
 // ScrubEvery returns the time within which each copy is read once; 0 means never.
@@ -60,10 +81,12 @@ func (r *Replicator) ScrubEvery() time.Duration {
 	return r.o.ScrubEvery
 }
 
-// scrubber reads and hashes every copy on this node, round after round. It spreads each round
-// evenly over the configured time. Its position survives restarts.
+// scrubber reads and hashes every copy in the data directory or on one drive, round after round. It spreads
+// each round evenly over the configured time. Its position survives restarts.
 type scrubber struct {
 	r     *Replicator
+	path  string   // of the drive; "" for the data directory
+	drive drive.ID // 0 for the data directory
 	every time.Duration
 	saved time.Time
 	at    scrubCursor
@@ -80,22 +103,68 @@ type scrubCursor struct {
 	Found    int64     `json:"found"`
 }
 
-// scrub reads and verifies all copies on this node, over and over, until ctx ends.
+// scrub reads and verifies all copies on this node, over and over, until ctx ends. The data directory
+// and each drive have their own scrub, so a slow or hanging drive delays no other.
 func (r *Replicator) scrub(ctx context.Context) {
-	s := &scrubber{r: r, every: r.ScrubEvery()}
-	if s.every == 0 {
+	if r.ScrubEvery() == 0 {
 		return
 	}
-	s.load()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, path := range r.o.Owner.store.DrivePaths() {
+		wg.Go(func() { r.scrubDriveAt(ctx, path) })
+	}
+	(&scrubber{r: r, every: r.ScrubEvery()}).run(ctx)
+}
+
+// scrubDriveAt scrubs whichever drive is in service at a path, until ctx ends.
+func (r *Replicator) scrubDriveAt(ctx context.Context, path string) {
 	for ctx.Err() == nil {
+		if id, ok := r.o.Owner.store.DriveAt(path); ok {
+			(&scrubber{r: r, every: r.ScrubEvery(), path: path, drive: id}).run(ctx)
+		}
+		if ctx.Err() == nil {
+			r.mu.Lock()
+			delete(r.scrubs, path)
+			r.mu.Unlock()
+		}
+		sleep(ctx, min(scrubPoll, r.ScrubEvery()))
+	}
+}
+
+func (s *scrubber) run(ctx context.Context) {
+	s.load()
+	for s.active(ctx) {
 		s.scrubNextPage(ctx)
 	}
 	s.save()
 }
 
+// active reports whether the scrub should go on: ctx has not ended, and its drive is in service.
+func (s *scrubber) active(ctx context.Context) bool {
+	id, _ := s.r.o.Owner.store.DriveAt(s.path)
+	return ctx.Err() == nil && id == s.drive
+}
+
+// waitWhile sleeps while `remaining` returns a positive time, and reports whether the scrub is still active.
+func (s *scrubber) waitWhile(ctx context.Context, remaining func() time.Duration) bool {
+	for wait := remaining(); wait > 0 && s.active(ctx); wait = remaining() {
+		sleep(ctx, min(wait, scrubPoll))
+	}
+	return s.active(ctx)
+}
+
+// savedName returns the name under which the store keeps the scrub's position.
+func (s *scrubber) savedName() string {
+	if s.drive == 0 {
+		return scrubNote
+	}
+	return scrubNote + "-" + s.drive.String()
+}
+
 func (s *scrubber) load() {
 	now := time.Now()
-	b, err := s.r.o.Owner.store.SavedValue(scrubNote)
+	b, err := s.r.o.Owner.store.SavedValue(s.savedName())
 	if err == nil && b != nil {
 		err = json.Unmarshal(b, &s.at)
 	}
@@ -116,14 +185,14 @@ func (s *scrubber) load() {
 func (s *scrubber) publish() {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
-	s.r.scrubs = ScrubStatus{Bytes: s.at.Bytes, Found: s.at.Found, Since: s.at.Since, Finished: s.at.Finished}
+	s.r.scrubs[s.path] = ScrubStatus{Bytes: s.at.Bytes, Found: s.at.Found, Since: s.at.Since, Finished: s.at.Finished}
 }
 
 func (s *scrubber) save() {
 	s.saved = time.Now()
 	b, err := json.Marshal(s.at)
 	if err == nil {
-		err = s.r.o.Owner.store.SaveValue(scrubNote, b)
+		err = s.r.o.Owner.store.SaveValue(s.savedName(), b)
 	}
 	if err != nil {
 		s.r.o.Logger.Warn("scrub position not saved", "err", err)
@@ -139,7 +208,7 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 			after = &cid
 		}
 	}
-	infos, err := store.List(after, scrubPage)
+	infos, err := store.ListOn(s.drive, after, scrubPage)
 	if err != nil {
 		s.r.o.Logger.Error("scrub cannot list replicas", "err", err)
 		sleep(ctx, scrubRetry)
@@ -150,11 +219,9 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 		return
 	}
 	for _, info := range infos {
-		for wait := s.due(info.CID); wait > 0 && ctx.Err() == nil; wait = s.due(info.CID) {
-			sleep(ctx, min(wait, scrubPoll))
-		}
+		s.waitWhile(ctx, func() time.Duration { return max(s.due(info.CID), s.r.o.ScrubHours.waitFrom(time.Now())) })
 		sleep(ctx, time.Duration(float64(cost(info.CID))/scrubBytesMax*float64(time.Second)))
-		if ctx.Err() != nil {
+		if !s.active(ctx) {
 			return
 		}
 		s.read(ctx, info)
@@ -169,11 +236,12 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 // which requests another copy.
 func (s *scrubber) read(ctx context.Context, info storage.BlobInfo) {
 	held := false
-	if !info.Corrupt { // a copy known to be corrupt is left to Reconcile
+	// A copy known to be corrupt is left to Reconcile, and one that has moved to the scrub of its new drive.
+	if !info.Corrupt && s.r.o.Owner.store.PlaceOf(info.CID) == s.drive {
 		var err error
 		held, err = s.r.o.Owner.store.Verify(ctx, info.CID)
 		switch {
-		case ctx.Err() != nil:
+		case !s.active(ctx):
 			return
 		case err != nil && storage.KindOf(err) == storage.KindCorrupt:
 			s.at.Found++
@@ -194,20 +262,26 @@ func cost(cid storage.CID) int64 { return cid.Size() + scrubBlobCost }
 // Callers must ask again after a short time: the total amount to read changes, and is not known
 // immediately after a start.
 func (s *scrubber) due(cid storage.CID) time.Duration {
-	stats := s.r.o.Owner.store.Stats()
+	stats := s.r.o.Owner.store.StatsOn(s.drive)
 	done := s.at.Done + cost(cid)
 	share := float64(done) / float64(max(done, stats.Bytes+stats.Blobs*scrubBlobCost))
 	planned := s.every / 100 * scrubAheadPercent
-	return time.Until(s.at.Started.Add(time.Duration(share * float64(planned))))
+	offset := time.Duration(share * float64(planned))
+	if burst := s.every / scrubBursts; s.drive != 0 {
+		offset = offset.Truncate(burst) + burst
+	}
+	return time.Until(s.at.Started.Add(offset))
 }
 
 // finishRound ends this round and begins the next one.
 func (s *scrubber) finishRound(ctx context.Context) {
 	if s.at.Done == 0 {
-		sleep(ctx, min(s.every/100*scrubAheadPercent, scrubRestMax))
-		if ctx.Err() != nil {
+		rested := time.Now().Add(min(s.every/100*scrubAheadPercent, scrubRestMax))
+		if !s.waitWhile(ctx, func() time.Duration { return time.Until(rested) }) {
 			return
 		}
+	} else if s.drive != 0 {
+		s.r.o.Owner.store.RequestScan(s.drive) // while the drive is still awake
 	}
 	now := time.Now()
 	s.at.Finished, s.at.Started, s.at.After, s.at.Done = now, now, "", 0

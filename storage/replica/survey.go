@@ -220,7 +220,10 @@ func (r *Replicator) pullOf(ctx context.Context, cid storage.CID, ids []storage.
 		return err
 	}
 	defer done()
-	// The copy may have arrived in the meantime, with a put or another pull.
+	if err := r.adoptFiles(ctx); err != nil {
+		return err
+	}
+	// The copy may have arrived in the meantime, with a put, another pull or a drive.
 	if info, held, err := r.o.Owner.store.Stat(cid); err == nil && held && !info.Corrupt {
 		return nil
 	}
