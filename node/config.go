@@ -83,6 +83,9 @@ type Config struct {
 	MaxStale       time.Duration   // maximum age of the metadata against which keys are checked while there is no leader; 0: 2 s
 	CollectEvery   time.Duration   // between two passes that erase unneeded copies; 0: 10 minutes
 
+	Drives     []string // directories of the drives for large blobs; none: all blobs stay in DataDir
+	ScrubHours string   // daily period in local time to which the scrub is confined, such as "01:00-06:00"; "": always
+
 	Backup BackupSchedule
 
 	Logger  *slog.Logger
@@ -105,6 +108,8 @@ type Config struct {
 	NoLibraryMetrics bool
 	Level            *meta.Level   // the highest feature level that the node supports; nil: the highest of this version
 	RebuildKeep      time.Duration // how long a replaced database is kept; 0: 16 minutes, longer than an owner's confirmation of a copy is valid
+	DriveTimeout     time.Duration // an operation that takes longer takes its drive out of service; 0: 30 s
+	DriveCheckEvery  time.Duration // between two looks at the drives that are out of service; 0: 10 s
 }
 
 // Network opens the node's ports and its connections to others.

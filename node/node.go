@@ -63,6 +63,7 @@ type Node struct {
 	store     *blob.Store
 	owner     *replica.Owner
 	replicas  *replica.Replicator
+	drives    *driveManager
 	// replicasNow holds the same pointer as the field `replicas`, for atomic access. Database
 	// callbacks use it, because they may run before that field is set.
 	replicasNow atomic.Pointer[replica.Replicator]
@@ -286,13 +287,15 @@ func (n *Node) buildConsensus() {
 // buildReplication creates the parts that copy content between nodes.
 func (n *Node) buildReplication() {
 	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
+	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
 		Catalogue: n.catalogue, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
-		ScrubEvery: n.cfg.ScrubEvery, RebuildKeep: n.cfg.RebuildKeep,
+		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
 	n.replicasNow.Store(n.replicas)
+	n.drives = newDriveManager(n.localView, n.store, n.replicas, n.cfg.DriveCheckEvery)
 }
 
 // openService creates the Service that the HTTP APIs call.
@@ -395,6 +398,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.membership.run(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
+		n.wg.Go(func() { n.drives.run(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
 		n.wg.Go(func() { n.runCollect(n.ctx) })
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
@@ -521,6 +525,9 @@ func (n *Node) close(ctx context.Context) error {
 		draining, cancel := context.WithTimeout(ctx, peerDrain)
 		_ = n.server.Shutdown(draining) // the close below cuts what did not finish in time
 		cancel()
+	}
+	if n.store != nil {
+		n.store.CloseDrives() // so that the steps below wait for no operation on a hanging drive
 	}
 	// 7. Close Raft, and only then the listener from which it accepts connections.
 	if haveRaft {

@@ -62,6 +62,13 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 				r.OnCorrupt(cid)
 			}
 		},
+		// A full drive must not consume the ballast, so the drives bypass fs.
+		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.self(),
+		OnDriveChange: func() {
+			if r := n.replicasNow.Load(); r != nil {
+				r.ScheduleReconcile()
+			}
+		},
 		OnFatal:   func(err error) { n.faults.fail("the blob store failed", err) },
 		OnDamaged: func() { n.faults.fail("a database of blobs is damaged", ErrReopen) },
 	})

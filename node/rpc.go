@@ -44,7 +44,7 @@ func (s rpcServer) OpenBlob(ctx context.Context, cid storage.CID, offset, length
 }
 
 func (s rpcServer) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInfo, bool, error) {
-	info, ok, err := s.n.store.Stat(cid)
+	info, ok, err := s.n.store.CheckCopy(cid)
 	if err == nil && (!ok || info.Corrupt) {
 		s.n.replicas.RequestRepair(cid)
 	}

@@ -1,0 +1,101 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/meta"
+	"ringbin/storage/replica"
+)
+
+// defaultDriveCheckEvery is how often a node looks for its drives that are out of service.
+const defaultDriveCheckEvery = 10 * time.Second
+
+// driveManager enables the store's index once the cluster level allows it, and from then on attaches drives.
+type driveManager struct {
+	*localView
+	store    *blob.Store
+	replicas *replica.Replicator
+	every    time.Duration
+}
+
+func newDriveManager(v *localView, store *blob.Store, replicas *replica.Replicator, every time.Duration) *driveManager {
+	return &driveManager{localView: v, store: store, replicas: replicas, every: cmp.Or(every, defaultDriveCheckEvery)}
+}
+
+// run must begin after the node has become a member. It returns when ctx ends.
+func (m *driveManager) run(ctx context.Context) {
+	if !m.awaitLevel(ctx) {
+		return
+	}
+	for {
+		m.check(ctx)
+		if len(m.store.DrivePaths()) == 0 && m.store.IndexStatus().Enabled {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(m.every):
+		}
+	}
+}
+
+// awaitLevel waits until no member can be a version without the index. It returns false if ctx ends first.
+func (m *driveManager) awaitLevel(ctx context.Context) bool {
+	changes, stop := m.fsm.Watch()
+	defer stop()
+	for !m.mayIndex() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changes:
+		}
+	}
+	return true
+}
+
+func (m *driveManager) mayIndex() bool {
+	return m.fsm.Level() >= meta.Level4 || m.store.IndexStatus().Enabled
+}
+
+// check attaches the drives that are new or have returned.
+func (m *driveManager) check(ctx context.Context) {
+	if !m.member.Load() || !m.mayIndex() {
+		return
+	}
+	if err := m.store.EnableIndex(); err != nil {
+		m.logger.Error("cannot enable the index of blobs", "err", err)
+		return
+	}
+	m.store.CheckDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.self(), WasRemoved: m.wasRemoved})
+}
+
+// probe is like check, but first tests the drives in service, which wakes them.
+func (m *driveManager) probe(ctx context.Context) {
+	m.store.ProbeDrives()
+	m.check(ctx)
+}
+
+// statuses returns the state of each drive, without any I/O on them.
+func (m *driveManager) statuses() []storage.DriveStatus {
+	drives := m.store.Drives()
+	for i := range drives {
+		drives[i].Scrubbed = m.replicas.ScrubOf(drives[i].Path).Finished
+	}
+	return drives
+}
+
+// Drives returns the state of the node's drives. It causes no I/O on them.
+func (n *Node) Drives() []storage.DriveStatus { return n.drives.statuses() }
+
+// ProbeDrives tests all drives now, which wakes idle ones. The node then knows of drives that were
+// removed, exchanged or added while it had no reason to access them.
+func (n *Node) ProbeDrives(ctx context.Context) { n.drives.probe(ctx) }
+
+// RemoveDrive starts moving the blobs off the drive at a path; [Node.Drives] shows the progress. If
+// the drive is out of service, the node stops expecting it.
+func (n *Node) RemoveDrive(path string) error { return n.store.RemoveDrive(path) }
