@@ -43,7 +43,8 @@ ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -paralle
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
 test: export RINGBIN_TEST_LONG := 0
-test: ## the quick tests, as in `go test ./...`
+test: export RAPID_CHECKS ?= 20
+test: ## the quick tests, as in `go test ./...`, with 20 instead of 100 cases for each property test
 	@sh testcluster/needs.sh
 	@echo "Running the quick tests. The first run also compiles the dependencies, which takes a few minutes."
 	@$(ALL_TESTS) ./storage/... ./cluster/... ./testcluster/... ./...

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/testcluster/testenv"
 )
 
 // Browsers ask for the script of a service worker with a header of their own. No
@@ -86,6 +87,7 @@ func tlsFiles(t *testing.T) (cert, key string) {
 
 // A node asks browsers to stay with HTTPS only if they speak TLS with the node itself.
 func TestStrictTransportSecurity(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	cert, key := tlsFiles(t)
 	client := httptest.NewTLSServer(http.NotFoundHandler())
@@ -128,6 +130,7 @@ func TestStrictTransportSecurity(t *testing.T) {
 // Behind a TLS terminator, proxies on private networks name the clients. Health tells of
 // a proxy that the node does not trust, with the flag for it.
 func TestForwardedAddresses(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name string

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/html"
 
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // walk is a node whose pages a test walks through, logged in as an administrator.
@@ -94,6 +95,7 @@ func filledIn(form *html.Node) url.Values {
 // TestEveryLinkResponds follows every link of every page, from the pages that people open
 // first and from a page of each kind that shows somebody's content.
 func TestEveryLinkResponds(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const pagesMax = 500
 	n, _ := openNode(t)

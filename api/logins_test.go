@@ -19,6 +19,7 @@ import (
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -128,6 +129,7 @@ const (
 
 // Each case differs in one point from the login at the end, which succeeds.
 func TestProviderLoginsThatAreRefused(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	o := newOffice(t, openid.Config{})
 	_, stranger, _ := ed25519.GenerateKey(nil)

@@ -14,6 +14,7 @@ import (
 
 // The author of something new gets a card with its link, and with what will happen to it. Others do not.
 func TestAuthorsGetTheirLink(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	ann := d.login("hashbin")

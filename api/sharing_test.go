@@ -6,6 +6,8 @@ import (
 	"path"
 	"strings"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 // paste makes a paste with the form, and returns the path of its page.
@@ -22,6 +24,7 @@ const sealed = "ringbin-encrypted:1:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
 
 // "Duplicate" opens the form with the text of a paste, for those who can read it. Only its owner gets "Manage".
 func TestDuplicate(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	ann := d.login("hashbin")

@@ -420,6 +420,7 @@ func TestFormsSurviveLimits(t *testing.T) {
 
 // The sums of a month have all of its movements, not only those on the first page of the list.
 func TestMoneyOfAMonth(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDesk(t)
 	cookie := d.login("hashbin")

@@ -82,6 +82,7 @@ func freeze(tt *tailTest, node *tailNode) {
 // TestWaitingAppendEnds checks that an append stops waiting for a follower once
 // this node sends nothing to it any more, and that the append then fails.
 func TestWaitingAppendEnds(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, end := range map[string]func(tt *tailTest, leader, away *tailNode){
 		"the follower is frozen and the leader is closed": func(tt *tailTest, leader, away *tailNode) {
@@ -176,6 +177,7 @@ func TestHandOverToOneThatAnswers(t *testing.T) {
 // within a second, at whatever moment that happens and whichever follower
 // notices first.
 func TestSilentLeader(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
@@ -201,6 +203,7 @@ func TestSilentLeader(t *testing.T) {
 // TestDistantNodes checks that nodes with round trips of 100 ms replace a lost
 // leader, and that the new one stays in office.
 func TestDistantNodes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"ringbin/testcluster/testenv"
 )
 
 // lead makes a node the leader.
@@ -63,6 +65,7 @@ func TestHeartbeatOvertakesApply(t *testing.T) {
 // TestSplitAppendCommitsOnlyItsEntries brings back a former leader that can't delete its uncommitted entry at first.
 // The leader steps back until its append needs several parts, and the first part matches the old log.
 func TestSplitAppendCommitsOnlyItsEntries(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	onBothLogs(t, func(t *testing.T, tt *tailTest) {
 		t.Helper()

@@ -405,6 +405,7 @@ func TestLogOfRestartingNodes(t *testing.T) {
 // TestDeadTail checks that a former leader catches up through a snapshot whether its uncommitted entries end before,
 // at or after the snapshot's index. None of them may be applied or stay in its log, and it must restart afterwards.
 func TestDeadTail(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, dead := range []int{tailTrailing - 2, 30, 31, 32, 100} {
 		t.Run(strconv.Itoa(dead), func(t *testing.T) {

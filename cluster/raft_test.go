@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -538,6 +539,7 @@ func TestRaftDialsIDs(t *testing.T) {
 // Deleting a range of the bbolt log removes exactly that range, with the
 // options that the log is opened with.
 func TestLogDeleteRange(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path:        filepath.Join(t.TempDir(), raftFile),

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"ringbin/testcluster/testenv"
 )
 
 // stallFollower makes the disk of one follower hang, and commits entries without that follower.
@@ -47,6 +49,7 @@ func TestSecondTransferToStalledVoter(t *testing.T) {
 
 // TestEndlessTransferIsReported blocks a transfer by calling Raft directly, which bypasses the check in TransferLeadership.
 func TestEndlessTransferIsReported(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)

@@ -192,6 +192,7 @@ func rigOf(t *testing.T, n *node.Node) *binRig {
 // while the cluster secret changes. Once the leader has sealed them again, the old
 // secret is not needed.
 func TestSealedKeysOutliveASecret(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	first := cluster.NewSecret()

@@ -110,6 +110,7 @@ func (p *place) forgetJoin() {
 // answer after a restart. A node that had the same line before an upgrade stays
 // ready. Addresses that do not answer change nothing.
 func TestWrongCluster(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	secret := cluster.NewSecret()
 	other := newPlace(t, secret)

@@ -11,12 +11,14 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/testcluster/testenv"
 )
 
 // TestReplacedSecretIsReported starts a single node with another cluster secret. Health and the log must
 // name the cause at every start, until the old secret is back or the affected key is revoked. A rotation
 // must not be reported.
 func TestReplacedSecretIsReported(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir, right, wrong := t.TempDir(), cluster.NewSecret(), cluster.NewSecret()
 	n := openIn(t, dir, right, nil)

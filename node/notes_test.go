@@ -232,6 +232,7 @@ func TestNoteRights(t *testing.T) {
 
 // TestNoteEdits checks that an edit keeps the fields that it does not name.
 func TestNoteEdits(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newNoteRig(t, 1)
 	s := r.s(0)

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // pasteRig has one node, and two accounts with a key each.
@@ -417,6 +418,7 @@ func TestLinks(t *testing.T) {
 // TestStopWritesCounts checks that a clean stop writes the view counts in memory,
 // whether there are few or many.
 func TestStopWritesCounts(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	cfg := node.Config{
 		DataDir: filepath.Join(t.TempDir(), "n"), Secret: []byte(cluster.NewSecret()), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),

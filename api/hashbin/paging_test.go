@@ -9,11 +9,13 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // Pages of any size have each item once and in the same order. That holds for items
 // of the same second, and while new items are added.
 func TestPagesNeitherRepeatNorHide(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := newFixture(t)
 	_, key, _ := account(t, r, "user@example.com", 1000)

@@ -13,6 +13,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // beginSlowUpload sends the head of an upload and the first bytes of its body. It returns the
@@ -46,6 +47,7 @@ func beginSlowUpload(t *testing.T, addr, from string) int {
 // TestSlowUploadsStopNobody lets strangers begin more uploads than the node has places for. Others
 // still upload, and one address can't have more than its part of the open requests.
 func TestSlowUploadsStopNobody(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := dialect.NewFixture(t, func(c *node.Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
 	r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"paste69": {"rates": {"write_addr": {"per_second": 0, "burst": 0}}}}`)

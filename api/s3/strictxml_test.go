@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func TestOperationsDeclarePermissionAndLimit(t *testing.T) {
@@ -27,6 +28,7 @@ func TestOperationsDeclarePermissionAndLimit(t *testing.T) {
 }
 
 func TestDecodeXMLLimits(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for want, inner := range map[string]string{
 		"more than 200000 elements": strings.Repeat("<Rule/>", xmlNodesMax),

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"ringbin/testcluster/testenv"
 )
 
 // lingering serves h as a node does.
@@ -54,6 +56,7 @@ func chunked(body string) string {
 // answer all the same. Afterwards the connection can take another request, or
 // it is closed.
 func TestEarlyResponseArrives(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const large = 8 << 20
 	body := strings.Repeat("x", large)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"ringbin/testcluster/testenv"
 )
 
 // inline matches a command that is quoted in a sentence or a table.
@@ -37,6 +39,7 @@ func docPages(t *testing.T) []string {
 // TestDocsCommands: the commands that sentences and tables of the manual name are accepted. Those in
 // blocks run in testcluster/manual.
 func TestDocsCommands(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, page := range docPages(t) {
 		b, err := os.ReadFile(page)

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/tools/txtar"
+
+	"ringbin/testcluster/testenv"
 )
 
 // eachCommand calls visit for the root command and all others that the help lists.
@@ -42,6 +44,7 @@ func parseLine(line string) (*cobra.Command, error) {
 // TestExamples: each command has two examples or more, and each of them is a command line that is
 // accepted.
 func TestExamples(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	eachCommand(testRoot(), func(cmd *cobra.Command) {
 		path, lines := pathOf(cmd), strings.Split(strings.ReplaceAll(cmd.Example, "\\\n", ""), "\n")

@@ -10,10 +10,12 @@ import (
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // TestLinksWithAKey: the key is used and never sent, however the link was changed, and plain text is never accepted.
 func TestLinksWithAKey(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	sealed, key := encrypted.Seal("", []byte("from the author"))
 	plain := []byte("from the node")

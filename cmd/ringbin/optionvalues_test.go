@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/cluster"
+	"ringbin/testcluster/testenv"
 )
 
 // readServeOptions returns the command "serve" after it has read its flags, one environment variable and a file.
@@ -83,6 +84,7 @@ func TestEveryFlagIsStrict(t *testing.T) {
 }
 
 func TestConfigCheckRejects(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(cluster.NewSecret()), 0o600); err != nil {

@@ -58,6 +58,7 @@ func createdByRelease(t *testing.T, dir string, source fixedSource) Manifest {
 
 // TestRepeatedIndex checks that a backup of a rewound cluster replaces no other one, and is the newest.
 func TestRepeatedIndex(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	needed := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 20, 0)})
@@ -97,6 +98,7 @@ func TestStaleHead(t *testing.T) {
 
 // TestTargetSharedWithRelease lets this version and a released one take turns, as leaders do in a rolling upgrade.
 func TestTargetSharedWithRelease(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	createdByRelease(t, dir, sourceAt(t, 50, 0))

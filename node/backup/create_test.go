@@ -17,6 +17,7 @@ import (
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // fixedSource is a cluster without content, at one index.
@@ -102,6 +103,7 @@ func (unlocked) hold(ctx context.Context, _ use, work func(context.Context) erro
 
 // TestOvertakenBackup lets a later backup finish while an earlier one runs, which then prunes.
 func TestOvertakenBackup(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})

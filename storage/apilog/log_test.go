@@ -220,6 +220,7 @@ func TestLogReadsSoMuch(t *testing.T) {
 // TestLogPowerLoss: acknowledged entries survive power loss at any moment, and
 // the log opens.
 func TestLogPowerLoss(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))

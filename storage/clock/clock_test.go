@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"ringbin/testcluster/testenv"
 )
 
 const (
@@ -236,6 +238,7 @@ func (s *simulation) run(longest int64) {
 // jump that is set right within a proof period may bring the settled date ahead of the true
 // time, because records would be removed too early.
 func TestWrongClocks(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for seed := range uint64(500) {
 		s := newSimulation(t, seed)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func numberedKey(n int) CreateKey {
@@ -15,6 +16,7 @@ func numberedKey(n int) CreateKey {
 
 // TestEndedKeysAreForgotten creates each key with the one before it, and revokes that one.
 func TestEndedKeysAreForgotten(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const made = keyRecordsKept + keysPerCleanup + 10
 	for level, want := range map[Level]int{Level3: made, Level4: made - keysPerCleanup} {
@@ -46,6 +48,7 @@ func TestEndedKeysAreForgotten(t *testing.T) {
 }
 
 func TestRevokedTokensAreForgotten(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newKeyStore(t)
 	for n := range keyRecordsKept + keysPerCleanup {
@@ -59,6 +62,7 @@ func TestRevokedTokensAreForgotten(t *testing.T) {
 
 // TestIdentitiesAreCapped connects and revokes identities. A revoked identity must stay revoked.
 func TestIdentitiesAreCapped(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newKeyStore(t)
 	w.must(numberedKey(0))

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // happened returns the entries since the one with a number, the oldest first, without their times and numbers.
@@ -160,6 +161,7 @@ func TestObserveCluster(t *testing.T) {
 
 // TestActivityLimits checks that a member that comes and goes replaces only entries about members, and that entries end.
 func TestActivityLimits(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.raise(Level3))

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // binWorld has a row in every table of JSONBin, and rows that wait for a sweep.
@@ -46,6 +47,7 @@ func reportOf(t *testing.T, w *world) string {
 // TestCheckFindsMissingBinRows checks that Check reports each missing row of
 // JSONBin.
 func TestCheckFindsMissingBinRows(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	good, _, _ := binWorld(t)
 	good.sound(t)

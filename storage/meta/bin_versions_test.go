@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // version reads version n of a bin.
@@ -110,6 +111,7 @@ func TestSameRecord(t *testing.T) {
 // TestVersionsMax checks that an update replaces the latest version of a bin with
 // the largest number of versions.
 func TestVersionsMax(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newCluster(t)
 	id := mustBe[Bin](w, w.newBin(1)).ID

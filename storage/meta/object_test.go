@@ -172,6 +172,7 @@ func TestListSeeksBehindPrefix(t *testing.T) {
 
 // TestLists compares lists of random names, page by page, with a sorted slice.
 func TestLists(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2)) // the same names in each run
 	text := func(maximum int) string {

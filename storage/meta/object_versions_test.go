@@ -218,6 +218,7 @@ func TestVersionModel(t *testing.T) {
 
 // TestRulesForOldVersions checks which old versions and markers rules delete, and when.
 func TestRulesForOldVersions(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	old := func(rule ExpiryRule) []ExpiryRule { rule.ID = "old"; return []ExpiryRule{rule} }
 	for name, c := range map[string]struct {

@@ -13,6 +13,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 func visitor(n int) (v [8]byte) {
@@ -138,6 +139,7 @@ func TestClicksThatCannotBe(t *testing.T) {
 // TestCountsAreBounded checks that names and visitors above their limits are left
 // out, while clicks are still counted.
 func TestCountsAreBounded(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.link("l1", "ann"))

@@ -94,6 +94,7 @@ func TestUndoingWritesIsLinear(t *testing.T) {
 
 // TestListingAndDeletingIsLinear empties a bucket like a client that always lists from the beginning.
 func TestListingAndDeletingIsLinear(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const objects = 2000
 	w := newVersioned(t)
@@ -112,6 +113,7 @@ func TestListingAndDeletingIsLinear(t *testing.T) {
 }
 
 func TestSweepingIsLinear(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const records = 2000
 	w := newVersioned(t)
@@ -178,6 +180,7 @@ func TestBucketsTakeTurns(t *testing.T) {
 
 // TestDeadKeysCostNothing checks that creating a key does not read the account's revoked and expired keys.
 func TestDeadKeysCostNothing(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newVersioned(t)
 	create := func(n int) string {

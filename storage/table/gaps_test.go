@@ -143,6 +143,7 @@ func TestGapsHideNoRow(t *testing.T) {
 
 // TestGapsUnderConcurrentReads moves one row through a range while readers record gaps around it.
 func TestGapsUnderConcurrentReads(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const places, moves = 50, 5000
 	g := newGapRig(t.Fatal)
@@ -174,6 +175,7 @@ func TestGapsUnderConcurrentReads(t *testing.T) {
 
 // TestEmptyingARangeIsLinear repeatedly finds the row at one end of a range and deletes it.
 func TestEmptyingARangeIsLinear(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const rows = 2000
 	end := func(r Reader, move func(*Iterator) bool) []byte {

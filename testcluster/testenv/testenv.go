@@ -2,7 +2,7 @@
 // need the environment variable RINGBIN_TEST_LONG=1.
 //
 // A test is long if it starts a process or a browser, waits in real time, or computes for more than
-// about a second. One smoke test of each kind stays quick.
+// about half a second. One smoke test of each kind stays quick.
 package testenv
 
 import (

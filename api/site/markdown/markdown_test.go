@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site/highlight"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 func open() *Renderer { return New(highlight.New(time.Minute)) } // time for slow machines
@@ -81,6 +82,7 @@ func TestMarkdownCost(t *testing.T) {
 
 // Documents that people write are below the limits.
 func TestMarkdownOfPeople(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	p := open()
 	for name, text := range map[string]string{

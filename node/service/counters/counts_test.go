@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // open returns Counts with metadata in memory that contains a paste, an account and
@@ -200,6 +201,7 @@ func TestCountsWithoutLeader(t *testing.T) {
 // TestCountsKeepToBounds checks that memory is bounded while nothing can be written,
 // and that events without room are counted as dropped.
 func TestCountsKeepToBounds(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s, _ := open(t)
 	for i := range talliedViewsMax + 5 {

@@ -16,6 +16,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/testcluster/testenv"
 )
 
 // windowFixture is a cluster of nodes that count one key, in virtual time.
@@ -444,6 +445,7 @@ func TestChangedLimit(t *testing.T) {
 // TestWindowsMemory checks that the number of keys in memory is bounded, and that a
 // key is not forgotten before its window is over.
 func TestWindowsMemory(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := newWindowFixture(1, 1)

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // bareNotes is bareService with all that reading and editing notes needs.
@@ -143,6 +144,7 @@ func TestBurnErases(t *testing.T) {
 // committed at different times. No reader may get the content without having burned the note, and
 // never two of them (invariant I9).
 func TestBurnUnknownOutcome(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name     string

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // The model knows nothing about operations. It compares the bucket before and after each one, and requires that the
@@ -356,6 +357,7 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 // TestPermissionModel checks that nobody reads, erases, publishes or locks more than its scopes and grants allow. At
 // Level3, as during a rolling upgrade, only the service protects.
 func TestPermissionModel(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, level := range []meta.Level{meta.Level3, meta.LevelNewest} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {

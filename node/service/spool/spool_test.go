@@ -16,6 +16,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // volume has free space until full is called.
@@ -176,6 +177,7 @@ func TestWrite(t *testing.T) {
 
 // TestMemoryThenDisk: a body comes back whole, however it is divided between memory and disk, and frees both.
 func TestMemoryThenDisk(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const piece = storage.PieceBytes
 	for name, c := range map[string]struct {

@@ -12,11 +12,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/pebbledb/quickopen"
+	"ringbin/testcluster/testenv"
 )
 
 // TestDamagedWALOpensAlike damages the WAL of a database in many ways. quickopen.Open must
 // find the same rows as Pebble alone, or fail as Pebble does.
 func TestDamagedWALOpensAlike(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 0))
 	const tries = 100
