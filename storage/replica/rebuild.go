@@ -2,9 +2,11 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // rebuildKeep is the minimum time for which a corrupt blob database is kept after it was replaced, counted only
@@ -17,7 +19,7 @@ const rebuildKeep = 16 * time.Minute
 func (r *Replicator) Rebuilding() bool { return r.o.Owner.store.Rebuilding() }
 
 // finishesRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
-// pass that begins now may remove it, unless copies are still missing. The time is counted from this process's
+// pass that begins now may remove it; see pass.finishRebuild. The time is counted from this process's
 // first pass. That is safe, because the node has confirmed no blob in the old database since then.
 func (r *Replicator) finishesRebuild() bool {
 	keep := cmp.Or(r.o.RebuildKeep, rebuildKeep)
@@ -35,4 +37,70 @@ func (r *Replicator) finishesRebuild() bool {
 func (r *Replicator) hasOld(cid storage.CID) bool {
 	status, err := r.o.Owner.store.CopyStatus(cid)
 	return err == nil && status == storage.CopyGood
+}
+
+// RebuildBlockedBy returns the replaced databases if the last Reconcile pass had no room for the missing copies
+// and could not remove those databases. Otherwise the result has no paths.
+func (r *Replicator) RebuildBlockedBy() blob.Replaced {
+	if replaced := r.blockedBy.Load(); replaced != nil {
+		return *replaced
+	}
+	return blob.Replaced{}
+}
+
+// recordFailedFetch records a copy that the pass could not restore although another node has it.
+func (p *pass) recordFailedFetch(l *missingCopy, err error) {
+	if storage.KindOf(err) == storage.KindFull {
+		p.noRoom.Store(true)
+	}
+	if p.keptLongEnough && p.isSafeElsewhere(l) {
+		p.safeElsewhere.Add(1)
+	}
+	p.missing.Add(1)
+}
+
+// isSafeElsewhere reports whether all other owners of a blob respond, and a write quorum of other nodes has
+// a good copy. It asks these nodes again, because a survey also counts copies in their own replaced databases:
+// two nodes must not each remove one in reliance on the other.
+func (p *pass) isSafeElsewhere(l *missingCopy) bool {
+	if l.unanswered > 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, nextByteTimeout)
+	defer cancel()
+	good := 0
+	for _, id := range l.good {
+		if id == p.r.o.Owner.id {
+			continue
+		}
+		if info, held, err := p.r.o.Peers.StatBlob(ctx, id, l.cid); err == nil && held && !info.Corrupt {
+			good++
+		}
+	}
+	return good >= p.cur.WriteQuorum(l.cid)
+}
+
+// finishRebuild removes the replaced databases after a complete pass, if they are no longer needed. That is so when
+// no copy is missing. On a volume that is more than half full, the copies do not fit beside the databases. These
+// are then removed earlier, provided that every missing copy is safe on other nodes (invariant I13).
+func (p *pass) finishRebuild(st Status) error {
+	r, store := p.r, p.r.o.Owner.store
+	noRoom := p.noRoom.Load()
+	if p.keptLongEnough && st.Lost == 0 && (st.Missing == 0 || noRoom && st.Missing == p.safeElsewhere.Load()) {
+		if st.Missing > 0 {
+			r.o.Logger.Warn("removing the corrupt database to make room: other nodes have a write quorum of each missing replica", "missing", st.Missing)
+		}
+		if err := store.FinishRebuild(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !r.Rebuilding() || st.Missing == 0:
+		r.blockedBy.Store(nil)
+	case noRoom && r.blockedBy.Load() == nil:
+		replaced, err := store.MeasureReplaced()
+		r.blockedBy.Store(&replaced)
+		return err
+	}
+	return nil
 }

@@ -132,7 +132,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
 	r.awaitErasing() // else an erasure based on older metadata could remove a copy that this pass finds
 	pass := &pass{r: r, ctx: ctx, cur: cur, slots: make(chan struct{}, pullsMax)}
-	finishesRebuild := r.finishesRebuild()
+	pass.keptLongEnough = r.finishesRebuild()
 	r.progress(func(g *Progress) { *g = Progress{} })
 	r.listing.reset()
 	err := pass.run()
@@ -148,13 +148,13 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	st.Progress = r.status.Progress
 	r.status = st
 	r.mu.Unlock()
-	if err == nil && st.Missing == 0 && cur != nil {
-		r.synced.Store(cur.Version)
-		if finishesRebuild && st.Lost == 0 {
-			err = r.o.Owner.store.FinishRebuild()
-		}
+	if err != nil || cur == nil {
+		return st, err
 	}
-	return st, err
+	if st.Missing == 0 {
+		r.synced.Store(cur.Version)
+	}
+	return st, pass.finishRebuild(st)
 }
 
 // pass is one run of Reconcile.
@@ -175,6 +175,10 @@ type pass struct {
 	lostCIDs  []storage.CID
 	unsure    bool           // the metadata may be stale, so a blob without copies may just be deleted
 	window    []*missingCopy // copies that are missing or corrupt here, and not fetched yet
+
+	keptLongEnough bool         // a replaced database exists, and no receipt for its copies is valid any more
+	noRoom         atomic.Bool  // a copy did not fit on this node
+	safeElsewhere  atomic.Int64 // missing copies that allow the early removal of a replaced database
 
 	missing atomic.Int64
 	corrupt atomic.Int64

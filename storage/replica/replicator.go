@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Options configure a Replicator.
@@ -61,6 +62,7 @@ type Replicator struct {
 	listing   listingTime   // of the last Reconcile pass
 	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
 	pulls     *pulls
+	blockedBy atomic.Pointer[blob.Replaced] // see RebuildBlockedBy
 
 	ringChanged chan struct{}
 	left        rebalanceLeft

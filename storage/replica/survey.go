@@ -200,7 +200,7 @@ func (p *pass) claimLost(l *missingCopy) {
 
 func (p *pass) fetch(l *missingCopy) {
 	if err := p.r.pullOf(p.ctx, l.cid, l.good); err != nil {
-		p.missing.Add(1)
+		p.recordFailedFetch(l, err)
 		p.r.o.Logger.Debug("replica not restored yet", "blob", l.cid, "err", err)
 		return
 	}
@@ -236,8 +236,8 @@ func (r *Replicator) pullOf(ctx context.Context, cid storage.CID, ids []storage.
 			continue
 		}
 		err := r.pullFrom(ctx, id, cid)
-		if err == nil {
-			return nil
+		if err == nil || storage.KindOf(err) == storage.KindFull { // another node's copy would not fit either
+			return err
 		}
 		errs = append(errs, err)
 	}
