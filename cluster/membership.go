@@ -82,6 +82,23 @@ func (r *Raft) AddVoter(ctx context.Context, id storage.NodeID) error {
 	})
 }
 
+// DemoteVoter takes the vote of another member, which keeps replicating the log. It works only on the leader,
+// and not during a transfer of the leadership: Raft shuts down a leader that has no vote.
+func (r *Raft) DemoteVoter(ctx context.Context, id storage.NodeID) error {
+	const op = "cluster.DemoteVoter"
+	if id == r.opts.ID {
+		return storage.E(op, storage.KindConflict, errors.New("the leader must keep its vote"))
+	}
+	r.demotions.Add(1)
+	defer r.demotions.Add(-1)
+	if r.transfers.Load() > 0 {
+		return notLeader(op, errors.New("the leadership is being transferred"))
+	}
+	return r.change(ctx, op, func() raft.Future {
+		return r.raft.DemoteVoter(raft.ServerID(id), 0, memberTimeout)
+	})
+}
+
 // RemoveServer removes a member. It works only on the leader.
 func (r *Raft) RemoveServer(ctx context.Context, id storage.NodeID) error {
 	return r.change(ctx, "cluster.RemoveServer", func() raft.Future {
@@ -113,6 +130,9 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	// be stuck in retries. While r.transfers is above 0, a failed append returns at once and is not retried.
 	r.transfers.Add(1)
 	defer r.transfers.Add(-1)
+	if r.demotions.Load() > 0 || !slices.Contains(r.Voters(), to) {
+		return notLeader(op, errors.New("a voter is being demoted"))
+	}
 	// A transfer that times out leaves a request in the queue of that goroutine. A second transfer would block on the
 	// full queue, and Raft would reject all entries until the voter recovers (hashicorp/raft issue 696).
 	defer func() { r.transport.contacts.recordOffer(to, r.raft.LastIndex()) }()

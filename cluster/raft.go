@@ -93,6 +93,7 @@ type Raft struct {
 	lags          *lags
 	electing      atomic.Bool
 	transfers     atomic.Int32 // calls of TransferLeadership in progress
+	demotions     atomic.Int32 // calls of DemoteVoter in progress
 	transferWatch transferWatch
 	verified      atomic.Pointer[time.Time] // when the last successful check by verifyLeadership began
 	observer      *raft.Observer
