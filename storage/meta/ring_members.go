@@ -69,6 +69,9 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 	if known && n == old {
 		return n
 	}
+	if t.level() >= Level4 && known && n.Capacity == 0 {
+		refuseIf(t.cache.neededForCopies(n.ID), storage.KindConflict, CodeNeededForCopies)
+	}
 	table.Put(t, nodeKey(n.ID), n)
 	if !known {
 		t.record(Activity{Kind: ActivityJoined, Subject: n.Name})
@@ -79,6 +82,33 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 	t.reload()
 	return n
 }
+
+// CodeNeededForCopies is the code with which [PutNode] refuses to set a member's capacity to 0, because
+// content would then have fewer copies.
+const CodeNeededForCopies = "needed_for_copies"
+
+// storingWithout returns how many members other than `id` store content and are to stay.
+func (c *cached) storingWithout(id storage.NodeID) int {
+	storing := 0
+	for _, n := range c.nodes {
+		_, leaves := c.draining[n.ID]
+		_, dead := c.replaced[n.ID]
+		if n.ID != id && n.Capacity > 0 && !leaves && !dead {
+			storing++
+		}
+	}
+	return storing
+}
+
+func (c *cached) neededForCopies(id storage.NodeID) bool {
+	return c.nodes[id].Capacity > 0 && c.storingWithout(id) < c.settings.Copies
+}
+
+// StoringWithout returns how many members other than `id` store content and are to stay.
+func (f *FSM) StoringWithout(id storage.NodeID) int { return f.state.Load().storingWithout(id) }
+
+// NeededForCopies reports whether content would have fewer copies if a member stopped storing any.
+func (f *FSM) NeededForCopies(id storage.NodeID) bool { return f.state.Load().neededForCopies(id) }
 
 func (t *tx) removeNode(_ Header, c RemoveNode) none {
 	n, known := t.cache.nodes[c.ID]
