@@ -41,6 +41,8 @@ type Config struct {
 	Zone    string // failure domain; copies go to different ones if there are enough
 	// Capacity is a weight that sets how much content this node stores relative to other nodes; 0: 100.
 	Capacity uint64
+	// NoContent makes a node that votes and serves requests, but owns no partitions. It keeps all metadata.
+	NoContent bool
 
 	HTTP          string // public API
 	S3            string // a port that serves only S3, with the TLS and proxy settings of HTTP; "": off
@@ -223,6 +225,8 @@ func (c Config) numberFault() (field, want string) {
 	switch {
 	case c.RebalanceRate != 0 && c.RebalanceRate < replica.RateMin:
 		return "rebalance-rate", fmt.Sprintf("at least %d bytes each second, or 0 for no limit", replica.RateMin)
+	case c.NoContent && c.Capacity != storage.DefaultCapacity:
+		return "capacity", "has no effect with no-content: remove one of the two"
 	case c.CacheBytes < 0:
 		return "cache-bytes", "a positive size, or 0 for the default"
 	case c.RaftMultiplier < 0:

@@ -83,7 +83,7 @@ func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) {
 	warnOfFailure(l.logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
 	warnOfFailure(l.logger, "storing the settings failed", l.storeSettings(ctx, raft))
 	warnOfFailure(l.logger, "changing the ring failed", l.proposeRing(ctx, raft))
-	warnOfFailure(l.logger, "giving votes to members failed", l.manager.addVoters(ctx, raft, ""))
+	warnOfFailure(l.logger, "changing the voters failed", l.manager.adjustVoters(ctx, raft))
 	warnOfFailure(l.logger, "removing replaced members failed", l.manager.replace(ctx, raft))
 	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeLeaving(ctx, raft))
 	warnOfFailure(l.logger, "recording what happened failed", l.observe(ctx))

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
+	"ringbin/node/health"
 	"ringbin/node/internal/propose"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -155,8 +156,8 @@ func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s m
 	if l.founding.IsZero() {
 		l.founding = time.Now()
 	}
-	own := l.reporter.status()
-	volume, level, responded := own.TotalBytes, l.fsm.KnownLevel(), true
+	statuses := map[storage.NodeID]peer.Status{l.self(): l.reporter.status()}
+	level, responded := l.fsm.KnownLevel(), true
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.self() })
@@ -166,14 +167,12 @@ func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s m
 			continue
 		}
 		level = min(level, meta.Level(a.Value.Level))
-		if total := a.Value.TotalBytes; total > 0 && (volume == 0 || total < volume) {
-			volume = total
-		}
+		statuses[a.ID] = a.Value
 	}
 	if (!responded || l.fsm.Level() < level) && time.Since(l.founding) < foundingWait {
 		return s, false
 	}
-	return meta.NewClusterSettings(l.fsm.Level(), volume), true
+	return meta.NewClusterSettings(l.fsm.Level(), health.SmallestVolume(statuses)), true
 }
 
 // behindLevel returns the names of the members that did not report support for a feature

@@ -225,19 +225,21 @@ func (p placement) Alive(id storage.NodeID) bool {
 	return g == nil || g.Alive(id)
 }
 
-// Order puts members that seem alive first. It drops none, since gossip can be
-// wrong.
+// Order puts members that seem alive first, and among them those in this node's zone. It drops none,
+// since gossip can be wrong.
 func (p placement) Order(ids []storage.NodeID) []storage.NodeID {
-	ordered := make([]storage.NodeID, 0, len(ids))
+	self, _ := p.view.fsm.Node(p.view.self())
+	near := make([]storage.NodeID, 0, len(ids))
+	var far, down []storage.NodeID
 	for _, id := range ids {
-		if p.Alive(id) {
-			ordered = append(ordered, id)
+		switch m, _ := p.view.fsm.Node(id); {
+		case !p.Alive(id):
+			down = append(down, id)
+		case self.Zone == "" || m.Zone == self.Zone:
+			near = append(near, id)
+		default:
+			far = append(far, id)
 		}
 	}
-	for _, id := range ids {
-		if !p.Alive(id) {
-			ordered = append(ordered, id)
-		}
-	}
-	return ordered
+	return append(append(near, far...), down...)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
@@ -34,7 +35,9 @@ type memberManager struct {
 	memberManagerOptions
 
 	joinLock chan struct{} // held while a node joins, or while the cluster's feature level is raised
-	votes    sync.Mutex    // held while votes are given: two calls at once could give one too many
+	voteLock chan struct{} // held while the voters change; see lockVotes
+
+	spreadTried time.Time // when spreadVotes last found no safe step; used only by the leader's loop
 
 	mu sync.Mutex // protects orders
 	// orders maps dead members to the nodes that replace them. It has only the
@@ -43,7 +46,9 @@ type memberManager struct {
 }
 
 func newMemberManager(o memberManagerOptions) *memberManager {
-	return &memberManager{memberManagerOptions: o, joinLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{}}
+	return &memberManager{
+		memberManagerOptions: o, joinLock: make(chan struct{}, 1), voteLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{},
+	}
 }
 
 // addMember admits a node on the leader, adds it to the member list, and makes it a non-voter.
@@ -83,34 +88,6 @@ func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q pe
 	return reply, nil
 }
 
-// addVoters promotes up-to-date non-voters until the cluster has enough voters. The count excludes members
-// that are leaving, and the member `going`, which is about to be removed. So their replacements are
-// promoted before they are gone. addVoters never demotes a voter.
-func (mm *memberManager) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
-	mm.votes.Lock()
-	defer mm.votes.Unlock()
-	servers := slices.DeleteFunc(raft.Servers(), func(sv cluster.Server) bool { return sv.ID == going || mm.leaves(sv.ID) })
-	target := mm.voterTarget(len(servers))
-	voters := 0
-	for _, sv := range servers {
-		voters += count(sv.Voter)
-	}
-	for _, sv := range servers {
-		if voters >= target {
-			return nil
-		}
-		if sv.Voter || !mm.isMember(sv.ID) || !mm.caughtUp(ctx, raft, sv.ID) {
-			continue // the next call tries again
-		}
-		if err := raft.AddVoter(ctx, sv.ID); err != nil {
-			return err
-		}
-		mm.logger.Info("node votes now", "node", string(sv.ID))
-		voters++
-	}
-	return nil
-}
-
 func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) error {
 	const op = "node.removeNode"
 	raft, ok := mm.raft()
@@ -126,6 +103,11 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 	case id == mm.self():
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
 	}
+	unlock, err := mm.lockVotes(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	if len(raft.Voters()) <= 1 && slices.Contains(raft.Voters(), id) {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last voter can't be removed"}
 	}

@@ -79,13 +79,28 @@ func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string,
 		}
 		dead = append(dead, same...)
 	}
-	for _, m := range dead {
-		if err := mm.markReplaced(ctx, m, q.ID); err != nil {
-			return "", err
-		}
+	if err := mm.replaceAll(ctx, dead, q); err != nil {
+		return "", err
 	}
 	mm.recordOrder(q)
 	return name, nil
+}
+
+// replaceAll marks dead members as replaced by a joining node, unless content would then have fewer copies.
+func (mm *memberManager) replaceAll(ctx context.Context, dead []meta.Node, q peer.JoinRequest) error {
+	for _, m := range dead {
+		if q.Capacity == 0 && mm.fsm.NeededForCopies(m.ID) {
+			return &storage.Error{
+				Op: "node.replaceAll", Kind: storage.KindConflict, Code: codeNotReplaced, Field: "no-content", Text: tooFewStoringText(mm.fsm, m.ID),
+			}
+		}
+	}
+	for _, m := range dead {
+		if err := mm.markReplaced(ctx, m, q.ID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // memberToReplace returns the member that an operator wants replaced, or an error

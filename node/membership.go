@@ -75,6 +75,12 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 	if joining && len(ms.cfg.Join) == 0 {
 		return storage.Invalid("node.becomeMember", "", "join", "this node was joining a cluster: the addresses are needed once more")
 	}
+	if ms.cfg.NoContent && len(ms.cfg.Join) == 0 { // checked before the node commits itself to founding a cluster
+		return &storage.Error{
+			Op: "node.becomeMember", Kind: storage.KindInvalid,
+			Text: "no-content: this node would be the only member, so nothing could be stored: give --join with the addresses of nodes that store content",
+		}
+	}
 	res, err := ms.addresses.former.Run(ctx)
 	if err != nil {
 		return err
@@ -165,7 +171,7 @@ func (ms *membership) record() meta.Node {
 	return meta.Node{
 		ID: ms.self(), Name: ms.nodeName(), Incarnation: ms.dir.Identity().Incarnation,
 		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
-		Zone: ms.cfg.Zone, Capacity: ms.cfg.Capacity, Version: ms.cfg.Version, Level: ms.levelToRecord(ms.fsm.KnownLevel()),
+		Zone: ms.cfg.Zone, Capacity: ms.capacity(), Version: ms.cfg.Version, Level: ms.levelToRecord(ms.fsm.KnownLevel()),
 	}
 }
 
@@ -214,7 +220,9 @@ func (ms *membership) tick(ctx context.Context) {
 	ms.repeatOrder(ctx, leader, term)
 	ms.settleName()
 	if m, ok := ms.fsm.Node(ms.self()); ms.inConfiguration(ms.self()) && (!ok || m != ms.record()) {
-		if err := ms.state.Run(ctx, meta.PutNode{Node: ms.record()}); err != nil {
+		if err := ms.state.Run(ctx, meta.PutNode{Node: ms.record()}); storage.CodeOf(err) == meta.CodeNeededForCopies {
+			ms.stopNeededForCopies()
+		} else if err != nil {
 			ms.logger.Debug("own record not written yet", "err", err)
 		}
 	}

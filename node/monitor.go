@@ -139,13 +139,13 @@ func (mon *monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	if cur == nil {
 		return
 	}
-	floor := mon.store.FloorBytes()
-	if mon.noFreeSpace.Load() {
-		floor += floor / freeSpaceMarginParts
-	}
 	able := 0
 	for _, m := range cur.Nodes {
 		st, known := statuses[m.ID]
+		floor := st.FloorOr(mon.store.FloorBytes())
+		if mon.noFreeSpace.Load() {
+			floor += floor / freeSpaceMarginParts
+		}
 		able += count(cur.CountPartitions(m.ID) > 0 && (!known || health.TakesContent(st, floor)))
 	}
 	mon.noFreeSpace.Store(able < cur.W)
@@ -180,6 +180,7 @@ func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size
 	}
 	add(health.CodeNoTolerance, mon.noTolerance(statuses), "one more voter lost and nothing can be written")
 	reasons = append(reasons, mon.reportedReasons(statuses, size)...)
+	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.seats())...)
 	reasons = append(reasons, health.JumpReasons(mon.clock.times(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
 	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.date()))...)
 	reasons = append(append(reasons, health.SecretReasons(mon.cfg.openSecrets())...), health.ProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
@@ -229,8 +230,8 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good replica; damaged replicas are kept"},
 		{health.CodeRebuild, func(st peer.Status) int64 { return one(st.Rebuilding) }, "nodes that replace a corrupt database of blobs"},
 		{health.CodeScrub, func(st peer.Status) int64 { return one(st.ScrubLate) }, "nodes that have not finished scrubbing in time"},
-		{health.CodeDisk, func(st peer.Status) int64 { return one(health.DiskLow(st, floor)) }, "nodes below their minimum free space reject uploads"},
-		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.DiskFilling(st, floor)) }, "nodes that will soon reach their minimum free space"},
+		{health.CodeDisk, func(st peer.Status) int64 { return one(health.DiskLow(st, st.FloorOr(floor))) }, "nodes below their minimum free space reject uploads"},
+		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.DiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
 		{health.CodeBallast, func(st peer.Status) int64 { return one(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
 		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "operations of disks took very long, in the last minute"},
 		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > health.LogEntriesMax) }, "nodes whose Raft log is not shortened by snapshots"},
@@ -408,7 +409,11 @@ func (mon *monitor) unready() []health.Reason {
 	}
 	cur, _ := mon.fsm.Ring()
 	leaderless := cur == nil || time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.readsWithoutLeader()
-	add(leaderless, health.CodeNoLeader, "no leader, or this node cannot reach a quorum")
+	why := "no leader, or this node cannot reach a quorum"
+	if cur == nil && mon.allLackContent() {
+		why = "every member runs with --no-content: start a node that stores content"
+	}
+	add(leaderless, health.CodeNoLeader, why)
 	behind := !mon.follower.proven.Load() || mon.reads.behindFor() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
 	if skew := mon.skew.Load(); skew != 0 {

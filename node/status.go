@@ -30,6 +30,9 @@ type ClusterStatus struct {
 	LastBackup  *LastBackup    `json:"last_backup,omitempty"` // nil: none is known
 	Move        MoveStatus     `json:"move"`
 	Nodes       []MemberStatus `json:"nodes"`
+
+	Zones    []ZoneStatus    `json:"zones,omitempty"`
+	Capacity *CapacityStatus `json:"capacity,omitempty"` // nil: the free space of a member is unknown
 }
 
 // LastBackup is the last backup of the cluster that was finished.
@@ -45,6 +48,7 @@ type MemberStatus struct {
 	HTTP        string `json:"http"`
 	RPC         string `json:"rpc"`
 	Zone        string `json:"zone"`
+	NoContent   bool   `json:"no_content,omitempty"` // it only votes and serves
 	Version     string `json:"version"`
 	Alive       bool   `json:"alive"`
 	Voter       bool   `json:"voter"`
@@ -130,7 +134,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	}
 	for _, m := range n.fsm.Nodes() {
 		row := MemberStatus{
-			ID: string(m.ID), Name: m.Name, HTTP: m.HTTP, RPC: m.RPC, Zone: m.Zone, Version: m.Version,
+			ID: string(m.ID), Name: m.Name, HTTP: m.HTTP, RPC: m.RPC, Zone: m.Zone, NoContent: m.Capacity == 0, Version: m.Version,
 			Voter: slices.Contains(voters, m.ID), Leader: m.ID == leader, Partitions: cur.CountPartitions(m.ID),
 			Next: next.CountPartitions(m.ID), Leaving: n.leaves(m.ID),
 		}
@@ -147,6 +151,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		out.Nodes = append(out.Nodes, row)
 	}
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
+	out.Zones, out.Capacity = summarizeZones(out.Nodes), usableCapacity(out.Nodes, statuses, n.store.FloorBytes())
 	return out, nil
 }
 

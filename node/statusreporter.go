@@ -65,6 +65,9 @@ func (sr *statusReporter) status() peer.Status {
 	rs := sr.replicas.Status()
 	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedFor()
 	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.scrubLate()
+	blockedBy := sr.replicas.RebuildBlockedBy()
+	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
+	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
 	return st
 }
 

@@ -2584,6 +2584,7 @@ components:
         http: {type: string}
         rpc: {type: string}
         zone: {type: string}
+        no_content: {type: boolean, description: "Present only for a member that votes and serves, but stores no content"}
         version: {type: string}
         alive: {type: boolean}
         voter: {type: boolean}
@@ -2631,6 +2632,26 @@ components:
         last_backup: {$ref: '#/components/schemas/LastBackup'}
         move: {$ref: '#/components/schemas/Move'}
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
+        zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
+        capacity: {$ref: '#/components/schemas/Capacity'}
+    Zone:
+      type: object
+      required: [name, nodes, alive, voters]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        nodes: {type: integer, format: int64, minimum: 1}
+        alive: {type: integer, format: int64, minimum: 0}
+        voters: {type: integer, format: int64, minimum: 0}
+    Capacity:
+      type: object
+      description: How much content fits with all its replicas, counting each blob once. Absent while the free space of a member that stores content is unknown
+      required: [usable_bytes, free_bytes, limited_by]
+      additionalProperties: false
+      properties:
+        usable_bytes: {type: integer, format: int64, minimum: 0, description: "Stored content plus free_bytes"}
+        free_bytes: {type: integer, format: int64, minimum: 0}
+        limited_by: {type: string, description: "Name of the member that reaches its minimum free space first"}
     LastBackup:
       type: object
       required: [at, node]

@@ -223,6 +223,21 @@ type Status struct {
 	Lost       int64 `cbor:"50,keyasint,omitempty"` // lost blobs for which this node is the first owner in the ring
 	Rebuilding bool  `cbor:"51,keyasint,omitempty"` // it rebuilds its damaged database of blobs
 	ScrubLate  bool  `cbor:"52,keyasint,omitempty"` // some of its copies were not verified in time
+
+	// BlockedBy lists the directories of replaced databases that leave no room for the node's missing copies.
+	BlockedBy      []string `cbor:"100,keyasint,omitempty"`
+	BlockedByBytes int64    `cbor:"101,keyasint,omitempty"`
+
+	NoContent  bool   `cbor:"102,keyasint,omitempty"` // it only votes and serves
+	FloorBytes *int64 `cbor:"103,keyasint,omitempty"` // its minimum free space; older programs send none
+}
+
+// FloorOr returns the node's minimum free space, or `assumed` if the node does not report it.
+func (s Status) FloorOr(assumed int64) int64 {
+	if s.FloorBytes == nil {
+		return assumed
+	}
+	return *s.FloorBytes
 }
 
 // optional is a result that may be missing.

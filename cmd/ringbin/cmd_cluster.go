@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
@@ -43,7 +45,25 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	case s.Move.Held:
 		_, _ = fmt.Fprintln(w, "rebalancing is paused: run \"ringbin cluster resume-move\" to continue")
 	}
-	printTable(w, "NAME\tID\tROLE\tSTATE\tRPC\tPARTITIONS\tBLOBS\tBYTES\tMISSING\tAPPLIED\tFREE", s.Nodes, func(n node.MemberStatus) []any {
+	printMembers(w, s)
+	printCapacity(w, s)
+	if s.LastBackup != nil {
+		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), s.LastBackup.Node)
+	}
+	for _, n := range s.Nodes {
+		if n.SilentSince != nil {
+			printDown(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
+		}
+	}
+}
+
+// printMembers prints the table of members. It has a column for zones only if a member is in one.
+func printMembers(w io.Writer, s node.ClusterStatus) {
+	header := "NAME\tID\tROLE\tSTATE\tRPC\tPARTITIONS\tBLOBS\tBYTES\tMISSING\tAPPLIED\tFREE"
+	if len(s.Zones) > 0 {
+		header += "\tZONE"
+	}
+	printTable(w, header, s.Nodes, func(n node.MemberStatus) []any {
 		role, state, free := "non-voter", "down", "-"
 		switch {
 		case n.Leader:
@@ -57,18 +77,27 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 		if n.Leaving {
 			state += ", leaving"
 		}
+		if n.NoContent {
+			state += ", no content"
+		}
 		if n.TotalBytes > 0 {
 			free = humanize.IBytes(uint64(n.FreeBytes))
 		}
-		return []any{n.Name, n.ID, role, state, n.RPC, n.Partitions, n.Blobs, n.Bytes, n.Missing, n.Applied, free}
-	})
-	if s.LastBackup != nil {
-		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), s.LastBackup.Node)
-	}
-	for _, n := range s.Nodes {
-		if n.SilentSince != nil {
-			printDown(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
+		row := []any{n.Name, n.ID, role, state, n.RPC, n.Partitions, n.Blobs, n.Bytes, n.Missing, n.Applied, free}
+		if len(s.Zones) > 0 {
+			row = append(row, cmp.Or(n.Zone, "-"))
 		}
+		return row
+	})
+}
+
+// printCapacity prints the zones, and how much content fits into the cluster.
+func printCapacity(w io.Writer, s node.ClusterStatus) {
+	for _, z := range s.Zones {
+		_, _ = fmt.Fprintf(w, "zone %s: %d of %s up, %s\n", cell(z.Name), z.Alive, english.Plural(z.Nodes, "node", ""), english.Plural(z.Voters, "voter", ""))
+	}
+	if c := s.Capacity; c != nil {
+		_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
 	}
 }
 

@@ -111,6 +111,7 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		if cfg.Logger, err = nodeLogger(lines, format, logLevel(cmd, level)); err != nil {
 			return err
 		}
+		warnOfZeroCapacity(&cfg)
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
 		}
@@ -133,6 +134,15 @@ func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.Name, "name", "", "stable name of the node; default: host name and RPC port")
 	f.StringVar(&c.Zone, "zone", "", "failure domain; replicas are placed in different zones")
 	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the cluster's content, relative to other nodes")
+	f.BoolVar(&c.NoContent, "no-content", false, "vote and serve requests, but store no replicas of content")
+}
+
+// warnOfZeroCapacity warns that --capacity 0 selects the default. It keeps that meaning, because an
+// upgrade would otherwise move all content off the nodes that have this option.
+func warnOfZeroCapacity(c *node.Config) {
+	if c.Capacity == 0 && !c.NoContent {
+		c.Logger.Warn("--capacity 0 means the default, 100, so this node stores content: use --no-content for a node that only votes and serves")
+	}
 }
 
 // addClusterFlags adds the options that make a node a member of a cluster.

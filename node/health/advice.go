@@ -116,6 +116,14 @@ var advice = map[string]Advice{
 		"A node's blob database is corrupt and is being replaced while the node keeps serving. Good replicas are copied over, and the others are fetched from other nodes.",
 		"Wait; a persistent \"lost\" or \"copies_missing\" delays it. Check the disk (smartctl, the kernel log) and the memory, or it will happen again.",
 	},
+	CodeRebuildFull: {
+		"A node's corrupt blob database takes the space that the new one needs. The node deletes it 16 minutes after its start at the earliest, and only if other nodes have a write quorum of each missing replica.",
+		"Start the members that are down, and wait. If it persists, enlarge the volume, or stop the node and move the named directory to another volume. Do not delete it: it may hold the last replica of some content.",
+	},
+	CodeZoneMajority: {
+		"One zone has so many voters that losing it would stop all writes. The leader moves votes to other zones automatically, once all voters are up and run this version.",
+		"If it persists, add a node in another zone; one with --no-content is enough. It takes three zones to survive the loss of any one. If you have three, \"ringbin settings set voter_target=3\" gives each one vote.",
+	},
 	CodeRequestLog: {
 		"A node's API request log could not be written, or an earlier one was corrupt and was moved aside. Requests are still served, but not all of them are logged.",
 		"Search its log for \"log of requests\", and check its disk's space and health. A corrupt log is kept as logs.bad-N in the data directory; delete it after you have inspected it.",

@@ -53,11 +53,13 @@ const (
 	CodeDiverged     = "state_diverged"
 	CodeVoters       = "few_voters" // fewer voters than there should be
 	CodeDiskSlow     = "disk_slow"
-	CodeBallast      = "ballast_out"   // a disk was full and still has too little free space
-	CodeLogFull      = "log_full"      // this node's disk has no room for Raft log entries
-	CodeLogLong      = "log_long"      // snapshots do not shorten a Raft log
-	CodeLost         = "lost"          // no node has a good copy of some blob
-	CodeRebuild      = "store_rebuild" // a damaged database of blobs is being replaced
+	CodeBallast      = "ballast_out"     // a disk was full and still has too little free space
+	CodeLogFull      = "log_full"        // this node's disk has no room for Raft log entries
+	CodeLogLong      = "log_long"        // snapshots do not shorten a Raft log
+	CodeLost         = "lost"            // no node has a good copy of some blob
+	CodeRebuild      = "store_rebuild"   // a damaged database of blobs is being replaced
+	CodeRebuildFull  = "rebuild_no_room" // the damaged database takes the space that its replacement needs
+	CodeZoneMajority = "zone_majority"   // the loss of one zone would leave no quorum
 	CodeScrub        = "scrub_late"
 	CodeRequestLog   = "api_log_failing" // logs of API requests are incomplete
 	CodeUpgrade      = meta.CodeUpgradeUnfinished
@@ -81,7 +83,7 @@ const (
 
 // Advisory lists the reason codes that do not degrade the health status. CodeClockJump is among
 // them, because a cluster that is switched off every night always reports it.
-var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeNotPruned, CodeDiskSoon, CodeLinks}
+var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeNotPruned, CodeDiskSoon, CodeLinks, CodeZoneMajority}
 
 // byItself lists the reason codes that need no action of the operator. They clear by themselves, or are only a
 // consequence of a member being down.

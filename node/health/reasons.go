@@ -83,6 +83,18 @@ func BackupReasons(since, last, now int64) []Reason {
 	return []Reason{{Code: CodeBackup, Count: days, Text: text}}
 }
 
+// SmallestVolume returns the size of the smallest volume among the nodes that store content, or 0 if none is
+// known. The default quotas depend on it.
+func SmallestVolume(statuses map[storage.NodeID]peer.Status) int64 {
+	volume := int64(0)
+	for _, st := range statuses {
+		if !st.NoContent && st.TotalBytes > 0 && (volume == 0 || st.TotalBytes < volume) {
+			volume = st.TotalBytes
+		}
+	}
+	return volume
+}
+
 // MissingLimits returns how many of the recommended quotas and request limits are not set. It also returns a message
 // with the shell command that sets them to the defaults of a new cluster. Clusters that were created before these
 // limits existed lack them until an operator sets them.
@@ -90,13 +102,7 @@ func MissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (mi
 	if s.UnlimitedOK {
 		return 0, ""
 	}
-	volume := int64(0)
-	for _, st := range statuses {
-		if st.TotalBytes > 0 && (volume == 0 || st.TotalBytes < volume) {
-			volume = st.TotalBytes
-		}
-	}
-	advised := meta.NewClusterSettings(meta.Level2, volume)
+	advised := meta.NewClusterSettings(meta.Level2, SmallestVolume(statuses))
 	anonymous := s.Paste69.Enabled && s.Paste69.AnonymousUploads
 	var set strings.Builder
 	for _, l := range []struct {
