@@ -299,7 +299,7 @@ func TestSealedKeysOutliveARestore(t *testing.T) {
 		if len(got) != 1 || fmt.Sprint(got[0]) != fmt.Sprint(want) {
 			t.Errorf("restored %s: %d keys are listed, not the one that was made", generation, len(got))
 		}
-		if got, _ := r.record(0, b.ID, bins.BinLatest); got != string(record) {
+		if got, _ := r.record(0, b.ID, meta.Latest); got != string(record) {
 			t.Errorf("restored %s: another record", generation)
 		}
 		if got := s3.read(t, r.s(0), "large"); !bytes.Equal(got, large) {

@@ -126,7 +126,7 @@ func TestBinRecordsThroughAnyNode(t *testing.T) {
 					t.Fatalf("update made version %d, revision %d", u.Version, u.Bin.Revision)
 				}
 				for j := range r.nodes {
-					if got, _ := r.record(j, b.ID, bins.BinLatest); got != string(record) {
+					if got, _ := r.record(j, b.ID, meta.Latest); got != string(record) {
 						t.Fatalf("%d bytes: node %d reads another record after the update", size, j)
 					}
 				}
@@ -165,7 +165,7 @@ func TestBinVersions(t *testing.T) {
 			}
 		}
 	}
-	check(5, map[int64]int{bins.BinBase: 2, 1: 3, 2: 5, bins.BinLatest: 5})
+	check(5, map[int64]int{bins.BinBase: 2, 1: 3, 2: 5, meta.Latest: 5})
 	missing := must(r.s(0).Bins.BinVersion(t.Context(), b.ID, 3))(t)
 	if missing.Found || missing.Bin.Versions != 2 {
 		t.Errorf("version 3 of %d was found", missing.Bin.Versions)
@@ -185,7 +185,7 @@ func TestBinVersions(t *testing.T) {
 	if cleared.Versions != 3 || cleared.Deleted != 2 {
 		t.Errorf("cleared %d versions, %d deleted", cleared.Versions, cleared.Deleted)
 	}
-	check(7, map[int64]int{bins.BinBase: 5, bins.BinLatest: 5})
+	check(7, map[int64]int{bins.BinBase: 5, meta.Latest: 5})
 	again := must(r.s(0).Bins.ClearVersions(t.Context(), r.caller(0), b.ID, false, nil))(t)
 	if again.Versions != 0 || again.Bin.Revision != 7 {
 		t.Errorf("clearing nothing: %+v", again)
@@ -221,7 +221,7 @@ func TestEqualRecordsShareABlob(t *testing.T) {
 	if is := blobs(); is > 3 {
 		t.Errorf("%d copies of one record", is)
 	}
-	if got, revision := r.record(2, b.ID, bins.BinLatest); got != string(record) || revision != 8 {
+	if got, revision := r.record(2, b.ID, meta.Latest); got != string(record) || revision != 8 {
 		t.Errorf("read %d bytes at revision %d", len(got), revision)
 	}
 }
@@ -265,7 +265,7 @@ func TestIfMatchLetsOneThrough(t *testing.T) {
 			t.Fatalf("round %d: %d writers succeeded", round, len(winners))
 		}
 		want := string(recordOf(2000, fmt.Sprint(round, " ", winners[0])))
-		if got, at := r.record(round, b.ID, bins.BinLatest); got != want || at != revision+1 {
+		if got, at := r.record(round, b.ID, meta.Latest); got != want || at != revision+1 {
 			t.Fatalf("round %d: the record is not the winner's, revision %d", round, at)
 		}
 	}

@@ -103,7 +103,7 @@ func (kr *keyring) staleAccessKeys(sealer *secrets.Sealer) (staleSecrets, error)
 }
 
 func (kr *keyring) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
-	return kr.staleKeys(sealer, accounts.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
+	return kr.staleKeys(sealer, meta.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
 }
 
 // staleKeys finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.

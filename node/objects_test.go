@@ -26,7 +26,7 @@ type objectKey struct{ id, secret string }
 // newObjectKey creates a key of S3 for the rig's account.
 func newObjectKey(t *testing.T, r *binRig, scopes ...string) objectKey {
 	t.Helper()
-	k, secret, err := r.s(0).Accounts.CreateKey(t.Context(), r.op, r.account, accounts.NewKey{API: accounts.APIS3, Name: "laptop", Scopes: scopes})
+	k, secret, err := r.s(0).Accounts.CreateKey(t.Context(), r.op, r.account, accounts.NewKey{API: meta.APIS3, Name: "laptop", Scopes: scopes})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -558,7 +558,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	made, secret, err := r.s(0).Accounts.CreateKey(t.Context(), r.op, a.ID, accounts.NewKey{API: accounts.APIS3, Name: "guest"})
+	made, secret, err := r.s(0).Accounts.CreateKey(t.Context(), r.op, a.ID, accounts.NewKey{API: meta.APIS3, Name: "guest"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 func (d *dialect) listOwnCredentials(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -25,7 +26,7 @@ func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httpr
 		return err
 	}
 	k := accounts.NewKey{
-		API: accounts.APIS3, Scopes: rest.Or(in.Strings("scopes"), nil), Buckets: rest.Or(in.Strings("buckets"), nil),
+		API: meta.APIS3, Scopes: rest.Or(in.Strings("scopes"), nil), Buckets: rest.Or(in.Strings("buckets"), nil),
 		AccessKey: rest.Or(in.String("access_key"), ""), Secret: rest.Or(in.String("secret"), ""),
 	}
 	made, err := rest.MakeKey(d.s, r, c, c.Account, in, k)

@@ -145,7 +145,7 @@ func (c *call) readLatest() error {
 	if err != nil {
 		return err
 	}
-	return c.read(id, bins.BinLatest)
+	return c.read(id, meta.Latest)
 }
 
 // versionMax is higher than the number of any version.

@@ -15,7 +15,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
-	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 func adminCommand() *cobra.Command {
@@ -263,7 +263,7 @@ func keyCreate() *cobra.Command {
 			return err
 		}
 		return show(cmd, k, func(w io.Writer) {
-			if in.API == accounts.APIS3 { // clients need the id as well
+			if in.API == meta.APIS3 { // clients need the id as well
 				_, _ = fmt.Fprint(w, k.ID, " ")
 			}
 			_, _ = fmt.Fprintln(w, k.Key)

@@ -31,6 +31,7 @@ import (
 	"ringbin/node/offline"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Limits and names of a development cluster. Node i has a block of ten ports:
@@ -83,7 +84,7 @@ type devState struct {
 func (s *devState) keys() map[string]*string {
 	return map[string]*string{
 		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
-		accounts.APIS3: &s.S3Secret,
+		meta.APIS3: &s.S3Secret,
 	}
 }
 
@@ -496,7 +497,7 @@ func devAccount(ctx context.Context, c *client.Client) (string, error) {
 // until its nodes have agreed on the new feature level. It answers 503 until then, and the client retries.
 func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect string, secret *string) error {
 	in := map[string]any{"api": dialect, "name": "dev"}
-	if dialect != accounts.APIS3 {
+	if dialect != meta.APIS3 {
 		// Turn off the key's rate limit. In the first minutes of a new cluster, each node would allow
 		// a PasteWizard token only a small fraction of its limit.
 		in["rate_limit_per_minute"] = 0
@@ -508,7 +509,7 @@ func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect st
 	if err := c.Call(ctx, http.MethodPost, "/api/admin/accounts/"+d.state.Account+"/apikeys", in, &made); err != nil {
 		return err
 	}
-	if *secret = made.Key; dialect == accounts.APIS3 {
+	if *secret = made.Key; dialect == meta.APIS3 {
 		d.state.S3ID = made.ID
 	}
 	return nil

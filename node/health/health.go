@@ -11,7 +11,6 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/storage"
 	"ringbin/storage/clock"
-	"ringbin/storage/meta"
 )
 
 // Health is the state of a node and its cluster.
@@ -62,7 +61,7 @@ const (
 	CodeZoneMajority = "zone_majority"   // the loss of one zone would leave no quorum
 	CodeScrub        = "scrub_late"
 	CodeRequestLog   = "api_log_failing" // logs of API requests are incomplete
-	CodeUpgrade      = meta.CodeUpgradeUnfinished
+	CodeUpgrade      = "upgrade_unfinished"
 	CodeBehind       = "catching_up" // this node lacks committed entries
 	CodeNoRoom       = "no_room"     // too few nodes have room to take a write of content
 	CodeSecretOpen   = "secret_open" // other users of the machine can read a secret of this node

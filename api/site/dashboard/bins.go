@@ -82,7 +82,7 @@ type binPage struct {
 
 func (d *Dashboard) showBin(v *forms.Visit) error {
 	ctx := v.R.Context()
-	version, err := d.s.Bins.BinVersion(ctx, v.Params.ByName("id"), bins.BinLatest)
+	version, err := d.s.Bins.BinVersion(ctx, v.Params.ByName("id"), meta.Latest)
 	if err == nil && !v.Caller.OwnsBin(version.Bin) {
 		err = &storage.Error{Op: "dashboard.showBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}

@@ -56,7 +56,7 @@ type keyChoice struct{ API, Name, Uses string }
 // keyChoices are the kinds of keys that the form offers. The first is preselected unless the URL names another.
 var keyChoices = []keyChoice{
 	{accounts.APIPaste69, "Pastes and links", "for screenshot tools such as ShareX, and for curl"},
-	{accounts.APIS3, "Buckets", "for backup programs such as restic and rclone, and all other S3 clients"},
+	{meta.APIS3, "Buckets", "for backup programs such as restic and rclone, and all other S3 clients"},
 	{"access", "JSON", "for programs that read and change your JSON bins"},
 	{accounts.APIJSONBin, "All JSON", "the one master key, which also creates and deletes bins"},
 	{accounts.APIPasteWizard, "Secret pastes", "for programs that send texts with a password, or to be read once"},
@@ -148,13 +148,13 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 			}
 			k.ExpiresInDays = &days
 		}
-		if api == accounts.APIS3 {
+		if api == meta.APIS3 {
 			k.AccessKey, k.Secret = strings.TrimSpace(v.Field("access_key")), strings.TrimSpace(v.Field("secret"))
 			k.Scopes = strings.FieldsFunc(v.Field("scopes"), func(r rune) bool { return r == ',' })
 		}
 		var made meta.Key
 		made, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, k)
-		if api == accounts.APIS3 {
+		if api == meta.APIS3 {
 			secret = made.ID + " " + secret // clients of S3 need both
 		}
 	}

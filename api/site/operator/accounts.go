@@ -133,7 +133,7 @@ func (p *Pages) createKey(v *forms.Visit) error {
 		}
 	}
 	made, secret, err := p.s.Accounts.CreateKey(v.R.Context(), v.Caller, v.Params.ByName("id"), k)
-	if k.API == accounts.APIS3 {
+	if k.API == meta.APIS3 {
 		secret = made.ID + " " + secret // clients of S3 need both
 	}
 	if err == nil {

@@ -12,13 +12,12 @@ import (
 	"ringbin/storage/meta"
 )
 
-// The names of the HTTP APIs in key records. A key is valid only for its own API.
+// The names of the HTTP APIs in key records, besides [meta.APIS3]. A key is valid only for its own API.
 const (
 	APIHashBin     = "hashbin"
 	APIPaste69     = "paste69"
 	APIJSONBin     = "jsonbin"
 	APIPasteWizard = "pastewizard"
-	APIS3          = meta.APIS3
 )
 
 // Caller is the account or operator that a request acts for. The zero value is an

@@ -16,7 +16,7 @@ func TestChosenIDs(t *testing.T) {
 		user := Caller{Account: r.account, Key: k.ID, keys: true}
 		create := func(c Caller, id, want string) {
 			t.Helper()
-			_, _, err := r.s.CreateKey(t.Context(), c, r.account, NewKey{API: APIS3, Name: "k", AccessKey: id, Secret: "the-same"})
+			_, _, err := r.s.CreateKey(t.Context(), c, r.account, NewKey{API: meta.APIS3, Name: "k", AccessKey: id, Secret: "the-same"})
 			if storage.CodeOf(err) != want || want == "" && err != nil {
 				t.Errorf("level %d, id %s: %v, want %q", level, id, err, want)
 			}

@@ -54,7 +54,7 @@ func TestCredentials(t *testing.T) {
 	r := newRig(t, meta.Level2)
 	hashbin, hashbinSecret := r.key(APIHashBin)
 	r.key(APIPaste69)
-	r.key(APIS3)
+	r.key(meta.APIS3)
 	master, masterSecret := r.key(APIJSONBin)
 	access, err := r.s.CreateAccessKey(t.Context(), r.with(masterSecret), "web", []string{meta.ScopeRead})
 	if err != nil {

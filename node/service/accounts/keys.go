@@ -91,7 +91,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	if err := requireKeys(op, c, account); err != nil {
 		return meta.Key{}, "", err
 	}
-	if k.API != APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
+	if k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
 		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "s3, for a key with access_key, secret or buckets")
 	}
 	switch k.API {
@@ -99,7 +99,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 		return s.createMasterKey(ctx, c, account, k)
 	case APIPasteWizard:
 		return s.createTokenKey(ctx, c, account, k)
-	case APIS3:
+	case meta.APIS3:
 		return s.createS3Key(ctx, c, account, k)
 	}
 	days, err := k.days(op)
@@ -147,7 +147,7 @@ func (s *Service) RenameKey(ctx context.Context, c Caller, account, id, name str
 // days returns the lifetime of the key in days; 0 means that it never expires.
 func (k NewKey) days(op string) (int, error) {
 	switch {
-	case k.ExpiresInDays == nil && (k.API == APIPaste69 || k.API == APIS3):
+	case k.ExpiresInDays == nil && (k.API == APIPaste69 || k.API == meta.APIS3):
 		return 0, nil
 	case k.ExpiresInDays == nil:
 		return keyDaysDefault, nil

@@ -27,7 +27,7 @@ func kindOf(k meta.Key) KeyKind {
 		return KindAccessKey
 	case k.API == APIPasteWizard:
 		return KindToken
-	case k.API == APIS3:
+	case k.API == meta.APIS3:
 		return KindS3Key
 	case k.API == meta.APIIdentity:
 		return KindIdentity
@@ -154,7 +154,7 @@ func (s *Service) callerOf(k meta.Key, a meta.Account, login bool) Caller {
 	if k.API == APIJSONBin {
 		c.Master, c.rights = isMaster(k), rightsOf(k.Scopes)
 	}
-	if k.API == APIS3 {
+	if k.API == meta.APIS3 {
 		c.objects = new(k.ObjectRights())
 	}
 	return c

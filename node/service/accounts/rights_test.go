@@ -161,7 +161,7 @@ func TestRights(t *testing.T) {
 			}
 		}
 	}
-	s3, _ := r.key(APIS3) // it opens no login, see TestAccessKeyIDIsNoPassword
+	s3, _ := r.key(meta.APIS3) // it opens no login, see TestAccessKeyIDIsNoPassword
 	c, _, err := r.s.Key(t.Context(), s3.ID)
 	if got := rightsIn(c, r.account); err != nil || got != "" {
 		t.Errorf("a key of S3: %q, %v", got, err)

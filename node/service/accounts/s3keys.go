@@ -140,7 +140,7 @@ const linkKeyName = "Links to files"
 // LinkKey returns the access key id of the key that signs the account's links to files. It makes the key if there is
 // none.
 func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) {
-	all, err := s.Keys(ctx, c, APIS3)
+	all, err := s.Keys(ctx, c, meta.APIS3)
 	if err != nil {
 		return "", err
 	}
@@ -149,7 +149,7 @@ func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) 
 			return k.ID, nil
 		}
 	}
-	made, _, err := s.CreateKey(ctx, c, c.Account, NewKey{API: APIS3, Name: linkKeyName, Scopes: []string{meta.S3Read}})
+	made, _, err := s.CreateKey(ctx, c, c.Account, NewKey{API: meta.APIS3, Name: linkKeyName, Scopes: []string{meta.S3Read}})
 	return made.ID, err
 }
 
@@ -171,7 +171,7 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	if err != nil {
 		return Caller{}, "", err
 	}
-	if !found || key.API != APIS3 {
+	if !found || key.API != meta.APIS3 {
 		return Caller{}, "", invalid
 	}
 	account, err := s.usable(op, key)

@@ -21,7 +21,7 @@ func TestS3Key(t *testing.T) {
 		if scopes != "" {
 			list = strings.Split(scopes, ",")
 		}
-		k, secret := r.key(APIS3, list...)
+		k, secret := r.key(meta.APIS3, list...)
 		if len(secret) != 40 || !isS3ID(k.ID) || k.Expires != 0 || strings.Contains(string(k.Sealed), secret) {
 			t.Errorf("key %+v", k)
 		}
@@ -43,7 +43,7 @@ func TestS3Key(t *testing.T) {
 		}
 	}
 	for _, scopes := range [][]string{{"admin"}, {"read", "read"}} {
-		_, _, err := r.s.CreateKey(t.Context(), operator, r.account, NewKey{API: APIS3, Name: "k", Scopes: scopes})
+		_, _, err := r.s.CreateKey(t.Context(), operator, r.account, NewKey{API: meta.APIS3, Name: "k", Scopes: scopes})
 		if storage.KindOf(err) != storage.KindInvalid {
 			t.Errorf("scopes %q: %v", scopes, err)
 		}
@@ -60,9 +60,9 @@ func TestS3Key(t *testing.T) {
 func TestAccessKeyIDIsNoPassword(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.Level2)
-	k, secret := r.key(APIS3)
+	k, secret := r.key(meta.APIS3)
 	for what, text := range map[string]string{"id": k.ID, "secret": secret} {
-		for _, api := range []string{APIHashBin, APIPaste69, APIJSONBin, APIPasteWizard, APIS3} {
+		for _, api := range []string{APIHashBin, APIPaste69, APIJSONBin, APIPasteWizard, meta.APIS3} {
 			if c, err := r.s.Authenticate(t.Context(), api, text); storage.KindOf(err) != storage.KindUnauthenticated {
 				t.Errorf("the %s works in %s: %+v, %v", what, api, c, err)
 			}
@@ -89,7 +89,7 @@ func TestAccessKeyIDIsNoPassword(t *testing.T) {
 
 // chosen creates a key for an account, with a chosen id and secret.
 func (r *rig) chosen(account, id, secret string) (meta.Key, string, error) {
-	return r.s.CreateKey(r.t.Context(), operator, account, NewKey{API: APIS3, Name: "k", AccessKey: id, Secret: secret})
+	return r.s.CreateKey(r.t.Context(), operator, account, NewKey{API: meta.APIS3, Name: "k", AccessKey: id, Secret: secret})
 }
 
 // TestSameSecretInTwoAccounts checks that two accounts can choose the same secret, also one that is a random
@@ -98,7 +98,7 @@ func TestSameSecretInTwoAccounts(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.Level3)
 	other := r.newAccount("b@example.com")
-	_, secret := r.key(APIS3)
+	_, secret := r.key(meta.APIS3)
 	for id, account := range map[string]string{"minio-nas": r.account, "minio-web": other, "minio-third": other} {
 		k, got, err := r.chosen(account, id, secret)
 		if err != nil || k.ID != id || got != secret {
@@ -153,7 +153,7 @@ func TestS3KeyWithCustomIDSecretAndBuckets(t *testing.T) {
 	} {
 		c.k.Name = "k"
 		if c.k.API == "" {
-			c.k.API = APIS3
+			c.k.API = meta.APIS3
 		}
 		_, _, err := r.s.CreateKey(t.Context(), operator, r.account, c.k)
 		e, _ := errors.AsType[*storage.Error](err)
@@ -171,7 +171,7 @@ func TestCustomS3KeysWaitForTheirLevel(t *testing.T) {
 	for name, k := range map[string]NewKey{
 		"id": {AccessKey: "minio-nas"}, "secret": {Secret: "minio123"}, "places": {Buckets: []string{"photos"}}, "scopes": {Scopes: []string{meta.S3Get}},
 	} {
-		k.API, k.Name = APIS3, "k"
+		k.API, k.Name = meta.APIS3, "k"
 		if _, _, err := r.s.CreateKey(t.Context(), operator, r.account, k); storage.CodeOf(err) != meta.CodeUpgradeUnfinished {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -14,12 +14,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Special version numbers of a bin. Version 0, the base, is the bin's own JSON document. Versioned updates
-// add versions from 1 on.
-const (
-	BinBase   int64 = 0
-	BinLatest       = meta.Latest // the newest version, or the base if there is none
-)
+// BinBase is the version number of a bin's own JSON document. Versioned updates add versions from 1 on,
+// and [meta.Latest] selects the newest.
+const BinBase int64 = 0
 
 // NewBin describes a bin to be made.
 type NewBin struct {
@@ -121,7 +118,7 @@ func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
 	})
 }
 
-// BinVersion returns one version of a bin (BinBase, BinLatest or a number) and the bin itself,
+// BinVersion returns one version of a bin (BinBase, meta.Latest or a number) and the bin itself,
 // both up to date and from the same moment. It returns KindNotFound (bin_not_found) if there
 // is no such bin, or if it is an extra-large (XL) bin. If only the version is missing, there
 // is no error and Found is false.
@@ -200,7 +197,7 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 // which needs less space, so that the check never refuses an update that would fit.
 func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
 	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
-	latest, found, err := s.state.Applied.BinVersion(b.ID, BinLatest)
+	latest, found, err := s.state.Applied.BinVersion(b.ID, meta.Latest)
 	if found {
 		claim.Replaces = &latest.CID
 	}

@@ -327,7 +327,7 @@ func (m *model) run(principals []principal, steps int) {
 func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal) {
 	t.Helper()
 	add := func(account, scopes, prefix string) {
-		k := accounts.NewKey{API: accounts.APIS3, Name: "k", Scopes: strings.Split(scopes, ",")}
+		k := accounts.NewKey{API: meta.APIS3, Name: "k", Scopes: strings.Split(scopes, ",")}
 		for _, bucket := range buckets {
 			k.Buckets = append(k.Buckets, bucket+"/"+prefix)
 		}

@@ -15,7 +15,7 @@ import (
 func withKey(t *testing.T, s *Service, scopes string, buckets ...string) accounts.Caller {
 	t.Helper()
 	k, _, err := s.accounts.CreateKey(t.Context(), accounts.Caller{Operator: true}, "a", accounts.NewKey{
-		API: accounts.APIS3, Name: "k", Scopes: strings.Split(scopes, ","), Buckets: buckets,
+		API: meta.APIS3, Name: "k", Scopes: strings.Split(scopes, ","), Buckets: buckets,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -55,7 +55,7 @@ func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *sta
 		State: st, Counts: counters.New(st, &counters.Countries{}, logger), MaxStale: time.Second,
 		Sealers: func(cluster.SealInfo) (*secrets.Sealer, error) { return sealer, nil },
 	})
-	k, _, err := owners.CreateKey(t.Context(), accounts.Caller{Operator: true}, "a", accounts.NewKey{API: accounts.APIS3, Name: "k"})
+	k, _, err := owners.CreateKey(t.Context(), accounts.Caller{Operator: true}, "a", accounts.NewKey{API: meta.APIS3, Name: "k"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *sta
 // appender returns a caller whose key only adds objects.
 func appender(t *testing.T, s *Service) accounts.Caller {
 	t.Helper()
-	k, _, err := s.accounts.CreateKey(t.Context(), accounts.Caller{Operator: true}, "a", accounts.NewKey{API: accounts.APIS3, Name: "adds", Scopes: []string{meta.S3Append}})
+	k, _, err := s.accounts.CreateKey(t.Context(), accounts.Caller{Operator: true}, "a", accounts.NewKey{API: meta.APIS3, Name: "adds", Scopes: []string{meta.S3Append}})
 	if err != nil {
 		t.Fatal(err)
 	}
