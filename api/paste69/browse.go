@@ -81,17 +81,17 @@ func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) erro
 	}
 	refused := &storage.Error{
 		Op: "paste69.duplicate", Kind: storage.KindInvalid,
-		Text: "Only text of up to " + site.Size(pages.DraftMax) + " that is not encrypted can be duplicated. Download this paste, and upload it again",
+		Text: "Only text of up to " + site.Size(site.DraftMax) + " that is not encrypted can be duplicated. Download this paste, and upload it again",
 	}
-	if p.CID.Size() > pages.DraftMax {
+	if p.CID.Size() > site.DraftMax {
 		return refused
 	}
-	release, err := c.reserveMemory(p, pages.DraftMax)
+	release, err := c.reserveMemory(p, site.DraftMax)
 	if err != nil {
 		return err
 	}
 	defer release()
-	text, err := c.text(p, pages.DraftMax, true)
+	text, err := c.text(p, site.DraftMax, true)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (c *call) cookieKey(p meta.Paste) string {
 // that has the links to share and to delete it.
 func (c *call) viewPaste(p meta.Paste) error {
 	var text []byte
-	if _, media := pages.MediaKind(p.MediaType); !media {
+	if _, media := site.MediaKind(p.MediaType); !media {
 		release, err := c.reserveMemory(p, pages.TextMax)
 		if err != nil {
 			return err

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"ringbin/api/paste69/pages"
+	"ringbin/api/site"
 	"ringbin/api/web"
 )
 
@@ -41,7 +41,7 @@ func wanted(r *http.Request) form {
 // wantsPreview reports whether to send a paste's HTML page to a chat app's link preview bot. Such bots accept any type,
 // so they would normally get the raw content. But they can preview raw content only if it is an image, audio or video.
 func wantsPreview(r *http.Request, mediaType string) bool {
-	_, media := pages.MediaKind(mediaType)
+	_, media := site.MediaKind(mediaType)
 	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")
 }
 

@@ -8,7 +8,6 @@ import (
 	"embed"
 	"html/template"
 	"net/http"
-	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
@@ -62,9 +61,6 @@ type Draft struct {
 	Private        bool
 }
 
-// DraftMax is the size in bytes of the largest paste that can be duplicated.
-const DraftMax = 1 << 20
-
 // Open reports whether the visitor may make pastes.
 func (page Front) Open() bool { return page.Anonymous || page.User }
 
@@ -90,51 +86,6 @@ func (page Front) High() int64 {
 		return page.Retention.KeyMaxDays
 	}
 	return page.Retention.AnonymousMaxDays
-}
-
-// language is a choice in the form for new pastes.
-type language struct{ Extension, Name string }
-
-// languages are the choices in the form for new pastes. The extension selects the syntax highlighting.
-var languages = []language{
-	{"txt", "Plain text"},
-	{"md", "Markdown"},
-	{"c", "C"},
-	{"cpp", "C++"},
-	{"cs", "C#"},
-	{"css", "CSS"},
-	{"diff", "Diff"},
-	{"go", "Go"},
-	{"html", "HTML"},
-	{"ini", "INI"},
-	{"java", "Java"},
-	{"js", "JavaScript"},
-	{"json", "JSON"},
-	{"kt", "Kotlin"},
-	{"lua", "Lua"},
-	{"php", "PHP"},
-	{"pl", "Perl"},
-	{"py", "Python"},
-	{"rb", "Ruby"},
-	{"rs", "Rust"},
-	{"sh", "Shell"},
-	{"sql", "SQL"},
-	{"swift", "Swift"},
-	{"toml", "TOML"},
-	{"ts", "TypeScript"},
-	{"xml", "XML"},
-	{"yaml", "YAML"},
-}
-
-// LanguageOf returns the lower-case name of the language that uses the given file extension. It
-// returns "" if the form for new pastes offers no such language.
-func LanguageOf(extension string) string {
-	for _, l := range languages {
-		if l.Extension == extension {
-			return strings.ToLower(l.Name)
-		}
-	}
-	return ""
 }
 
 // KeyRequest is the page at /keys/request. It shows the form for requesting an API key or, after
@@ -259,7 +210,7 @@ type Docs struct {
 // New parses the templates. The argument `code` does the syntax highlighting.
 func New(code *highlight.Highlighter) (*Pages, error) {
 	frame, err := site.Parse(pageFiles, "", template.FuncMap{
-		"languages": func() []language { return languages },
+		"languages": func() []site.Language { return site.Languages },
 		"len64":     func(b []byte) int64 { return int64(len(b)) },
 		"day":       chart.DayText,
 		"share":     barPercent,

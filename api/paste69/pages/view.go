@@ -5,8 +5,6 @@ import (
 	"context"
 	"html/template"
 	"net/url"
-	"slices"
-	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/highlight"
@@ -67,7 +65,7 @@ func (v viewPage) preview() *site.Preview {
 // Duplicate returns the link to the form for new pastes, pre-filled with this paste, or "" if the paste can't be
 // duplicated. A private paste requires its owner's login, because the form does not accept an API key in the URL.
 func (v viewPage) Duplicate() string {
-	if v.Kind != "text" && v.Kind != "rendered" || v.Size > DraftMax || v.Private && !v.Mine {
+	if v.Kind != "text" && v.Kind != "rendered" || v.Size > site.DraftMax || v.Private && !v.Mine {
 		return ""
 	}
 	return v.Path("/?from=" + v.ID)
@@ -76,7 +74,7 @@ func (v viewPage) Duplicate() string {
 // kindOf returns how a paste's page displays it, such as "text", "image" or "none". For content that is
 // not text, it goes by the stored media type and not by the bytes, because the browser does the same.
 func kindOf(page Paste) string {
-	kind, media := MediaKind(page.MediaType)
+	kind, media := site.MediaKind(page.MediaType)
 	if page.MediaType == "application/pdf" {
 		kind, media = "pdf", true
 	}
@@ -91,21 +89,6 @@ func kindOf(page Paste) string {
 		return kind
 	}
 	return "none"
-}
-
-// embedded lists the image, audio and video types that current browsers support natively. Other types, such as
-// the HEIC photos of phones, would appear as a broken picture.
-var embedded = []string{
-	"image/apng", "image/avif", "image/bmp", "image/gif", "image/jpeg", "image/png", "image/svg+xml", "image/vnd.mozilla.apng", "image/webp", "image/x-icon",
-	"audio/aac", "audio/flac", "audio/mp4", "audio/mpeg", "audio/ogg", "audio/wav", "audio/webm", "audio/x-m4a",
-	"video/mp4", "video/ogg", "video/quicktime", "video/webm", "video/x-m4v", "video/x-matroska",
-}
-
-// MediaKind returns the top-level type of mediaType, such as "image", and reports whether pages can
-// embed that media type as an image, audio or video. Some embeddable types, such as SVG, are also text.
-func MediaKind(mediaType string) (kind string, media bool) {
-	kind, _, _ = strings.Cut(mediaType, "/")
-	return kind, slices.Contains(embedded, mediaType)
 }
 
 func isMarkdown(page Paste) bool {

@@ -12,7 +12,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
@@ -86,7 +85,7 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 // previewOf returns the kind of preview that a browser can embed for a file, such as "image" or "pdf", or else "none".
 func previewOf(o objects.Object) string {
 	mediaType, _ := web.MediaType(o.Header.ContentType)
-	kind, media := pages.MediaKind(mediaType)
+	kind, media := site.MediaKind(mediaType)
 	switch {
 	case o.Header.ContentEncoding != "":
 		return "none"

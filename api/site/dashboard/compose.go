@@ -8,7 +8,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
@@ -141,7 +140,7 @@ func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
 	case "filename":
 		n.Title = text
 	case "extension":
-		n.Language = pages.LanguageOf(text)
+		n.Language = site.LanguageOf(text)
 	case "private":
 		n.Privacy = meta.PrivacyUnlisted
 		if fields.Protects(f.Name, text) {

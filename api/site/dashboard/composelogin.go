@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 
-	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
@@ -34,7 +33,7 @@ func (d *Dashboard) composeAnonymously(w http.ResponseWriter, r *http.Request) e
 	if err := d.s.CreatePaste(w, r, accounts.Caller{}); !needsLogin(err) {
 		return err
 	}
-	release, err := d.s.Notes.ReserveMemory(r.Context(), pages.DraftMax)
+	release, err := d.s.Notes.ReserveMemory(r.Context(), site.DraftMax)
 	if err != nil {
 		return err
 	}
@@ -43,7 +42,7 @@ func (d *Dashboard) composeAnonymously(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	typed := readTyped(web.Limited(again, pages.DraftMax, tooLarge(pages.DraftMax)), r.Header.Get("Content-Type"))
+	typed := readTyped(web.Limited(again, site.DraftMax, tooLarge(site.DraftMax)), r.Header.Get("Content-Type"))
 	return d.ShowProblem(w, r, loginExpired(), site.Problem{Typed: typed, Login: "/login?to=%2F", Multipart: true})
 }
 
