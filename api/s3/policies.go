@@ -64,7 +64,7 @@ type policyText struct {
 func newGrants(text []byte, bucket string) ([]meta.Grant, error) {
 	compact, ok := rawjson.Compact(text)
 	if !ok {
-		return nil, malformed("Policy", "must be a JSON object in UTF-8")
+		return nil, malformed("Policy", "is not a valid JSON object: "+rawjson.Explain(text))
 	}
 	p := policyText{text: compact, bucket: bucket}
 	top, err := p.members("Policy", rawjson.Span{End: len(compact)}, "Version", "Id", "Statement")

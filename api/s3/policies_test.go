@@ -41,7 +41,8 @@ func TestPolicies(t *testing.T) {
 		code string // of the response if the policy is refused
 		says string // part of its message
 	}{
-		"everybody reads": {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActionGet}}},
+		"everybody reads":  {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActionGet}}},
+		"a trailing comma": {text: `{"Statement":[],}`, code: malformed, says: "line 1, column 16 has a trailing comma"},
 		"a folder": {
 			text: statementOf(map[string]string{"Resource": `["arn:aws:s3:::b/pub/*","arn:aws:s3:::b/x*"]`}),
 			want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "pub/"}, {Acts: meta.ActionGet, Prefix: "x"}},
