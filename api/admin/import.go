@@ -14,6 +14,7 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/jsonbin/schema"
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
 	"ringbin/api/web/rawjson"
 	"ringbin/api/web/weburl"
@@ -97,7 +98,7 @@ func (d *dialect) receiveItem(ctx context.Context, in *transfer.Incoming, body i
 	var text naming.UTF8
 	body = io.TeeReader(io.TeeReader(io.LimitReader(body, size+1), sent), textWriter{&text})
 	if in.Kind == transfer.Bin || in.Kind == transfer.Schema {
-		body = rawjson.NewReader(body)
+		body = rawjson.NewReader(fields.JSONText(body, ""))
 	}
 	if in.Kind == transfer.Paste || in.XL && in.Kind == transfer.Bin {
 		if in.Received, err = d.s.Content.Receive(ctx, body, size+1, -1, pastes.HeadBytes); err == nil {
@@ -112,7 +113,7 @@ func (d *dialect) receiveItem(ctx context.Context, in *transfer.Incoming, body i
 		in.Content, err = io.ReadAll(body)
 	}
 	switch {
-	case errors.Is(err, rawjson.ErrInvalid), errors.Is(err, rawjson.ErrBlank), errors.Is(err, rawjson.ErrTooDeep):
+	case errors.Is(err, rawjson.ErrInvalid), errors.Is(err, rawjson.ErrBlank), errors.Is(err, rawjson.ErrTooDeep), storage.CodeOf(err) == web.CodeInvalidJSON:
 		return release, storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON object or list")
 	case err != nil && storage.CodeOf(err) == "":
 		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: web.CodeIncompleteBody, Err: err}

@@ -84,3 +84,41 @@ func TestInterruptedImport(t *testing.T) { //nolint:paralleltest // whole cluste
 	to.imports(exitcode.Failed, dir)
 	same(t, "lifecycle rules", to.ask("s3", "GET /blocked?lifecycle", "").Status, http.StatusNotFound)
 }
+
+// TestImportOfEditedFiles: edited files are imported only on request, because they could also be damaged.
+func TestImportOfEditedFiles(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	id := from.must("jsonbin", "POST /v3/b", `{"n": 1}`, "Content-Type", "application/json")("metadata", "id")
+	from.must("s3", "PUT /docs", "")
+	from.must("s3", "PUT /docs/a", "before")
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	edit := func(pattern, content string) {
+		t.Helper()
+		found, err := filepath.Glob(filepath.Join(dir, pattern))
+		if err != nil || len(found) != 1 {
+			t.Fatalf("%s: %v, %v", pattern, found, err)
+		}
+		if err := os.WriteFile(found[0], []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	edit("*/docs/a", "afterwards")
+	edit("bins/*.json", "{\n  \"n\": 2,\n}")
+	report, _ := to.imports(exitcode.Failed, dir, "--dry-run")
+	contains(t, fmt.Sprint(report.LeftOut), "import with --accept-edits")
+	report, _ = to.imports(exitcode.Failed, dir, "--dry-run", "--accept-edits")
+	contains(t, fmt.Sprint(report.LeftOut), "line 2, column 9 has a trailing comma")
+
+	edit("bins/*.json", "\ufeff{\r\n  \"n\": 2\r\n}\r\n")
+	to.imports(exitcode.OK, dir, "--accept-edits")
+	contains(t, to.ask("jsonbin", "GET /v3/b/"+id, "").Body, `{"n":2}`)
+	same(t, "the edited object", to.ask("s3", "GET /docs/a", "").Body, "afterwards")
+	to.imports(exitcode.OK, dir, "--accept-edits", "--dry-run")
+	report, _ = to.imports(exitcode.OK, dir, "--accept-edits")
+	same(t, "a repeated import", totals(report), [3]int{0, 3, 0})
+
+	edit("items.jsonl", "")
+	report, _ = to.imports(exitcode.OK, dir)
+	contains(t, fmt.Sprint(report.Remarks), "items.jsonl lacks 3 of the 3 exported items")
+}

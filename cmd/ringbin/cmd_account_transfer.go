@@ -101,7 +101,9 @@ func accountImport() *cobra.Command {
 	}
 	o, options := bindEither(cmd), bindTransfer(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the files, the quota and the balance, and print what the import would add and cost")
+	cmd.Flags().BoolVar(&in.AcceptEdits, "accept-edits", false, "import files that were edited after the export, instead of leaving them out as damaged")
 	ignoreEnvironment(cmd.Flags(), "dry-run")
+	ignoreEnvironment(cmd.Flags(), "accept-edits")
 	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
 			return err

@@ -66,6 +66,7 @@ type header struct {
 	Name         string    `json:"name,omitempty"`
 	BalanceCents int64     `json:"balance_cents,omitempty"`
 	Pass         int       `json:"pass"`              // counts the passes over the source; a pass may take several runs
+	Items        int       `json:"items,omitempty"`   // entries in the index when the pass finished
 	Finished     time.Time `json:"finished,omitzero"` // zero while the pass is unfinished
 }
 
@@ -87,6 +88,10 @@ type entry struct {
 	Deleted    bool              `json:"delete_marker,omitempty"`
 	ETag       string            `json:"etag,omitempty"`
 	Headers    map[string]string `json:"headers,omitempty"`
+
+	// For a JSON file that was edited after the export; see acceptEdits.
+	compactCID storage.CID // of the content as it is stored
+	invalid    error       // why the file can't be imported
 }
 
 // identity is the unique key of an entry in a directory.
@@ -286,6 +291,7 @@ func (d *directory) finish(prune bool, left []LeftOut) error {
 	for folder := range folders {
 		d.syncFolder(folder)
 	}
+	d.header.Items = len(d.entries)
 	d.header.Finished = time.Now().UTC().Truncate(time.Second)
 	err := cmp.Or(d.writeJSON(headerFile, d.header), d.root.RemoveAll(partFolder))
 	d.syncFolder(".")
@@ -437,19 +443,28 @@ func (d *directory) verify(e entry, also ...io.Writer) error {
 	if e.Path == "" && e.CID.Size() == 0 {
 		return nil
 	}
-	f, err := d.root.Open(e.Path)
+	cid, err := d.hashFile(e.Path, also...)
 	if err != nil {
 		return leaveOutf("%w", err)
+	}
+	if cid != e.CID {
+		return leaveOutf("%s has changed since the export: if you edited it, import with --accept-edits; otherwise it is damaged, so export again", e.Path)
+	}
+	return e.invalid
+}
+
+// hashFile returns the CID of a file, and copies its bytes to the writers in the argument `also`.
+func (d *directory) hashFile(name string, also ...io.Writer) (storage.CID, error) {
+	f, err := d.root.Open(name)
+	if err != nil {
+		return storage.CID{}, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	sum := storage.NewHasher()
 	if _, err := io.Copy(io.MultiWriter(append(also, sum)...), f); err != nil {
-		return leaveOutf("%w", err)
+		return storage.CID{}, err
 	}
-	if cid, err := sum.CID(); err != nil || cid != e.CID {
-		return leaveOutf("%s has changed since the export: export again", e.Path)
-	}
-	return nil
+	return sum.CID()
 }
 
 // body returns a request body: the bytes in `head`, followed by `size` bytes of e's file, starting at `offset`.

@@ -39,7 +39,7 @@ func (im *importer) predict(ctx context.Context, s3 *client.Client, e entry, had
 			return err
 		}
 		return d.eachSetting(func(string, string) error { return nil })
-	case !had[0].Same(e.Item) || had[0].Schema != e.Schema:
+	case !e.isStoredAs(had[0]):
 		return leaveOutf("the account has other content under this id")
 	}
 	return compareExpiry(e, had[0])

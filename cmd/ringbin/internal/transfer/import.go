@@ -34,6 +34,7 @@ type ImportOptions struct {
 
 	OperatorToken string // "": items that must keep their ids, such as pastes, are left out
 	DryRun        bool   // only check the files, the quota and the balance
+	AcceptEdits   bool   // import files that have changed since the export, instead of leaving them out
 }
 
 // task is one item to import. Its entries are the item's versions, oldest first.
@@ -58,11 +59,11 @@ type importer struct {
 // stores nothing if the quota or the balance is too small. The report is valid even if Import returns an error.
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
 	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}, listed: map[string]int{}}
-	err := im.importAll(ctx, o.DryRun)
+	err := im.importAll(ctx, o)
 	return im.outcome(), err
 }
 
-func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
+func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) {
 	if im.dir, err = open(im.Dir); err != nil {
 		return err
 	}
@@ -75,12 +76,20 @@ func (im *importer) importAll(ctx context.Context, dryRun bool) (err error) {
 		return err
 	}
 	entries := im.dir.sorted()
+	if missing := im.dir.header.Items - len(entries); missing > 0 {
+		im.addRemark("%s lacks %d of the %d exported items: unless you removed their lines, it is damaged, so export again", indexFile, missing, im.dir.header.Items)
+	}
+	if o.AcceptEdits {
+		if err := im.acceptEdits(ctx, entries); err != nil {
+			return err
+		}
+	}
 	work := func(s3 *client.Client) error {
 		tasks, err := im.plan(ctx, c, s3, entries)
 		if err != nil {
 			return err
 		}
-		if dryRun {
+		if o.DryRun {
 			return cmp.Or(im.rehearse(ctx, s3, tasks), im.check(ctx, c, tasks, true))
 		}
 		if err := im.check(ctx, c, tasks, false); err != nil {
@@ -308,7 +317,7 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	for _, kind := range transfer.Kinds {
 		err := forEachParallel(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
 			return im.putVersions(t, func(e entry, had *entry) (bool, error) {
-				if had != nil && had.Same(e.Item) && had.Schema == e.Schema {
+				if had != nil && e.isStoredAs(*had) {
 					return false, compareExpiry(e, *had)
 				}
 				return im.putItem(ctx, c, e)

@@ -1,0 +1,63 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+
+	"ringbin/api/web/fields"
+	"ringbin/api/web/rawjson"
+	"ringbin/node/service/transfer"
+	"ringbin/storage"
+)
+
+// explainedMax is the size of the largest invalid JSON file that is read into memory to find the cause.
+const explainedMax = 16 << 20
+
+// acceptEdits updates the entries whose files differ from the index, so that the import stores the files as they are
+// now. The index on disk is not changed.
+func (im *importer) acceptEdits(ctx context.Context, entries []entry) error {
+	for i, e := range entries {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		cid, err := im.dir.hashFile(e.Path)
+		if err != nil || cid == e.CID { // verify reports a file that can't be read
+			continue
+		}
+		e.CID, e.Size, e.ETag = cid, cid.Size(), ""
+		if e.Kind == transfer.Bin || e.Kind == transfer.Schema {
+			e.compactCID, e.invalid = im.dir.hashJSON(e.Path)
+		}
+		if e.invalid == nil {
+			im.addRemark("%s differs from the export, and is used as it is now", e.Path)
+		}
+		entries[i] = e
+	}
+	return nil
+}
+
+// hashJSON returns the CID that a JSON file has once it is stored: in UTF-8 and without white space.
+func (d *directory) hashJSON(name string) (storage.CID, error) {
+	f, err := d.root.Open(name)
+	if err != nil {
+		return storage.CID{}, leaveOutf("%w", err)
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	sum := storage.NewHasher()
+	_, invalid := io.Copy(sum, rawjson.NewReader(fields.JSONText(f, "")))
+	if invalid == nil {
+		return sum.CID()
+	}
+	if text, err := io.ReadAll(io.NewSectionReader(f, 0, explainedMax)); err == nil && len(text) < explainedMax {
+		invalid = errors.New(rawjson.Explain(fields.UTF8(text)))
+	}
+	return storage.CID{}, leaveOutf("%s is not valid JSON: %w", name, invalid)
+}
+
+// isStoredAs reports whether `had`, an item of the account, has the content and schema that e would get.
+func (e entry) isStoredAs(had entry) bool {
+	e.CID = cmp.Or(e.compactCID, e.CID)
+	return had.Same(e.Item) && had.Schema == e.Schema
+}
