@@ -51,6 +51,7 @@ func doctorCommand() *cobra.Command {
 		Long: `Ask nodes how they are, and explain each reason for which they are not well, and
 what to do. The admin ports tell numbers and times; a public URL tells the reasons,
 and shows whether links lead back to it through a proxy.
+After "ringbin login" at an admin port, that port is the default.
 With --data-dir, this machine is looked at, too. The exit code is 0 when
 nothing was found.`,
 	}
@@ -62,6 +63,11 @@ nothing was found.`,
 	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for container health checks")
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if !cmd.Flags().Changed("admin-url") && dir == "" {
+			if urls := savedAdminURLs(); urls != nil {
+				admins = urls
+			}
+		}
 		var all []examined
 		for _, u := range admins {
 			all = append(all, examine(cmd.Context(), strings.TrimRight(u, "/"), single))

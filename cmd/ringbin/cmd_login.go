@@ -63,8 +63,8 @@ func applyLogin(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	if urls == nil && cmd.Flags().Lookup("admin-token") == nil {
-		stored = stored.forClients()
+	if cmd.Flags().Lookup("admin-token") == nil {
+		stored = append(stored.forClients(), stored...) // --url may name either port of a login
 	}
 	for _, l := range stored {
 		if !slices.ContainsFunc(urls, func(u string) bool { return !l.has(u) }) {

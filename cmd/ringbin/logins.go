@@ -25,7 +25,7 @@ const formerLogins = "former"
 // publicURL is the key under which a login at an admin port stores the URL of the same node's public port.
 const publicURL = "public-url"
 
-// readLogins reads the file of logins. A missing file has none.
+// readLogins reads the file of logins. A missing or empty file has none.
 func readLogins(path string) (logins, error) {
 	latest, err := readOptions(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -40,7 +40,20 @@ func readLogins(path string) (logins, error) {
 	for _, l := range former {
 		all = append(all, l)
 	}
-	return all, nil
+	return slices.DeleteFunc(all, func(l storedLogin) bool { return len(l) == 0 }), nil
+}
+
+// savedAdminURLs returns the URLs of the most recent login if that was at an admin port, and nil otherwise.
+func savedAdminURLs() []string {
+	path, err := loginPath()
+	if err != nil {
+		return nil
+	}
+	all, err := readLogins(path)
+	if err != nil || len(all) == 0 || all[0][publicURL] == nil {
+		return nil
+	}
+	return all[0].urls()
 }
 
 // write saves the logins to the file at path, replacing it. Only this user can read the file.
@@ -72,20 +85,23 @@ func (all logins) split(urls []string) (same storedLogin, others logins) {
 	return same, others
 }
 
-// forClients returns the logins for commands that need a public port: first those at public ports, then the others,
-// each with its public URL.
+// forClients returns the logins for commands that need a public port: first those at public ports, then those at
+// admin ports, each with its public URL, and last any options without a URL.
 func (all logins) forClients() logins {
-	var public, admin logins
+	var public, admin, other logins
 	for _, l := range all {
-		if at, ok := l[publicURL].(string); ok {
+		switch at, isAdmin := l[publicURL].(string); {
+		case isAdmin:
 			l = maps.Clone(l)
 			l["url"] = []any{at}
 			admin = append(admin, l)
-		} else {
+		case l["url"] == nil:
+			other = append(other, l)
+		default:
 			public = append(public, l)
 		}
 	}
-	return append(public, admin...)
+	return slices.Concat(public, admin, other)
 }
 
 func (l storedLogin) urls() (urls []string) {
