@@ -160,7 +160,7 @@ func setHeader(h http.Header, kept meta.ObjectHeader) {
 // parseCondition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
 func parseCondition(h http.Header) (objects.Condition, error) {
 	match, none := h.Get("If-Match"), h.Get("If-None-Match")
-	cond := objects.Condition{Absent: none == "*", ETag: unquote(strings.TrimPrefix(match, "W/"))} // compressing proxies add W/
+	cond := objects.Condition{Absent: none == "*", ETag: unquote(match)}
 	switch {
 	case none != "" && none != "*":
 		return cond, unsupported("If-None-Match with an ETag")
@@ -204,7 +204,10 @@ func failedCondition(r *http.Request) string {
 // Such a request is refused, because ignoring the ETag would run it without its precondition.
 const wantETag = "must be an ETag, not an empty one"
 
-func unquote(etag string) string { return strings.Trim(strings.TrimSpace(etag), `"`) }
+// unquote returns an ETag without its quotes, and without the prefix W/ that compressing proxies add.
+func unquote(etag string) string {
+	return strings.Trim(strings.TrimPrefix(strings.TrimSpace(etag), "W/"), `"`)
+}
 
 // source returns the object that a request copies, with its conditions.
 func source(h http.Header) (objects.Source, error) {

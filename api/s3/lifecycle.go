@@ -29,8 +29,8 @@ type lifecycleRule struct {
 }
 
 type lifecycleOld struct {
-	Days string `xml:"NoncurrentDays"`
-	Kept string `xml:"NewerNoncurrentVersions,omitempty"`
+	Days string  `xml:"NoncurrentDays"`
+	Kept *string `xml:"NewerNoncurrentVersions"` // an empty element is an error, because without it no version is kept
 }
 
 type lifecycleFilter struct {
@@ -60,10 +60,10 @@ func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
 
 // read validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
 func (e lifecycleOld) read(out *meta.ExpiryRule) (err error) {
-	if out.OldDays, err = parseDays("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == "" {
+	if out.OldDays, err = parseDays("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == nil {
 		return err
 	}
-	out.OldKept, err = strconv.ParseInt(e.Kept, 10, 64)
+	out.OldKept, err = strconv.ParseInt(*e.Kept, 10, 64)
 	if err != nil || out.OldKept < 1 || out.OldKept > meta.OldKeptMax {
 		return invalid("NoncurrentVersionExpiration/NewerNoncurrentVersions", "must be a number from 1 to 100")
 	}
@@ -174,7 +174,7 @@ func (c *call) getLifecycle() error {
 		if r.OldDays > 0 {
 			one.Old = &lifecycleOld{Days: strconv.FormatInt(r.OldDays, 10)}
 			if r.OldKept > 0 {
-				one.Old.Kept = strconv.FormatInt(r.OldKept, 10)
+				one.Old.Kept = new(strconv.FormatInt(r.OldKept, 10))
 			}
 		}
 		if r.UploadDays > 0 {
