@@ -27,12 +27,18 @@ type Membership struct {
 // their last paths, so that a forgotten option does not lose their blobs.
 func (s *Store) openDrives() error {
 	saved, err := s.SavedValue(savedDrives)
+	if err == nil && saved == nil && s.old != nil {
+		saved, _ = s.old.SavedValue(savedDrives) // the replaced database may have lost the list
+	}
 	if err != nil {
 		return err
 	}
 	ds := &s.drives
 	if json.Unmarshal(saved, &ds.known) != nil {
 		ds.known = nil // the drives are recognized by their markers, and scanned again
+	}
+	for i := range ds.known {
+		ds.known[i].Scanned = ds.known[i].Scanned && s.old == nil
 	}
 	addSlot := func(path string, listed bool) {
 		ds.mu.Lock()

@@ -508,6 +508,32 @@ func TestLostDatabase(t *testing.T) {
 	}
 }
 
+// TestScanQuarantinesBadFiles: a scan finds a row without its file and a truncated file without a row, and deletes nothing.
+func TestScanQuarantinesBadFiles(t *testing.T) {
+	t.Parallel()
+	m, s, _, blobs := startWithDrives(t)
+	there := blobsAt(s, testDrives[0], blobs)
+	truncated := fileOf(s, there[0])
+	if _, err := s.Erase(storage.SumCID(there[0]), 9); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, m.mem, truncated, []byte("truncated"))
+	if err := m.mem.Remove(fileOf(s, there[1])); err != nil {
+		t.Fatal(err)
+	}
+	id, _ := s.DriveAt(testDrives[0])
+	s.RequestScan(id)
+	attach(t, s)
+	for i, b := range there {
+		if info, ok, err := s.Stat(storage.SumCID(b)); !ok || err != nil || info.Corrupt != (i < 2) {
+			t.Errorf("blob %d: %+v, %t, %v", i, info, ok, err)
+		}
+	}
+	if _, err := m.mem.Stat(truncated); err != nil {
+		t.Errorf("the truncated file: %v", err)
+	}
+}
+
 func TestReplacedDriveLeavesNoRows(t *testing.T) {
 	t.Parallel()
 	m, s, _, blobs := startWithDrives(t)

@@ -132,16 +132,19 @@ func (s *Store) adoptFile(ctx context.Context, d *drive.Drive, cid storage.CID, 
 	if held && !old.Corrupt {
 		return true, nil
 	}
-	err = d.CheckSize(cid, s.lay.chunksEnd(cid.Size()))
-	if errors.Is(err, drive.ErrBadFile) { // truncated, or erased since it was listed
-		return false, d.Remove(d.BlobPath(cid))
-	}
-	if err != nil {
-		return false, err
+	fault := d.CheckSize(cid, s.lay.chunksEnd(cid.Size()))
+	switch {
+	case fault != nil && !errors.Is(fault, drive.ErrBadFile):
+		return false, fault
+	case isNotExist(fault): // erased since it was listed
+		return false, nil
 	}
 	old.CID = cid
 	old.raiseTo(m)
-	return false, s.pointAtFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync)
+	if err := s.pointAtFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync); err != nil || fault == nil {
+		return false, err
+	}
+	return false, s.quarantineLocked(cid, fault)
 }
 
 // removeDuplicates deletes the files on a drive whose blobs have a copy elsewhere. It first hashes that
