@@ -415,6 +415,7 @@ func TestPowerLossCatchesMutant(t *testing.T) {
 // TestPowerLossUnderConcurrentWrites: power is lost while several writers share
 // fsyncs.
 func TestPowerLossUnderConcurrentWrites(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	disk := newCrashDisk()
 	rng := rand.New(rand.NewPCG(3, 4))

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // TestEraseIf: may gets the mark that the last writer left, and its answer decides.
@@ -62,6 +63,7 @@ func TestEraseIf(t *testing.T) {
 // TestReclaim: erased blobs give their room back: large ones at once, small ones
 // when there are enough of them. Other blobs stay.
 func TestReclaim(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	o := testOptions(vfs.NewMem())
 	o.layout = layout{chunk: 64 << 10, tinyMax: 16 << 10, smallMax: 256 << 10}

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/testcluster/testenv"
 )
 
 // ledger is the metadata about copies in these tests.
@@ -80,6 +81,7 @@ func owners() []storage.NodeID { return []storage.NodeID{"n2", "n3", "n4"} }
 
 // TestCollect (invariant I13): each copy is erased or kept according to its standing.
 func TestCollect(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	old, fresh := testNow-testGrace, testNow-testGrace+1
 	unclaimed, claimable := testNow-testUnclaimed, testNow-testUnclaimed+1

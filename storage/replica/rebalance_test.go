@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // said is the cluster's side of a move: what a node must report, and what it has
@@ -217,6 +218,7 @@ func TestRebalanceGoesOn(t *testing.T) {
 
 // TestRebalanceIsDropped: if a ring change is cancelled, its fetching ends.
 func TestRebalanceIsDropped(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
