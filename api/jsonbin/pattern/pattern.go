@@ -7,6 +7,8 @@ import (
 	"io"
 	"regexp"
 	"regexp/syntax"
+	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"ringbin/api/web/rawjson"
@@ -14,6 +16,10 @@ import (
 
 // stepsAtOnce is how much work (text length times pattern size) Match may do without checking for a timeout.
 const stepsAtOnce = 64 << 10
+
+// onePassMax is the size of the largest pattern for which package regexp may build a one-pass matcher. That takes
+// quadratic memory: 8 MiB for a pattern of 1 KiB. It builds none if the pattern starts with a group.
+const onePassMax = 64
 
 // ErrTooLarge is the error for a pattern that compiles to too many instructions.
 var ErrTooLarge = errors.New("the regular expression is too large")
@@ -33,6 +39,30 @@ func Size(text string) (int, error) {
 	}
 	return expandedSize(tree), nil
 }
+
+// ParseCost estimates the work of parsing a pattern that is not proportional to its length, in characters that the
+// parser visits. It copies a table for each Unicode class, and visits every character of a range if case is ignored.
+func ParseCost(text string) int {
+	const classCost, lastFolded = 8 << 10, 0x1e943
+	cost := classCost * (strings.Count(text, `\p`) + strings.Count(text, `\P`))
+	if !ignoresCase.MatchString(text) {
+		return cost
+	}
+	for part := range strings.SplitSeq(text, "-") { // all but the first may start with the end of a range
+		last, _ := utf8.DecodeRuneInString(part)
+		if hex, ok := strings.CutPrefix(part, `\x{`); ok {
+			hex, _, _ = strings.Cut(hex, "}")
+			n, _ := strconv.ParseInt(hex, 16, 32) // the parser rejects a malformed number
+			last = rune(n)
+		}
+		if part != "" {
+			cost += int(min(last, lastFolded))
+		}
+	}
+	return cost
+}
+
+var ignoresCase = regexp.MustCompile(`\(\?[msU]*i`)
 
 // expandedSize estimates the size of a compiled pattern. It counts a repeated part as often as the
 // compiler repeats it.
@@ -55,6 +85,9 @@ func Compile(text string, sizeMax int) (*Pattern, error) {
 	}
 	if size > sizeMax {
 		return nil, ErrTooLarge
+	}
+	if size > onePassMax {
+		text = "()" + text
 	}
 	re, err := regexp.Compile(text)
 	if err != nil {

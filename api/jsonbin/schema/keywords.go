@@ -2,18 +2,12 @@ package schema
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/json"
 	"fmt"
-	"hash"
-	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"ringbin/api/jsonbin/pattern"
 	"ringbin/api/web/rawjson"
@@ -25,60 +19,73 @@ type keyword struct {
 	check func(c *checker, v rawjson.Span) string // returns the message for a mismatch, or "" if v is valid
 }
 
-// before reports whether k is checked before the other keyword. The order is "type", then
-// "required", then the rest by name.
-func (k keyword) before(other keyword) bool {
+// compare orders keywords as they are checked: "type", then "required", then the rest by name.
+func (k keyword) compare(other keyword) int {
 	rank := func(name string) int {
 		if i := slices.Index([]string{"type", "required"}, name); i >= 0 {
 			return i
 		}
 		return 2
 	}
-	return cmp.Or(cmp.Compare(rank(k.name), rank(other.name)), cmp.Compare(k.name, other.name)) < 0
+	return cmp.Or(cmp.Compare(rank(k.name), rank(other.name)), cmp.Compare(k.name, other.name))
 }
 
-// rule is a compiled schema, prepared for validation.
+// rule is a schema, prepared for validation.
 type rule struct {
-	keywords     []keyword // in the order that keyword.before defines
-	dependencies []string  // sorted
-	patterns     []jsonschema.Regexp
+	keywords []keyword // in the order that keyword.compare defines
+
+	// Subschemas for the value itself.
+	allOf                      []*node
+	condition, then, otherwise *node
+	dependencies               []namedSchema // sorted
+
+	// Subschemas for its children.
+	tuple           []*node
+	otherItems      *node
+	properties      map[string]*node
+	patterns        []namedSchema // sorted
+	otherProperties *node
 }
 
-// rule returns the rule of a schema and caches it.
-func (c *checker) rule(s *jsonschema.Schema) *rule {
-	r, ok := c.rules[s]
-	if !ok {
-		r = &rule{}
-		c.rules[s] = r
-		r.read(s, c.schema.object(s))
+type namedSchema struct {
+	name   string
+	schema *node
+}
+
+// The rules of schemas without members, which are shared because a document can have 80,000 of them.
+var (
+	acceptAll = &rule{}
+	rejectAll = &rule{keywords: []keyword{{"false schema", func(*checker, rawjson.Span) string { return "boolean schema is false" }}}}
+)
+
+// prepared returns the rule of a schema, which it makes on first use.
+func (n *node) prepared() *rule {
+	if n.rule == nil {
+		n.rule = newRule(n)
 	}
+	return n.rule
+}
+
+func newRule(n *node) *rule {
+	m := n.members
+	switch {
+	case n.isFalse():
+		return rejectAll
+	case len(m) == 0:
+		return acceptAll
+	}
+	r := &rule{condition: m["if"], then: m["then"], otherwise: m["else"]}
+	if n.ref != nil {
+		return r // draft-07 ignores the keywords beside $ref; released versions still apply "if"
+	}
+	r.allOf = m["allOf"].asList()
+	r.compileForAnything(m)
+	r.compileForNumbers(m)
+	r.compileForStrings(m)
+	r.compileForArrays(m)
+	r.compileForObjects(m)
+	slices.SortStableFunc(r.keywords, keyword.compare)
 	return r
-}
-
-// read fills r with the checks of the compiled schema s. It takes numbers and type names from `object`,
-// the schema's parsed JSON, because the compiled schema does not preserve how they were written.
-func (r *rule) read(s *jsonschema.Schema, object map[string]any) {
-	if s.Ref != nil {
-		return // draft-07 ignores all keywords beside $ref
-	}
-	if s.Bool != nil && !*s.Bool {
-		r.add("false schema", func(*checker, rawjson.Span) string { return "boolean schema is false" })
-	}
-	r.dependencies = slices.Sorted(maps.Keys(s.Dependencies))
-	r.patterns = slices.SortedFunc(maps.Keys(s.PatternProperties), func(a, b jsonschema.Regexp) int {
-		return cmp.Compare(a.String(), b.String())
-	})
-	r.compileForAnything(s, object)
-	r.compileForNumbers(object)
-	r.compileForStrings(s)
-	r.compileForArrays(s)
-	r.compileForObjects(s)
-	slices.SortFunc(r.keywords, func(a, b keyword) int {
-		if a.before(b) {
-			return -1
-		}
-		return 1
-	})
 }
 
 func (r *rule) add(name string, check func(c *checker, v rawjson.Span) string) {
@@ -96,35 +103,37 @@ func (r *rule) addFor(kind, name string, holds func(c *checker, v rawjson.Span) 
 	})
 }
 
-func (r *rule) compileForAnything(s *jsonschema.Schema, object map[string]any) {
-	if s.Types != nil {
-		types := namesOf(object["type"])
-		r.add("type", func(c *checker, v rawjson.Span) string {
-			if slices.ContainsFunc(types, func(t string) bool { return isOfType(c.value(v), t) }) {
-				return ""
-			}
-			return "should be " + strings.Join(types, ",")
-		})
+func (r *rule) compileForAnything(m map[string]*node) {
+	if types := m["type"].asStrings(); types != nil {
+		r.add("type", ifNot(func(c *checker, v rawjson.Span) bool {
+			return slices.ContainsFunc(types, func(t string) bool { return isOfType(c.value(v), t) })
+		}, "should be "+strings.Join(types, ",")))
 	}
-	if s.Enum != nil {
-		allowed := map[string]bool{}
-		for _, one := range s.Enum.Values {
-			allowed[canonicalOf(one)] = true
+	if values := m["enum"].asList(); values != nil {
+		r.add("enum", ifNot(isOneOf(values), "should be equal to one of the allowed values"))
+	}
+	if constant := m["const"]; constant != nil {
+		r.add("const", ifNot(isOneOf([]*node{constant}), "should be equal to constant"))
+	}
+	if not := m["not"]; not != nil {
+		r.add("not", ifNot(func(c *checker, v rawjson.Span) bool { return !c.isValid(v, not) }, "should NOT be valid"))
+	}
+	if schemas := m["anyOf"].asList(); schemas != nil {
+		r.add("anyOf", ifNot(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 1) > 0 }, "should match some schema in anyOf"))
+	}
+	if schemas := m["oneOf"].asList(); schemas != nil {
+		r.add("oneOf", ifNot(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 2) == 1 }, "should match exactly one schema in oneOf"))
+	}
+}
+
+func isOneOf(values []*node) func(c *checker, v rawjson.Span) bool {
+	var allowed map[digest]bool
+	return func(c *checker, v rawjson.Span) bool {
+		if allowed == nil {
+			c.spend(len(values[0].parent.text))
+			allowed = digestSet(values)
 		}
-		r.add("enum", ifNot(func(c *checker, v rawjson.Span) bool { return allowed[c.canonical(v)] }, "should be equal to one of the allowed values"))
-	}
-	if s.Const != nil {
-		constant := canonicalOf(*s.Const)
-		r.add("const", ifNot(func(c *checker, v rawjson.Span) bool { return c.canonical(v) == constant }, "should be equal to constant"))
-	}
-	if s.Not != nil {
-		r.add("not", ifNot(func(c *checker, v rawjson.Span) bool { return !c.isValid(v, s.Not) }, "should NOT be valid"))
-	}
-	if s.AnyOf != nil {
-		r.add("anyOf", ifNot(func(c *checker, v rawjson.Span) bool { return c.countValid(v, s.AnyOf, 1) > 0 }, "should match some schema in anyOf"))
-	}
-	if s.OneOf != nil {
-		r.add("oneOf", ifNot(func(c *checker, v rawjson.Span) bool { return c.countValid(v, s.OneOf, 2) == 1 }, "should match exactly one schema in oneOf"))
+		return allowed[c.digest(v)]
 	}
 }
 
@@ -138,7 +147,7 @@ func ifNot(holds func(c *checker, v rawjson.Span) bool, text string) func(c *che
 }
 
 // countValid counts the schemas that accept a value, and stops at limit.
-func (c *checker) countValid(v rawjson.Span, schemas []*jsonschema.Schema, limit int) int {
+func (c *checker) countValid(v rawjson.Span, schemas []*node, limit int) int {
 	n := 0
 	for _, s := range schemas {
 		if n < limit && c.isValid(v, s) {
@@ -153,24 +162,7 @@ func isOfType(value []byte, name string) bool {
 	return kind == name || name == "integer" && kind == rawjson.TypeNumber && rawjson.ParseDecimal(value).IsInteger()
 }
 
-// namesOf returns the value of a keyword such as "type", which may be one string or a list of strings, as a slice.
-func namesOf(v any) []string {
-	switch v := v.(type) {
-	case string:
-		return []string{v}
-	case []any:
-		var names []string
-		for _, one := range v {
-			if name, ok := one.(string); ok {
-				names = append(names, name)
-			}
-		}
-		return names
-	}
-	return nil
-}
-
-func (r *rule) compileForNumbers(object map[string]any) {
+func (r *rule) compileForNumbers(m map[string]*node) {
 	for _, k := range []struct {
 		name, text string
 		holds      func(value, limit rawjson.Decimal) bool
@@ -181,38 +173,40 @@ func (r *rule) compileForNumbers(object map[string]any) {
 		{"exclusiveMaximum", "should be < ", func(value, limit rawjson.Decimal) bool { return value.Compare(limit) < 0 }},
 		{"multipleOf", "should be multiple of ", rawjson.Decimal.IsMultipleOf},
 	} {
-		number, ok := object[k.name].(json.Number)
-		if !ok {
+		number := m[k.name]
+		if number == nil {
 			continue
 		}
-		limit := rawjson.ParseDecimal([]byte(number))
+		limit := rawjson.ParseDecimal(number.text)
 		r.addFor(rawjson.TypeNumber, k.name, func(c *checker, v rawjson.Span) bool {
-			return c.spend(len(number)) && k.holds(rawjson.ParseDecimal(c.value(v)), limit)
-		}, k.text+number.String())
+			return c.spend(len(number.text)) && k.holds(rawjson.ParseDecimal(c.value(v)), limit)
+		}, k.text+string(number.text))
 	}
 }
 
-func (r *rule) compileForStrings(s *jsonschema.Schema) {
-	length := func(c *checker, v rawjson.Span) int { return utf8.RuneCountInString(rawjson.Unquote(c.value(v))) }
-	r.addBound(rawjson.TypeString, "minLength", s.MinLength, length, "should NOT be shorter than %d characters")
-	r.addBound(rawjson.TypeString, "maxLength", s.MaxLength, length, "should NOT be longer than %d characters")
-	if s.Pattern != nil {
-		r.addFor(rawjson.TypeString, "pattern", func(c *checker, v rawjson.Span) bool { return c.matches(s.Pattern, rawjson.Unquote(c.value(v))) },
-			`should match pattern "`+s.Pattern.String()+`"`)
+func (r *rule) compileForStrings(m map[string]*node) {
+	length := func(c *checker, v rawjson.Span) int { return utf8.RuneCount(unquote(c.value(v))) }
+	r.addBound(rawjson.TypeString, "minLength", m["minLength"], length, "should NOT be shorter than %d characters")
+	r.addBound(rawjson.TypeString, "maxLength", m["maxLength"], length, "should NOT be longer than %d characters")
+	if text, ok := m["pattern"].asString(); ok {
+		r.addFor(rawjson.TypeString, "pattern", func(c *checker, v rawjson.Span) bool { return c.matches(text, rawjson.Unquote(c.value(v))) },
+			`should match pattern "`+text+`"`)
 	}
-	if s.Format != nil {
-		holds := func(c *checker, v rawjson.Span) bool { return s.Format.Validate(rawjson.Unquote(c.value(v))) == nil }
-		if s.Format.Name == "regex" {
-			holds = (*checker).isPattern // the library's own check would compile the regexp without a cost limit
-		}
-		r.addFor(rawjson.TypeString, "format", holds, `should match format "`+s.Format.Name+`"`)
+	if format, ok := m["format"].asString(); format == "regex" {
+		r.addFor(rawjson.TypeString, "format", (*checker).isPattern, `should match format "regex"`)
+	} else if ok {
+		r.addFor(rawjson.TypeString, "format", func(c *checker, v rawjson.Span) bool { return hasFormat(rawjson.Unquote(c.value(v)), format) },
+			`should match format "`+format+`"`)
 	}
 }
 
 // isPattern reports whether a text is a regular expression that a schema may contain.
 func (c *checker) isPattern(v rawjson.Span) bool {
 	text := rawjson.Unquote(c.value(v))
-	if len(text) > patternMax || !c.spend(len(text)*stepCost) {
+	if len(text) > patternMax {
+		return false
+	}
+	if cost := pattern.ParseCost(text); cost > workMax || !c.spend(len(text)*stepCost+cost) {
 		return false
 	}
 	size, err := pattern.Size(text)
@@ -220,39 +214,47 @@ func (c *checker) isPattern(v rawjson.Span) bool {
 }
 
 // addBound adds a keyword such as minLength or maxItems, which limits a size that the function
-// `measure` computes. It does nothing if limit is nil.
-func (r *rule) addBound(kind, name string, limit *int, measure func(c *checker, v rawjson.Span) int, text string) {
-	if limit == nil {
+// `measure` computes. It does nothing if bound is nil.
+func (r *rule) addBound(kind, name string, bound *node, measure func(c *checker, v rawjson.Span) int, text string) {
+	if bound == nil {
 		return
 	}
-	holds := func(c *checker, v rawjson.Span) bool { return measure(c, v) >= *limit }
+	limit := bound.asCount()
+	holds := func(c *checker, v rawjson.Span) bool { return measure(c, v) >= limit }
 	if strings.HasPrefix(name, "max") {
-		holds = func(c *checker, v rawjson.Span) bool { return measure(c, v) <= *limit }
+		holds = func(c *checker, v rawjson.Span) bool { return measure(c, v) <= limit }
 	}
-	r.addFor(kind, name, holds, fmt.Sprintf(text, *limit))
+	r.addFor(kind, name, holds, fmt.Sprintf(text, limit))
 }
 
-func (r *rule) compileForArrays(s *jsonschema.Schema) {
-	r.addBound(rawjson.TypeArray, "minItems", s.MinItems, (*checker).count, "should NOT have fewer than %d items")
-	r.addBound(rawjson.TypeArray, "maxItems", s.MaxItems, (*checker).count, "should NOT have more than %d items")
-	if items, ok := s.Items.([]*jsonschema.Schema); ok && s.AdditionalItems == false {
-		maximum := len(items)
-		r.addBound(rawjson.TypeArray, "maxItems", &maximum, (*checker).count, "should NOT have more than %d items")
-		r.keywords[len(r.keywords)-1].name = "additionalItems"
+func (r *rule) compileForArrays(m map[string]*node) {
+	const tooMany = "should NOT have more than %d items"
+	r.addBound(rawjson.TypeArray, "minItems", m["minItems"], (*checker).count, "should NOT have fewer than %d items")
+	r.addBound(rawjson.TypeArray, "maxItems", m["maxItems"], (*checker).count, tooMany)
+	switch r.tuple = m["items"].asList(); {
+	case r.tuple == nil:
+		r.otherItems = m["items"]
+	case m["additionalItems"].isFalse():
+		r.addFor(rawjson.TypeArray, "additionalItems", func(c *checker, v rawjson.Span) bool { return c.count(v) <= len(r.tuple) },
+			fmt.Sprintf(tooMany, len(r.tuple)))
+	default:
+		r.otherItems = m["additionalItems"]
 	}
-	if s.UniqueItems {
+	if m["uniqueItems"].isTrue() {
 		r.add("uniqueItems", (*checker).duplicates)
 	}
-	if s.Contains != nil {
-		r.addFor(rawjson.TypeArray, "contains", func(c *checker, v rawjson.Span) bool {
-			for one := range c.children(v) {
-				if c.isValid(one.Span, s.Contains) {
-					return true
-				}
-			}
-			return false
-		}, "should contain a valid item")
+	if wanted := m["contains"]; wanted != nil {
+		r.addFor(rawjson.TypeArray, "contains", func(c *checker, v rawjson.Span) bool { return c.contains(v, wanted) }, "should contain a valid item")
 	}
+}
+
+func (c *checker) contains(v rawjson.Span, wanted *node) bool {
+	for one := range c.children(v) {
+		if c.isValid(one.Span, wanted) {
+			return true
+		}
+	}
+	return false
 }
 
 // duplicates reports the first item that equals an earlier one.
@@ -260,129 +262,118 @@ func (c *checker) duplicates(v rawjson.Span) string {
 	if rawjson.TypeOf(c.value(v)) != rawjson.TypeArray {
 		return ""
 	}
-	seen := map[string]int{}
+	// Clearing a map takes time in proportion to the largest size that it has had.
+	if c.seenMax = max(c.seenMax, len(c.seen)); c.seenMax > stepCost+v.End-v.Start {
+		c.seen, c.seenMax = map[digest]int32{}, 0
+	}
+	clear(c.seen)
 	for one := range c.children(v) {
-		if !c.step() {
-			return ""
+		d := c.digest(one.Span)
+		if before, ok := c.seen[d]; ok {
+			return c.message("should NOT have duplicate items (items ## ", strconv.Itoa(int(before)), " and ", strconv.Itoa(one.Index), " are identical)")
 		}
-		text := c.canonical(one.Span)
-		if before, ok := seen[text]; ok {
-			return fmt.Sprintf("should NOT have duplicate items (items ## %d and %d are identical)", before, one.Index)
-		}
-		seen[text] = one.Index
+		c.seen[d] = int32(one.Index)
 	}
 	return ""
 }
 
-func (r *rule) compileForObjects(s *jsonschema.Schema) {
-	r.addBound(rawjson.TypeObject, "minProperties", s.MinProperties, (*checker).count, "should NOT have fewer than %d properties")
-	r.addBound(rawjson.TypeObject, "maxProperties", s.MaxProperties, (*checker).count, "should NOT have more than %d properties")
-	if len(s.Required) > 0 {
+func (r *rule) compileForObjects(m map[string]*node) {
+	r.addBound(rawjson.TypeObject, "minProperties", m["minProperties"], (*checker).count, "should NOT have fewer than %d properties")
+	r.addBound(rawjson.TypeObject, "maxProperties", m["maxProperties"], (*checker).count, "should NOT have more than %d properties")
+	if len(m["required"].asList()) > 0 {
+		required := newNameSet(m["required"])
 		r.add("required", func(c *checker, v rawjson.Span) string {
-			if name, ok := c.missing(v, s.Required); ok {
-				return "should have required property '" + name + "'"
+			if name, ok := c.missing(v, required); ok {
+				return c.message("should have required property '", name, "'")
 			}
 			return ""
 		})
 	}
-	if s.AdditionalProperties == false {
-		r.addFor(rawjson.TypeObject, "additionalProperties", func(c *checker, v rawjson.Span) bool {
-			for one := range c.children(v) {
-				if len(c.forMember(s, rawjson.Unquote(one.Name))) == 0 {
-					return false
-				}
-			}
-			return true
-		}, "should NOT have additional properties")
+	r.properties, r.patterns = m["properties"].asMap(), sortedMembers(m["patternProperties"])
+	if m["additionalProperties"].isFalse() {
+		r.addFor(rawjson.TypeObject, "additionalProperties", r.knowsAllMembers, "should NOT have additional properties")
+	} else {
+		r.otherProperties = m["additionalProperties"]
 	}
-	for _, name := range r.dependencies {
-		if wanted, ok := s.Dependencies[name].([]string); ok {
-			r.add("dependencies", func(c *checker, v rawjson.Span) string {
-				if missing, ok := c.missing(v, wanted); ok && c.has(v, name) {
-					return "should have property " + missing + " when property " + name + " is present"
-				}
-				return ""
-			})
+	for _, d := range sortedMembers(m["dependencies"]) {
+		if !d.schema.is(rawjson.TypeArray) {
+			r.dependencies = append(r.dependencies, d)
+			continue
 		}
+		wanted := newNameSet(d.schema)
+		r.add("dependencies", func(c *checker, v rawjson.Span) string {
+			if missing, ok := c.missing(v, wanted); ok && c.has(v, d.name) {
+				return c.message("should have property ", missing, " when property ", d.name, " is present")
+			}
+			return ""
+		})
 	}
-	if s.PropertyNames != nil {
-		r.add("propertyNames", func(c *checker, v rawjson.Span) string { return c.badName(v, s.PropertyNames) })
+	if names := m["propertyNames"]; names != nil {
+		r.add("propertyNames", func(c *checker, v rawjson.Span) string { return c.badName(v, names) })
 	}
 }
 
+func sortedMembers(object *node) (all []namedSchema) {
+	members := object.asMap()
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		all = append(all, namedSchema{name, members[name]})
+	}
+	return all
+}
+
+// knowsAllMembers reports whether "properties" or "patternProperties" covers each member of an object.
+func (r *rule) knowsAllMembers(c *checker, v rawjson.Span) bool {
+	for one := range c.children(v) {
+		name := unquote(one.Name)
+		if r.properties[string(name)] == nil && !slices.ContainsFunc(r.patterns, func(p namedSchema) bool { return c.matches(p.name, string(name)) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// nameSet is a list of member names that an object must have.
+type nameSet struct {
+	names []string
+	index map[string]int // into names
+	found []bool         // scratch space of checker.missing
+}
+
+func newNameSet(list *node) *nameSet {
+	s := &nameSet{names: list.asStrings(), index: map[string]int{}, found: make([]bool, len(list.items))}
+	for i, name := range s.names {
+		s.index[name] = i
+	}
+	return s
+}
+
 // missing returns the first of the names that an object does not have.
-func (c *checker) missing(v rawjson.Span, names []string) (string, bool) {
-	if rawjson.TypeOf(c.value(v)) != rawjson.TypeObject {
+func (c *checker) missing(v rawjson.Span, wanted *nameSet) (string, bool) {
+	if rawjson.TypeOf(c.value(v)) != rawjson.TypeObject || !c.spend(len(wanted.names)) {
 		return "", false
 	}
-	there := map[string]bool{}
+	clear(wanted.found)
 	for one := range c.children(v) {
-		there[rawjson.Unquote(one.Name)] = true
-	}
-	for _, name := range names {
-		if !there[name] {
-			return name, true
+		if i, ok := wanted.index[string(unquote(one.Name))]; ok {
+			wanted.found[i] = true
 		}
+	}
+	if i := slices.Index(wanted.found, false); i >= 0 {
+		return wanted.names[i], true
 	}
 	return "", false
 }
 
 // badName reports the first member whose name does not match the schema `names`, the value of propertyNames.
-func (c *checker) badName(v rawjson.Span, names *jsonschema.Schema) string {
+func (c *checker) badName(v rawjson.Span, names *node) string {
 	for one := range c.children(v) {
 		if one.Name == nil {
 			return ""
 		}
 		colon := one.Start - 1
 		if !c.isValid(rawjson.Span{Start: colon - len(one.Name), End: colon}, names) {
-			return "property name '" + rawjson.Unquote(one.Name) + "' is invalid"
+			return c.message("property name '", rawjson.Unquote(one.Name), "' is invalid")
 		}
 	}
 	return ""
-}
-
-// canonical returns a key that is equal for equal JSON values, however they are spelled. For an
-// object or array the key is a hash, so that its size does not grow with the nesting.
-func (c *checker) canonical(v rawjson.Span) string {
-	switch value := c.value(v); rawjson.TypeOf(value) {
-	case rawjson.TypeNumber:
-		return rawjson.ParseDecimal(value).String()
-	case rawjson.TypeString:
-		return `"` + rawjson.Unquote(value)
-	case rawjson.TypeArray:
-		h := sha256.New()
-		for one := range c.children(v) {
-			writePart(h, c.canonical(one.Span))
-		}
-		return string(h.Sum([]byte{'['}))
-	case rawjson.TypeObject:
-		members := map[string]string{}
-		for one := range c.children(v) {
-			members[rawjson.Unquote(one.Name)] = c.canonical(one.Span)
-		}
-		h := sha256.New()
-		for _, name := range slices.Sorted(maps.Keys(members)) {
-			writePart(h, name)
-			writePart(h, members[name])
-		}
-		return string(h.Sum([]byte{'{'}))
-	default:
-		return string(value)
-	}
-}
-
-func writePart(h hash.Hash, part string) {
-	var size [8]byte
-	binary.BigEndian.PutUint64(size[:], uint64(len(part)))
-	_, _ = h.Write(size[:]) // never fails
-	_, _ = io.WriteString(h, part)
-}
-
-func canonicalOf(v any) string {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("schema: parsed JSON can't be written: " + err.Error())
-	}
-	c := &checker{text: text} // a part of a schema is small enough to need no time limit
-	return c.canonical(rawjson.Span{End: len(text)})
 }

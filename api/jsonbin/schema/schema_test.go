@@ -268,7 +268,7 @@ func TestKeywordsCountTheirWork(t *testing.T) {
 		"patternProperties": {`{"patternProperties":{` + names(500, `"^z#$":true`) + `}}`, members},
 		"dependencies":      {`{"dependencies":{` + names(1000, `"z#":{"type":"object"}`) + `}}`, members},
 		"names needed":      {`{"dependencies":{` + names(1000, `"z#":["a"]`) + `}}`, members},
-		"uniqueItems":       {`{"uniqueItems":true}`, deep},
+		"uniqueItems":       {`{"allOf":[` + names(500, `{"uniqueItems":true}`) + `]}`, deep},
 		"enum":              {`{"anyOf":[` + names(500, `{"enum":[#]}`) + `]}`, deep},
 		"pattern":           {`{"items":{"pattern":"(a?){20}b"}}`, `["` + strings.Repeat("a", 100_000) + `"]`},
 		"format":            {`{"items":{"format":"regex"}}`, `[` + names(200, `"`+strings.Repeat("a", 1000)+`"`) + `]`},

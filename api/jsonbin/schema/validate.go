@@ -5,22 +5,26 @@ import (
 	"errors"
 	"iter"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"ringbin/api/jsonbin/pattern"
 	"ringbin/api/web/rawjson"
 )
 
-// Limits on validating one record. They are needed because even a tiny schema can cause unbounded
-// work. The time limit comes from the caller's context.
+// Limits on validating one record. They are needed because even a tiny schema can cause unbounded work.
 const (
-	depthMax = 10_000 // deepest recursion, reached by schemas that refer to each other
+	depthMax = 10_000  // deepest recursion, reached by schemas that refer to each other
+	stackMax = 1 << 18 // schemas that apply to a value and its parents together
+	// cpuMax limits CPU time and not elapsed time, so that a busy node accepts the same records as an idle one.
+	// A record above cpuMaxBytes gets proportionally more.
+	cpuMax      = 750 * time.Millisecond
+	cpuMaxBytes = 1 << 20
 	// stepCost is the fixed overhead of one validation step. Work is measured in bytes read, so a
 	// step counts as this many bytes in addition to those it really reads.
 	stepCost = 256
@@ -42,31 +46,57 @@ func (m *Mismatch) String() string {
 // checked before children, and siblings in the order of the record. For one value, "type" is checked first, then
 // "required", then the other keywords by name. The only error is ErrTooCostly, also when ctx ends.
 func (s *Schema) Validate(ctx context.Context, record []byte) (*Mismatch, error) {
-	c := &checker{meter: rawjson.NewMeter(ctx), text: record, schema: s, rules: map[*jsonschema.Schema]*rule{}}
-	m := c.check(rawjson.Span{End: len(record)}, []*jsonschema.Schema{s.root})
-	if c.exhausted {
+	runtime.LockOSThread() // for threadCPUTime
+	defer runtime.UnlockOSThread()
+	limit := max(cpuMax, cpuMax/cpuMaxBytes*time.Duration(len(record)))
+	start, startCPU := time.Now(), threadCPUTime()
+	c := &checker{text: record, schema: s, seen: map[digest]int32{}, meter: rawjson.NewMeterFunc(func() error {
+		if time.Since(start) > limit && threadCPUTime()-startCPU > limit { // the first test saves a system call
+			return ErrTooCostly
+		}
+		return ctx.Err()
+	})}
+	c.push(s.root, 0)
+	text := c.check(rawjson.Span{End: len(record)}, 0)
+	switch {
+	case c.exhausted:
 		return nil, ErrTooCostly
+	case text == "":
+		return nil, nil //nolint:nilnil // the record is valid
 	}
-	return m, nil
+	slices.Reverse(c.path)
+	return &Mismatch{path: strings.Join(c.path, ""), text: text}, nil
 }
 
 // checker is the state of one validation.
 type checker struct {
-	meter     rawjson.Meter
-	text      []byte
-	schema    *Schema
-	rules     map[*jsonschema.Schema]*rule
+	meter  rawjson.Meter
+	text   []byte
+	schema *Schema
+	// stack has a frame for each call of check, with the schemas that apply to that call's value.
+	stack     []applied
 	depth     int
-	exhausted bool // a limit was exceeded, so all further results are invalid
+	probes    int      // calls of isValid in progress, which need no message
+	path      []string // of the mismatch, innermost part first
+	exhausted bool     // a limit was exceeded, so all further results are invalid
+
+	digester digester
+	seen     map[digest]int32 // scratch space of duplicates
+	seenMax  int              // the most entries that seen has had
+}
+
+// applied is an entry of checker.stack.
+type applied struct {
+	schema   *node
+	previous int // the value of schema.position before this entry was pushed
 }
 
 // step counts one step and reports whether the validation may go on.
 func (c *checker) step() bool { return c.spend(stepCost) }
 
-// spend counts the given number of bytes as processed. It returns false once the validation has
-// timed out or recursed too deeply.
+// spend counts the given number of bytes as processed. It returns false once the validation has exceeded a limit.
 func (c *checker) spend(bytes int) bool {
-	c.exhausted = c.exhausted || c.depth > depthMax || !c.meter.Spend(bytes)
+	c.exhausted = c.exhausted || c.depth > depthMax || len(c.stack) > stackMax || !c.meter.Spend(bytes)
 	return !c.exhausted
 }
 
@@ -74,7 +104,7 @@ func (c *checker) spend(bytes int) bool {
 func (c *checker) children(v rawjson.Span) iter.Seq[rawjson.Child] {
 	return func(yield func(rawjson.Child) bool) {
 		for one := range rawjson.Children(c.text, v) {
-			if !c.spend(len(one.Name)+one.End-one.Start) || !yield(one) {
+			if !c.spend(stepCost/8+len(one.Name)+one.End-one.Start) || !yield(one) {
 				return
 			}
 		}
@@ -82,138 +112,168 @@ func (c *checker) children(v rawjson.Span) iter.Seq[rawjson.Child] {
 }
 
 // matches reports whether a text matches a pattern of the schema.
-func (c *checker) matches(compiled jsonschema.Regexp, text string) bool {
-	p, ok := compiled.(*pattern.Pattern)
-	matched := ok && c.step() && p.Match(text, &c.meter)
+func (c *checker) matches(expression, text string) bool {
+	if !c.spend(stepCost + len(expression)) {
+		return false
+	}
+	p := c.schema.patterns[expression]
+	if p == nil {
+		var err error
+		p, err = pattern.Compile(expression, patternsMax)
+		if c.exhausted = err != nil; !c.spend(len(expression) * stepCost) { // the survey has parsed it, so err is nil
+			return false
+		}
+		c.schema.patterns[expression] = p
+	}
+	matched := p.Match(text, &c.meter)
 	return c.spend(0) && matched
 }
 
-// check validates a value and its children against all the schemas, and returns the first mismatch, or nil.
-func (c *checker) check(v rawjson.Span, schemas []*jsonschema.Schema) *Mismatch {
+// push adds a schema to the topmost frame of the stack, which starts at the index `frame`, unless it is nil or there already.
+func (c *checker) push(s *node, frame int) {
+	if s != nil && s.position <= frame {
+		c.stack = append(c.stack, applied{s, s.position})
+		s.position = len(c.stack)
+	}
+}
+
+// check validates a value and its children against the schemas in the topmost frame, and pops that frame. It returns
+// the message for the first mismatch, or "".
+func (c *checker) check(v rawjson.Span, frame int) string {
 	c.depth++
-	defer func() { c.depth-- }()
-	all := c.expand(v, schemas)
-	if m := c.validateValue(v, all); m != nil {
-		return m
+	c.expand(v, frame)
+	text := c.validateValue(v, frame)
+	if text == "" && rawjson.IsContainer(c.text[v.Start]) {
+		text = c.validateChildren(v, frame)
 	}
-	for one := range c.children(v) {
-		below := c.childSchemas(all, one)
-		if len(below) == 0 {
-			continue
-		}
-		if m := c.check(one.Span, below); m != nil {
-			m.path = pathPart(one) + m.path
-			return m
-		}
+	for _, a := range c.stack[frame:] {
+		a.schema.position = a.previous
 	}
-	return nil
+	c.stack = c.stack[:frame]
+	c.depth--
+	return text
 }
 
-func (c *checker) isValid(v rawjson.Span, s *jsonschema.Schema) bool {
-	return c.check(v, []*jsonschema.Schema{s}) == nil
+func (c *checker) isValid(v rawjson.Span, s *node) bool {
+	frame := len(c.stack)
+	c.push(s, frame)
+	c.probes++
+	text := c.check(v, frame)
+	c.probes--
+	return text == ""
 }
 
-// expand returns the given schemas, plus every subschema that they apply to the value v itself
+// message joins the parts of the message for a mismatch, unless it would be discarded.
+func (c *checker) message(parts ...string) string {
+	if c.probes > 0 {
+		return "is invalid"
+	}
+	return strings.Join(parts, "")
+}
+
+// expand adds to a frame every subschema that its schemas apply to the value v itself
 // through $ref, allOf, if/then/else or dependencies.
-func (c *checker) expand(v rawjson.Span, schemas []*jsonschema.Schema) []*jsonschema.Schema {
-	all := slices.Clone(schemas)
-	add := func(s *jsonschema.Schema) {
-		if s != nil && !slices.Contains(all, s) {
-			all = append(all, s)
+func (c *checker) expand(v rawjson.Span, frame int) {
+	for i := frame; i < len(c.stack) && c.step(); i++ {
+		s := c.stack[i].schema
+		r := s.prepared()
+		c.push(s.ref, frame)
+		c.spend(len(r.allOf) + len(r.dependencies))
+		for _, one := range r.allOf {
+			c.push(one, frame)
 		}
-	}
-	for i := 0; i < len(all) && c.step(); i++ {
-		s := all[i]
-		add(s.Ref)
-		for _, one := range s.AllOf {
-			add(one)
-		}
-		if s.If != nil {
-			if c.isValid(v, s.If) {
-				add(s.Then)
+		if r.condition != nil {
+			if c.isValid(v, r.condition) {
+				c.push(r.then, frame)
 			} else {
-				add(s.Else)
+				c.push(r.otherwise, frame)
 			}
 		}
-		for _, name := range c.rule(s).dependencies {
-			if one, ok := s.Dependencies[name].(*jsonschema.Schema); ok && c.has(v, name) {
-				add(one)
+		for _, d := range r.dependencies {
+			if c.has(v, d.name) {
+				c.push(d.schema, frame)
 			}
 		}
 	}
-	return all
 }
 
-// validateValue validates a value, but not its children, against the schemas in `all`. It returns the first mismatch, or nil.
-func (c *checker) validateValue(v rawjson.Span, all []*jsonschema.Schema) *Mismatch {
-	var first *keyword
-	text := ""
+// validateValue validates a value, but not its children. It returns the message for the first mismatch, or "".
+func (c *checker) validateValue(v rawjson.Span, frame int) (text string) {
+	var first keyword
 	cost := stepCost
 	if !rawjson.IsContainer(c.text[v.Start]) {
 		cost += v.End - v.Start // the bytes of a container are counted in c.children
 	}
-	for _, s := range all {
-		for i, k := range c.rule(s).keywords {
+	for i := frame; i < len(c.stack) && !c.exhausted; i++ {
+		for _, k := range c.stack[i].schema.prepared().keywords {
 			if !c.spend(cost) {
-				return nil
+				return ""
 			}
-			if first != nil && !k.before(*first) {
+			if text != "" && k.compare(first) >= 0 {
 				break
 			}
 			if found := k.check(c, v); found != "" {
-				first, text = &c.rule(s).keywords[i], found
+				first, text = k, found
 				break
 			}
 		}
 	}
-	if first == nil {
-		return nil
-	}
-	return &Mismatch{text: text}
+	return text
 }
 
-// childSchemas lists the schemas that apply to a given member or item of a value.
-func (c *checker) childSchemas(all []*jsonschema.Schema, one rawjson.Child) []*jsonschema.Schema {
-	var below []*jsonschema.Schema
-	for _, s := range all {
-		if one.Name == nil {
-			below = append(below, forItem(s, one.Index)...)
+// validateChildren validates the members or items of a value. It returns the message for the first mismatch, or "".
+func (c *checker) validateChildren(v rawjson.Span, frame int) string {
+	below := len(c.stack)
+	for one := range c.children(v) {
+		var name []byte
+		if one.Name != nil {
+			name = unquote(one.Name)
+		}
+		for i := frame; i < below && c.spend(stepCost/8+len(name)); i++ {
+			switch r := c.stack[i].schema.prepared(); {
+			case one.Name != nil:
+				c.pushForMember(r, name, below)
+			case one.Index < len(r.tuple):
+				c.push(r.tuple[one.Index], below)
+			default:
+				c.push(r.otherItems, below)
+			}
+		}
+		if len(c.stack) == below {
 			continue
 		}
-		below = append(below, c.forMember(s, rawjson.Unquote(one.Name))...)
+		if text := c.check(one.Span, below); text != "" {
+			if c.probes == 0 {
+				c.path = append(c.path, pathPart(one))
+			}
+			return text
+		}
 	}
-	return below
+	return ""
 }
 
-func forItem(s *jsonschema.Schema, index int) []*jsonschema.Schema {
-	switch items := s.Items.(type) {
-	case *jsonschema.Schema:
-		return []*jsonschema.Schema{items}
-	case []*jsonschema.Schema:
-		if index < len(items) {
-			return items[index : index+1]
-		}
-		if more, ok := s.AdditionalItems.(*jsonschema.Schema); ok {
-			return []*jsonschema.Schema{more}
+// pushForMember adds the subschemas of r that apply to a member to a frame.
+func (c *checker) pushForMember(r *rule, name []byte, frame int) {
+	property := r.properties[string(name)]
+	c.push(property, frame)
+	known := property != nil
+	for _, p := range r.patterns {
+		if !c.exhausted && c.matches(p.name, string(name)) {
+			c.push(p.schema, frame)
+			known = true
 		}
 	}
-	return nil
+	if !known {
+		c.push(r.otherProperties, frame)
+	}
 }
 
-func (c *checker) forMember(s *jsonschema.Schema, name string) []*jsonschema.Schema {
-	var found []*jsonschema.Schema
-	if one, ok := s.Properties[name]; ok {
-		found = append(found, one)
+func (c *checker) digest(v rawjson.Span) digest {
+	if !c.spend(stepCost + v.End - v.Start) {
+		return digest{}
 	}
-	for _, p := range c.rule(s).patterns {
-		if c.matches(p, name) {
-			found = append(found, s.PatternProperties[p])
-		}
-	}
-	if more, ok := s.AdditionalProperties.(*jsonschema.Schema); ok && len(found) == 0 {
-		found = append(found, more)
-	}
-	return found
+	d, _ := c.digester.digest(c.value(v))
+	return d
 }
 
 // has reports whether a value is an object with a member of that name.

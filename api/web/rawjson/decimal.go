@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"math/big"
+	"slices"
+	"strconv"
 )
 
 // Decimal is the exact value of a JSON number: 0.<digits> * 10^exp. Its memory grows with the text
@@ -18,15 +20,15 @@ type Decimal struct {
 // text can have, so a number with a capped exponent is still huge (or tiny), whatever its digits are.
 const exponentMax = 1 << 56
 
-// ParseDecimal parses the text of a JSON number.
+// ParseDecimal parses the text of a JSON number. The result may share memory with the text.
 func ParseDecimal(number []byte) Decimal {
 	rest, negative := bytes.CutPrefix(number, []byte("-"))
 	mantissa, exponent := rest, int64(0)
-	if e := bytes.IndexAny(rest, "eE"); e >= 0 {
+	if e := max(bytes.IndexByte(rest, 'e'), bytes.IndexByte(rest, 'E')); e >= 0 {
 		mantissa, exponent = rest[:e], parseExponent(rest[e+1:])
 	}
 	whole, fraction, _ := bytes.Cut(mantissa, []byte("."))
-	digits := append(bytes.Clone(whole), fraction...)
+	digits := append(slices.Clip(whole), fraction...) // an integer needs no copy
 	exp := exponent + int64(len(whole))
 	significant := bytes.TrimLeft(digits, "0")
 	exp -= int64(len(digits) - len(significant))
@@ -112,15 +114,17 @@ func remainder(digits []byte, divisor *big.Int) *big.Int {
 }
 
 // String returns a canonical form: two Decimals have the same string exactly if they are equal.
-func (d Decimal) String() string {
-	var b []byte
+func (d Decimal) String() string { return string(d.Append(nil)) }
+
+// Append appends the canonical form of d to b.
+func (d Decimal) Append(b []byte) []byte {
 	if d.negative {
 		b = append(b, '-')
 	}
 	b = append(b, d.digits...)
 	b = append(b, 'e')
 	if len(d.digits) > 0 {
-		b = big.NewInt(d.lowest()).Append(b, 10)
+		b = strconv.AppendInt(b, d.lowest(), 10)
 	}
-	return string(b)
+	return b
 }
