@@ -5,13 +5,15 @@ import (
 	"io"
 	"mime"
 	"mime/multipart"
+	"slices"
 	"strings"
 )
 
 // Limits of a multipart body.
 const (
-	partsMax      = 1000
-	partHeaderMax = 64 << 10 // bytes of one part's headers
+	partsMax        = 1000
+	partHeaderMax   = 64 << 10 // bytes of one part's headers
+	boundaryLineMax = 80       // bytes of dashes and white space around the final boundary
 )
 
 // Parts reads the parts of a multipart form.
@@ -20,6 +22,8 @@ type Parts struct {
 	body  *meteredReader
 	part  *multipart.Part
 	seen  int
+	// delimiter is the line that starts a part.
+	delimiter string
 }
 
 var errNoBoundary = malformed("multipart", "no boundary")
@@ -30,8 +34,8 @@ func Multipart(r io.Reader, contentType string) (*Parts, error) {
 	if err != nil || params["boundary"] == "" {
 		return nil, Invalid(errNoBoundary)
 	}
-	body := &meteredReader{r: r}
-	return &Parts{parts: multipart.NewReader(body, params["boundary"]), body: body}, nil
+	body := &meteredReader{r: r, tailMax: len(params["boundary"]) + boundaryLineMax}
+	return &Parts{parts: multipart.NewReader(body, params["boundary"]), body: body, delimiter: "--" + params["boundary"]}, nil
 }
 
 // Next returns the next part.
@@ -45,11 +49,15 @@ func (f *Parts) Next() (*Field, error) {
 	f.body.metered, f.body.left = true, partHeaderMax
 	part, err := f.parts.NextRawPart()
 	f.body.metered = false
-	if err == io.EOF { // a bare io.EOF is the final boundary; a truncated body gives a wrapped one
+	switch {
+	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter():
 		return nil, io.EOF
-	}
-	if err != nil {
-		return nil, hideEOF(err)
+	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, malformed("multipart", "no final boundary")
+	case errors.Is(err, io.EOF): // a wrapped one would look like the end of the form
+		return nil, malformed("multipart", err.Error())
+	case err != nil:
+		return nil, err
 	}
 	if f.seen++; f.seen > partsMax {
 		return nil, malformed("multipart", "above 1000 parts")
@@ -65,30 +73,39 @@ func (f *Parts) Next() (*Field, error) {
 // unescapeName decodes the percent escapes that browsers and curl put into file names in a form.
 var unescapeName = strings.NewReplacer("%22", `"`, "%0D", "\r", "%0A", "\n")
 
-// hideEOF replaces an error that wraps io.EOF, because that looks like the regular
-// end of the body.
-func hideEOF(err error) error {
-	if errors.Is(err, io.EOF) {
-		return malformed("multipart", err.Error())
-	}
-	return err
+// endsWithDelimiter reports whether the body ends with the final boundary. It also accepts a last line
+// with an ordinary boundary, which hand-written clients send.
+func (f *Parts) endsWithDelimiter() bool {
+	tail := string(f.body.tail)
+	line := strings.TrimRight(tail, " \t\r\n")
+	return strings.HasSuffix(line, f.delimiter+"--") || strings.HasSuffix(line, f.delimiter) && strings.HasSuffix(tail, "\n")
 }
 
 // meteredReader limits the size of a part's headers. While the field metered is true, it fails after `left` bytes.
+// It reports the end of the body as io.ErrUnexpectedEOF, because mime/multipart would take an io.EOF
+// within a part's headers for the end of the form.
 type meteredReader struct {
 	r       io.Reader
 	metered bool
 	left    int
+	ended   bool
+	tail    []byte // the last bytes that were read, up to tailMax
+	tailMax int
 }
 
 func (m *meteredReader) Read(p []byte) (int, error) {
-	if !m.metered {
-		return m.r.Read(p)
+	if m.metered {
+		if m.left <= 0 {
+			return 0, malformed("multipart", "headers above 64 KiB")
+		}
+		p = p[:min(len(p), m.left)]
 	}
-	if m.left <= 0 {
-		return 0, malformed("multipart", "headers above 64 KiB")
-	}
-	n, err := m.r.Read(p[:min(len(p), m.left)])
+	n, err := m.r.Read(p)
 	m.left -= n
+	last := p[max(n-m.tailMax, 0):n]
+	m.tail = append(slices.Delete(m.tail, 0, max(len(m.tail)+len(last)-m.tailMax, 0)), last...)
+	if err == io.EOF { //nolint:errorlint // a wrapped one is a failure
+		m.ended, err = true, io.ErrUnexpectedEOF
+	}
 	return n, err
 }

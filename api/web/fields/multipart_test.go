@@ -1,0 +1,106 @@
+package fields
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"mime/multipart"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"ringbin/storage"
+)
+
+const (
+	sampleType = "multipart/form-data; boundary=b"
+	sampleForm = "--b\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n1\r\n" +
+		"--b\r\nContent-Disposition: form-data; name=file; filename=\"x%22.txt\"\r\nContent-Type: text/plain\r\n\r\ntwo\r\n--bx\r\n--b--\r\n"
+)
+
+type readPart struct{ name, filename, value string }
+
+// readParts reads a form to its end or its first error. It leaves the values unread if skipValues is set.
+func readParts(body io.Reader, skipValues bool) (all []readPart, err error) {
+	parts, err := Multipart(body, sampleType)
+	for err == nil {
+		var f *Field
+		if f, err = parts.Next(); err != nil {
+			break
+		}
+		var value []byte
+		if !skipValues {
+			value, err = io.ReadAll(f.Value)
+		}
+		all = append(all, readPart{f.Name, f.Filename, string(value)})
+	}
+	return all, err
+}
+
+// FuzzMultipart checks that a malformed form is the client's error and never looks complete, and that the limit on
+// parts holds. Its seeds are a valid form that is cut off, or has lines moved, repeated or removed.
+func FuzzMultipart(f *testing.F) {
+	for end := range len(sampleForm) + 1 {
+		f.Add(sampleForm[:end])
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 200 {
+		lines := strings.SplitAfter(sampleForm, "\n")
+		from := random.IntN(len(lines))
+		line := lines[from]
+		if random.IntN(2) == 0 {
+			lines = slices.Delete(lines, from, from+1)
+		}
+		f.Add(strings.Join(slices.Insert(lines, random.IntN(len(lines)), line), ""))
+	}
+	f.Add(strings.Repeat("--b\r\n\r\n\r\n", partsMax+1) + "--b--\r\n")
+	f.Add("--b\r\nA: " + strings.Repeat("a", 2*partHeaderMax) + "\r\n\r\n\r\n--b--\r\n")
+	f.Fuzz(func(t *testing.T, form string) {
+		all, err := readParts(strings.NewReader(form), false)
+		if len(all) > partsMax {
+			t.Errorf("%d parts", len(all))
+		}
+		if err != io.EOF { //nolint:errorlint // only a bare io.EOF is the end
+			if errors.Is(err, io.EOF) || storage.KindOf(Fault(err)) != storage.KindInvalid {
+				t.Errorf("%q: %v", form, err)
+			}
+			return
+		}
+		if !strings.Contains(form, "--b--") && !strings.HasSuffix(strings.TrimSpace(form), "--b") {
+			t.Errorf("%q is complete without its final boundary", form)
+		}
+		if names, err := readParts(iotest.HalfReader(strings.NewReader(form)), true); len(form) < partHeaderMax && (len(names) != len(all) || !errors.Is(err, io.EOF)) {
+			t.Errorf("%q has %d parts, but %d and %v if the values are skipped", form, len(all), len(names), err)
+		}
+	})
+}
+
+// FuzzMultipartRoundTrip checks that a file arrives as the standard library has written it.
+func FuzzMultipartRoundTrip(f *testing.F) {
+	for _, content := range []string{"", "\r\n", "--", "\r\n--", "\x00\xff", strings.Repeat("a\r\n-", 3000)} {
+		f.Add(`é "a"; b\c.txt`, content)
+	}
+	f.Fuzz(func(t *testing.T, filename, content string) {
+		if strings.Contains(content, "--b") || len(filename) > 1024 || strings.ContainsFunc(filename, func(r rune) bool { return r < ' ' || r == '%' || r == 0x7f }) {
+			return
+		}
+		var form bytes.Buffer
+		w := multipart.NewWriter(&form)
+		if err := w.SetBoundary("b"); err != nil {
+			t.Fatal(err)
+		}
+		part, err := w.CreateFormFile("file", filename)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = io.WriteString(part, content)
+		if err := errors.Join(err, w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if all, err := readParts(&form, false); !errors.Is(err, io.EOF) || !slices.Equal(all, []readPart{{"file", filename, content}}) {
+			t.Errorf("%q with %q was read as %q, %v", filename, content, all, err)
+		}
+	})
+}
