@@ -23,7 +23,7 @@ const (
 	stackMax = 1 << 18 // schemas that apply to a value and its parents together
 	// cpuMax limits CPU time and not elapsed time, so that a busy node accepts the same records as an idle one.
 	// A record above cpuMaxBytes gets proportionally more.
-	cpuMax      = 750 * time.Millisecond
+	cpuMax      = 600 * time.Millisecond
 	cpuMaxBytes = 1 << 20
 	// stepCost is the fixed overhead of one validation step. Work is measured in bytes read, so a
 	// step counts as this many bytes in addition to those it really reads.
