@@ -106,6 +106,7 @@ func TestPathsRefused(t *testing.T) {
 	for _, path := range []string{
 		"", "\xff", "$.a()", "$.length()", "$[?(@.match(/x/))]", "$[?(process.exit())]", "$[?(@.a=[1])]", "$[?(new Date())]", "$[?(function(){}())]",
 		"$[?(/x/.exec(@))]", "$[?(/x/y.test(@))]", "$[?(/x/.test())]", "$[?(/x/.test(@,1))]", "$[?(/(?=x)/.test(@))]", "$[?(/(a{1000}){1000}/.test(@))]",
+		"$" + strings.Repeat("[?(/[\U0001e900-\U0001e901]/i.test(@))]", 10),
 		"$[?(/a{1000}" + strings.Repeat("b{1000}", 20) + "/.test(@))]", "$[?(@?.a)]", "$[?(`a`)]", "$[?(1);(2)]", "$[?(1)&&(2)]", "$[?(while(1){})]", "$[?(x=>x)]",
 		"$[?(()=>1)]", "$[?(@.a.b.c()())]", "$[1a]", "$[-]", `$['\x']`, "$.a^", "$.a~",
 		strings.Repeat("a", charsMax+1),

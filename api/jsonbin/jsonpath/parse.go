@@ -29,7 +29,10 @@ func Parse(path string) (*Path, error) {
 }
 
 // pathParser holds the rest of a path that is not parsed yet.
-type pathParser struct{ rest string }
+type pathParser struct {
+	rest      string
+	parseCost int // of the regular expressions so far
+}
 
 // skip consumes token if it comes next, and reports whether it did.
 func (p *pathParser) skip(token string) bool {
@@ -133,7 +136,7 @@ func (p *pathParser) parseScript() (script, error) {
 		return script{}, ErrPath
 	}
 	p.rest = "]" + rest
-	return parseScript(source)
+	return parseScript(source, &p.parseCost)
 }
 
 // quoted matches a member name in quotes. Like the npm package jsonpath, the parser does not decode its escapes.

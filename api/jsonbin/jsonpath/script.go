@@ -12,6 +12,9 @@ import (
 // patternMax limits the size of a regular expression, as [pattern.Size] estimates it.
 const patternMax = 1 << 14
 
+// parseCostMax limits the [pattern.ParseCost] of all regular expressions in a path together.
+const parseCostMax = 1 << 20
+
 // script is a compiled JavaScript expression inside a JSONPath, such as the filter in [?(@.price < 10)].
 type script struct {
 	evaluate expression
@@ -32,15 +35,15 @@ func (s script) run(w *walk, current []byte) (v any, ok bool) {
 type expression func(w *walk, current []byte) (v any, ok bool)
 
 // parseScript parses a script. Scripts can only read data. The only call that parseScript accepts
-// is /pattern/flags.test(value).
-func parseScript(source string) (script, error) {
+// is /pattern/flags.test(value). It adds the cost of parsing its regular expressions to *parseCost.
+func parseScript(source string, parseCost *int) (script, error) {
 	// The JavaScript parser does not accept @ as a name. So we replace it by a letter that does
 	// not occur in the source.
 	at := '\u3400'
 	for strings.ContainsRune(source, at) {
 		at++
 	}
-	c := compiler{at: string(at)}
+	c := compiler{at: string(at), parseCost: parseCost}
 	text := "(" + strings.ReplaceAll(source, "@", c.at) + "\n)"
 	tree, err := js.Parse(parse.NewInputString(text), js.Options{})
 	if err != nil || len(tree.List) != 1 {
@@ -59,7 +62,10 @@ func parseScript(source string) (script, error) {
 }
 
 // compiler turns parsed JavaScript into expressions.
-type compiler struct{ at string }
+type compiler struct {
+	at        string
+	parseCost *int
+}
 
 func (c compiler) compile(e js.IExpr) (expression, error) {
 	switch e := e.(type) {
@@ -223,6 +229,9 @@ func (c compiler) test(e *js.CallExpr) (expression, error) {
 			return nil, ErrPath
 		}
 		text = flag + text
+	}
+	if *c.parseCost += pattern.ParseCost(text); *c.parseCost > parseCostMax {
+		return nil, ErrPath
 	}
 	compiled, err := pattern.Compile(text, patternMax)
 	if err != nil {
