@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/api/site/forms"
+	"ringbin/api/web/rawjson"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
@@ -101,15 +102,41 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	var shown bytes.Buffer
-	if json.Indent(&shown, record, "", "  ") != nil {
-		shown.Write(record) // not reached: records are JSON
-	}
-	page := binPage{item: ofBin(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: shown.String()}
+	page := binPage{item: ofBin(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: formatRecord(record)}
 	page.Size = version.Size()
 	page.Typed = v.Or("save", "record", page.Stored)
 	page.Lost = v.Wrong != "" && v.Field("do") == "save" && v.Field("revision") != "" && v.Field("revision") != strconv.FormatUint(page.Revision, 10)
 	return v.Show("bin", page.Name, page)
+}
+
+// indentationMax is how many bytes of indentation the editor may add to a record.
+const indentationMax = 4 << 20
+
+// formatRecord indents a record, unless that would add more than indentationMax. Indentation can make a deeply
+// nested record a thousand times as large.
+func formatRecord(record []byte) string {
+	const indent = "  "
+	added, depth := 0, 0
+	for at := 0; at < len(record) && added <= indentationMax; at++ {
+		switch record[at] {
+		case '"':
+			at = rawjson.End(record, at) - 1
+			continue
+		case '{', '[':
+			depth++
+		case '}', ']':
+			depth--
+		case ',':
+		default:
+			continue
+		}
+		added += 1 + depth*len(indent) // a new line
+	}
+	var shown bytes.Buffer
+	if added > indentationMax || json.Indent(&shown, record, "", indent) != nil {
+		return string(record)
+	}
+	return shown.String()
 }
 
 func (d *Dashboard) saveBin(v *forms.Visit) error {
