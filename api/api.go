@@ -96,7 +96,7 @@ func publicRoutes(s *node.Service) *root {
 	shared := sharedPaths{objects: s.Objects, pastes: pastes}
 	return &root{count: count, tenants: open, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealth(s), fail: buckets.WriteError},
-		{has: func(r *http.Request) bool { return isS3(r, domain) }, claims: shared.isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // early, because buckets may have any name
+		{has: func(r *http.Request) bool { return isS3(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // early, because buckets may have any name
 		{has: byPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
 		{has: byPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},

@@ -24,12 +24,8 @@ type sharedPaths struct {
 }
 
 // isSignedForm reports whether a request is an S3 form upload, even if its path is a route of another API.
-func (p sharedPaths) isSignedForm(r *http.Request) bool {
-	if r.Method != http.MethodPost || !s3.IsForm(r) {
-		return false
-	}
-	// A policy that follows a large file is out of sight, and this route would publish it together with the file.
-	return s3.HasPolicy(r) || paste69.StoresForms(r.URL.Path) && p.objects.Exists(r.Context(), strings.Trim(r.URL.Path, "/"))
+func isSignedForm(r *http.Request) bool {
+	return r.Method == http.MethodPost && s3.IsForm(r) && s3.HasPolicy(r)
 }
 
 // isInBucket reports whether the path of an anonymous request begins with an existing bucket, and is neither a route

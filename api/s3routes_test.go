@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -61,10 +62,6 @@ func TestBucketNamesOnBothPorts(t *testing.T) {
 	if a := request(t, http.MethodPost, d.base+"/upload", formOf("AWSAccessKeyId", "nobody"), "Content-Type", formType); !strings.Contains(a.body, "<Error><Code>") {
 		t.Errorf("a form with a signature of version 2: %d %s", a.status, a.body)
 	}
-	late := strings.Replace(formOf(), "private", strings.Repeat("x", 64<<10), 1)
-	if a := request(t, http.MethodPost, d.base+"/documents", late, "Content-Type", formType); !strings.Contains(a.body, "<Code>AccessDenied</Code>") {
-		t.Errorf("a form whose policy could follow a large file: %d %s", a.status, a.body)
-	}
 	operator, err := d.n.Service().Accounts.AuthenticateOperator(t.Context(), d.n.AdminToken())
 	if err != nil {
 		t.Fatal(err)
@@ -73,6 +70,36 @@ func TestBucketNamesOnBothPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectGet(t, d.base+"/photos/a.txt", http.StatusForbidden, "<Code>AccessDenied</Code>")
+}
+
+// TestLateSignatureCreatesNoPaste posts forms whose file is too large for the router to see the fields after it.
+func TestLateSignatureCreatesNoPaste(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	formEndingWith := func(field string) string {
+		return "--b\r\nContent-Disposition: form-data; name=file; filename=a\r\n\r\n" + strings.Repeat("x", 200<<10) +
+			"\r\n--b\r\nContent-Disposition: form-data; name=" + field + "\r\n\r\nvalue\r\n--b--\r\n"
+	}
+	const contentType = "multipart/form-data; boundary=b"
+	for _, path := range []string{"/documents", "/upload"} {
+		for _, field := range []string{"X-Amz-Signature", "AWSAccessKeyId"} {
+			a := request(t, http.MethodPost, d.base+path, formEndingWith(field), "Content-Type", contentType)
+			if a.status != http.StatusBadRequest || !strings.Contains(a.body, "This form is for an S3 bucket") {
+				t.Errorf("%s with %s: %d %s", path, field, a.status, a.body)
+			}
+		}
+	}
+	other := formEndingWith("comment")
+	for _, body := range []string{other, other + "epilogue", other[:100<<10], "not a form"} {
+		a := request(t, http.MethodPost, d.base+"/documents", body, "Content-Type", contentType)
+		var created struct{ Key string }
+		if err := json.Unmarshal([]byte(a.body), &created); err != nil || a.status != http.StatusOK {
+			t.Fatalf("%d bytes: %d %s", len(body), a.status, a.body)
+		}
+		if got := request(t, http.MethodGet, d.base+"/raw/"+created.Key, "").body; got != body {
+			t.Errorf("a body of %d bytes came back changed, with %d bytes", len(body), len(got))
+		}
+	}
 }
 
 // TestMinIOHealth checks MinIO's health paths on both ports and at the S3 domain.

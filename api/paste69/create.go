@@ -43,11 +43,6 @@ const (
 	fileField    = "file"
 	contentField = "content"
 	urlField     = "url"
-
-	// bucketField and bucketFieldV2 are fields that only S3 form uploads have. Such a form reaches this API if its URL
-	// names no bucket, or if the fields follow a large file. It is refused, so that a possibly private file does not become a paste.
-	bucketField   = "x-amz-signature"
-	bucketFieldV2 = "AWSAccessKeyId"
 )
 
 // createOptions configures how a request to create a paste is read.
@@ -271,8 +266,8 @@ func (c *create) readField(f *fields.Field) error {
 	switch {
 	case f.Name == apiKeyField:
 		return invalid("invalid_api_key_place", textAPIKey, nil)
-	case strings.EqualFold(f.Name, bucketField), strings.EqualFold(f.Name, bucketFieldV2):
-		return invalid("form_for_bucket", textBucket, nil)
+	case isBucketField(f.Name):
+		return formForBucket()
 	case f.Name == fileField && c.isParts():
 		return c.readFile(f)
 	case f.Name == contentField, c.isParts() && slices.Contains(contentAliases, f.Name):

@@ -106,9 +106,6 @@ func (d *Dialect) HasID(name string) bool {
 	return d.IsReserved(id) || d.s.Pastes.Knows(id)
 }
 
-// StoresForms reports whether a multipart form that is posted to a path is stored unparsed.
-func StoresForms(path string) bool { return strings.TrimSuffix(path, "/") == "/documents" }
-
 // CreateFor creates a paste from the web form for new pastes. c is the logged-in user, or the zero Caller for
 // an anonymous paste. The calling code must have checked that the form comes from a page of this site.
 func (d *Dialect) CreateFor(w http.ResponseWriter, r *http.Request, c accounts.Caller) error {

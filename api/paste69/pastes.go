@@ -87,6 +87,7 @@ func (c *call) putFile() error {
 // createDocument handles POST /documents, the upload of the pastebin "hastebin". It stores the raw body as a
 // paste and responds with the paste's id.
 func (c *call) createDocument() error {
+	c.r.Body = refuseBucketForm(c.r.Body, c.r.Header.Get("Content-Type"))
 	c.r.Header.Set("Content-Type", rawType)
 	return c.create(func(p meta.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
 }
