@@ -134,8 +134,11 @@ func (b *body) unframe(sign *signature) error {
 	case "STREAMING-UNSIGNED-PAYLOAD-TRAILER":
 		chunks(nil, true)
 	default:
-		if sum, err := hex.DecodeString(sign.payload); err != nil || len(sum) != sha256.Size {
+		if strings.HasPrefix(sign.payload, "STREAMING-") {
 			return unsupported("this value of x-amz-content-sha256")
+		}
+		if sum, err := hex.DecodeString(sign.payload); err != nil || len(sum) != sha256.Size {
+			return invalid("x-amz-content-sha256", "must be a SHA-256 in hexadecimal, or "+unsignedPayload)
 		}
 		b.sha, b.sha256 = sha256.New(), strings.ToLower(sign.payload)
 	}

@@ -187,6 +187,7 @@ func TestWrongBodies(t *testing.T) {
 		"two checksums":               {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Checksum-Crc32c": "AAAAAA==", "X-Amz-Checksum-Sha1": "AAAAAA=="}}, "InvalidArgument"},
 		"unknown checksum":            {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Checksum-Md4": "AAAAAA=="}}, "NotImplemented"},
 		"unknown framing":             {upload{payload: "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD"}, "NotImplemented"},
+		"no SHA-256":                  {upload{payload: "short"}, "InvalidArgument"},
 		"no length":                   {upload{payload: unsignedPayload, chunked: true}, "MissingContentLength"},
 		"longer than announced":       {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Decoded-Content-Length": "2499"}}, "IncompleteBody"},
 		"shorter than announced":      {upload{payload: signedChunks, headers: map[string]string{"X-Amz-Decoded-Content-Length": "2501"}}, "IncompleteBody"},

@@ -187,6 +187,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 	setMarker(h, err)
 	if r.Method == http.MethodHead {
+		setErrorHeaders(h, response)
 		w.WriteHeader(response.status)
 		return
 	}

@@ -170,6 +170,8 @@ func parseFormSignature(values map[string]string) (*signature, error) {
 		s.keyID, s.given, s.v2 = values["awsaccesskeyid"], values["signature"], true
 	}
 	switch {
+	case s.v2 && s.given == "":
+		return nil, invalid("signature", "must come before the file in a form with AWSAccessKeyId")
 	case s.given == "" || values["policy"] == "":
 		return nil, refuse(storage.KindForbidden, codeUnsigned, "A form needs the fields policy and x-amz-signature before its file")
 	case s.v2:

@@ -107,6 +107,7 @@ func TestForms(t *testing.T) {
 		"no signature":            {testForm{file: "hello", fields: values{"X-Amz-Signature": ""}}, 403, "AccessDenied"},
 		"version 2":               {testForm{file: "hello", v2: true}, 204, "up/a"},
 		"version 2, wrong secret": {testForm{file: "hello", v2: true, secret: "other"}, 403, "SignatureDoesNotMatch"},
+		"version 2, no signature": {testForm{file: "hello", v2: true, fields: values{"signature": ""}}, 400, "InvalidArgument"},
 		"version 2, elsewhere":    {testForm{file: "hello", v2: true, fields: values{"key": "else"}}, 403, "AccessDenied"},
 		"list of allowed types":   {testForm{file: "hello", conditions: images, fields: values{"Content-Type": "image/png, image/gif"}}, 204, "up/a"},
 		"list that ends in HTML":  {testForm{file: "hello", conditions: images, fields: values{"Content-Type": "image/png,text/html"}}, 403, "AccessDenied"},

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"encoding/xml"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -35,6 +36,13 @@ func respellHeaders(h http.Header) {
 			delete(h, canonical)
 		}
 	}
+}
+
+// setErrorHeaders describes an error in a response to HEAD, which has no body. Without these headers, MinIO's clients
+// guess from the status, and report a wrong secret as denied access and a missing bucket as a missing object.
+func setErrorHeaders(h http.Header, e errorResponse) {
+	h.Set("X-Minio-Error-Code", e.code)
+	h.Set("X-Minio-Error-Desc", fmt.Sprintf("%+.200q", e.text)) // the text may quote the request
 }
 
 // notImplemented returns a 501 error for a feature, with advice on what to use instead.
@@ -132,5 +140,5 @@ func (c *call) metadataOf(key, version string) (listedMetadata, error) {
 	for _, tag := range o.Traits.Tags {
 		tags.Set(tag.Key, tag.Value)
 	}
-	return listedMetadata{UserMetadata: headers, UserTags: tags.Encode()}, nil
+	return listedMetadata{UserMetadata: headers, UserTags: strings.ReplaceAll(tags.Encode(), "+", "%20")}, nil
 }

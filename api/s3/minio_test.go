@@ -22,11 +22,33 @@ func TestETagSpelling(t *testing.T) {
 	r, _ := newBucket(t)
 	for _, q := range []*http.Request{
 		request(put, "/photos/a"), request(get, "/photos/a"), request(head, "/photos/a"), request(get, "/photos/a", "If-None-Match: *"),
+		request(put, "/photos/b", "X-Amz-Copy-Source: /photos/a"),
 	} {
 		w := serveSigned(r, q)
 		var names strings.Builder
 		if err := w.Header().Write(&names); err != nil || !strings.Contains(names.String(), "ETag: ") || strings.Contains(names.String(), "Etag") {
 			t.Errorf("%s: %d %v, %v", q.Method, w.Code, w.Header(), err)
+		}
+	}
+}
+
+func TestNotModifiedHasDate(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucket(t)
+	serveSigned(r, request(put, "/photos/a"))
+	want := serveSigned(r, request(head, "/photos/a")).Header().Get("Last-Modified")
+	if w := serveSigned(r, request(get, "/photos/a", "If-None-Match: *")); w.Code != http.StatusNotModified || w.Header().Get("Last-Modified") != want {
+		t.Errorf("%d %v, want 304 with Last-Modified %s", w.Code, w.Header(), want)
+	}
+}
+
+func TestHeadNamesError(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucket(t)
+	for target, code := range map[string]string{"/photos/a": "NoSuchKey", "/nothing/a": "NoSuchBucket", "/photos/a?" + strings.Repeat("x", 5000): "NotImplemented"} {
+		h := serveSigned(r, request(head, target)).Header()
+		if text := h.Get("X-Minio-Error-Desc"); h.Get("X-Minio-Error-Code") != code || text == "" || len(text) > 300 {
+			t.Errorf("%.20s: %v, want %s with a short description", target, h, code)
 		}
 	}
 }

@@ -140,7 +140,8 @@ func (c *call) getObject() error {
 	if c.r.Method == http.MethodHead {
 		body = unread{}
 	}
-	err = web.ServeContent(&objectWriter{c.w, o.Size, c.query.Has(partNumber)}, c.r, web.Sized(body, o.Size), time.UnixMilli(o.Modified))
+	modified := time.UnixMilli(o.Modified)
+	err = web.ServeContent(&objectWriter{c.w, o.Size, modified, c.query.Has(partNumber)}, c.r, web.Sized(body, o.Size), modified)
 	if err != nil {
 		ranges := h["Content-Range"]
 		clear(h)
@@ -214,15 +215,19 @@ func replaceHeader(h http.Header, q map[string][]string) {
 type objectWriter struct {
 	http.ResponseWriter
 
-	size int64
-	part bool // the client asks for a part of an upload
+	size     int64
+	modified time.Time
+	part     bool // the client asks for a part of an upload
 }
 
 // WriteHeader sets Content-Length for a whole object, since http.ServeContent omits it if there is a
 // Content-Encoding. It removes the checksum headers from answers that have only a byte range or no content,
-// because clients would compare the checksum with the bytes they received.
+// because clients would compare the checksum with the bytes they received. S3 sends Last-Modified with 304, too.
 func (w *objectWriter) WriteHeader(status int) {
 	h := w.Header()
+	if status == http.StatusNotModified {
+		h.Set("Last-Modified", w.modified.UTC().Format(http.TimeFormat))
+	}
 	if status == http.StatusOK {
 		h.Set("Content-Length", strconv.FormatInt(w.size, 10))
 	} else if !w.part || status != http.StatusPartialContent {
@@ -290,6 +295,7 @@ func (c *call) copyObject() error {
 		c.w.Header().Set(sourceHeader, from.Version)
 	}
 	c.setEncryption()
+	c.w.Header().Set("ETag", quote(o.ETag)) // as MinIO does
 	return c.respond(newCopied("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
 }
 

@@ -174,7 +174,7 @@ func (c *call) completeUpload() error {
 		return err
 	}
 	c.setVersion(o.Version)
-	c.setEncryption()
+	c.setSums(o.ETag, o.Checksum) // MinIO sends them as headers, too
 	return c.respond(struct {
 		XMLName   xml.Name `xml:"CompleteMultipartUploadResult"`
 		Namespace string   `xml:"xmlns,attr"`
