@@ -91,7 +91,8 @@ func (s *devState) keys() map[string]*string {
 type devOptions struct {
 	nodes    int
 	dir      string
-	httpPort int // 0: use 8080 if it is free, else the previous run's port or another free port
+	httpPort int    // 0: use 8080 if it is free, else the previous run's port or another free port
+	s3       string // address of the first node's S3 port; "": none
 	level    string
 }
 
@@ -112,6 +113,8 @@ directory was deleted, is a new node at the next start.`,
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes in a new cluster, 1 to 9")
 	f.StringVar(&o.dir, "data-dir", "./dev", "directory for the data of all nodes")
 	f.IntVar(&o.httpPort, "http-base-port", 0, "public port of the first node; node i uses four ports from base + 10 i; default: 8080, or free ports if that is in use")
+	f.StringVar(&o.s3, "s3", "", "loopback address at which the first node serves only S3, such as 127.0.0.1:9000")
+	ignoreEnvironment(f, "s3") // RINGBIN_S3 may be set for a node of another cluster
 	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return runDev(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -217,6 +220,9 @@ func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
 	c := devNode{
 		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
 		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, adminOffset),
+	}
+	if i == 0 {
+		c.S3 = d.o.s3
 	}
 	if d.state.Nodes > 1 {
 		c.Found = found
@@ -536,6 +542,11 @@ func (d *devCluster) tell(out io.Writer) {
 		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
 		fmt.Fprintf(&b, "  n%d  %s   admin http://%s\n", i+1, urls[i], d.addr(i, adminOffset))
 	}
+	endpoint := urls[0]
+	if d.o.s3 != "" {
+		endpoint = "http://" + d.o.s3
+		fmt.Fprintf(&b, "  S3  %s   on n1\n", endpoint)
+	}
 	dir, err := filepath.Abs(d.o.dir)
 	if err != nil {
 		dir = d.o.dir
@@ -557,7 +568,7 @@ func (d *devCluster) tell(out io.Writer) {
 		{"ACCOUNT", d.state.Account, ""},
 		{"AWS_ACCESS_KEY_ID", d.state.S3ID, "for S3 clients"},
 		{"AWS_SECRET_ACCESS_KEY", d.state.S3Secret, ""},
-		{"AWS_ENDPOINT_URL", urls[0], ""},
+		{"AWS_ENDPOINT_URL", endpoint, ""},
 		{"AWS_REGION", "ringbin", ""},
 		{"AWS_DEFAULT_REGION", "ringbin", ""},
 		{"RINGBIN_URL", strings.Join(urls, ","), "for the ringbin command"},
@@ -584,7 +595,7 @@ Then try:
   ringbin dev start %[9]s
 
 Ctrl-C stops it; the next start goes on with the same data.
-`, hello, at(0), at(1), at(2), storage.SumCID([]byte(hello)), d.state.S3ID, d.state.S3Secret, at(0), nodeName(1%len(urls)))
+`, hello, at(0), at(1), at(2), storage.SumCID([]byte(hello)), d.state.S3ID, d.state.S3Secret, endpoint, nodeName(1%len(urls)))
 	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
 }
 

@@ -38,6 +38,7 @@ const (
 type devNode struct {
 	Dir, Name                string
 	HTTP, RPC, Gossip, Admin string
+	S3                       string // "": no S3 port
 	Secret, LogLevel         string
 	Join                     []string
 	Found                    int // number of blank nodes that make a new cluster; 0: the node joins one
@@ -78,7 +79,7 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 	}
 	for {
 		n, err := node.Open(ctx, node.Config{
-			DataDir: c.Dir, Name: c.Name, HTTP: c.HTTP, RPC: c.RPC, Gossip: c.Gossip, Admin: c.Admin, Join: c.Join, BootstrapExpect: c.Found,
+			DataDir: c.Dir, Name: c.Name, HTTP: c.HTTP, S3: c.S3, RPC: c.RPC, Gossip: c.Gossip, Admin: c.Admin, Join: c.Join, BootstrapExpect: c.Found,
 			Secret: []byte(c.Secret), FreeFloorBytes: -1, Logger: log.With("at", c.Name), Version: programVersion(),
 		}, api.New)
 		if err != nil {
