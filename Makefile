@@ -107,8 +107,10 @@ upgrade: ## nodes, dialogues, commands and programs of all releases, or of RELEA
 		$(GO) test -count=1 -v -timeout 20m -run "TestUpgrade|TestConsumer" ./testcluster/release; \
 		$(GO) test -count=1 -parallel 4 -timeout 20m -run "^TestDialogues" ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3'; done
 
-suites: ## public test suites of S3, with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part
-	sh testcluster/suites/run.sh $(or $(S3_TESTS),$(error S3_TESTS=... must name a clone of ceph/s3-tests)) '$(SUBJECT)'
+MINIO ?= $(shell command -v minio)
+
+suites: ## compares S3 with the program MINIO, and runs public test suites with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part
+	sh testcluster/suites/run.sh '$(MINIO)' '$(S3_TESTS)' '$(SUBJECT)'
 
 BENCH_RUNS ?= 3
 

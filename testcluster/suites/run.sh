@@ -1,40 +1,72 @@
 #!/bin/sh
-# run.sh DIR [SUBJECT] runs public test suites of S3 against three nodes: Ceph's s3-tests from the clone in DIR and the
-# functional tests of minio-go, or only those of s3-tests whose names contain SUBJECT. It fails if a test fails that
-# passed.txt lists, and adds those that pass for the first time.
+# run.sh MINIO DIR SUBJECT tests the S3 API of three nodes. Each argument may be empty.
 #
-# Some tests would talk to other hosts, so all of them run in a network without a way out.
+# With the MinIO program MINIO, it runs the differential test in this directory.
+#
+# With a clone of Ceph's s3-tests in DIR, it runs those tests and the functional tests of minio-go. It fails if a test
+# fails that passed.txt lists, and adds those that pass for the first time. With SUBJECT, it runs only the tests of
+# s3-tests whose names contain it.
+#
+# Everything runs in an isolated network namespace, so that neither the suites nor MinIO can reach another host.
 set -eu
 trap 'exit 130' INT TERM # also for the shell inside, which is the first process of its namespace
 here=$(cd "$(dirname "$0")" && pwd)
+minio=$1 dir=$2 subject=$3
 
 if [ -z "${SUITES_WORK:-}" ]; then
+	if [ -z "$minio$dir" ]; then
+		echo "Nothing to run: install minio or set MINIO to its path, or set S3_TESTS to a clone of ceph/s3-tests." >&2
+		exit 2
+	fi
 	go=${GO:-go}
-	dir=$(cd "$1" && pwd)
+	[ -z "$minio" ] || minio=$(realpath -e "$(command -v "$minio" || echo "$minio")")
+	[ -z "$dir" ] || dir=$(cd "$dir" && pwd)
 	SUITES_WORK=$(mktemp -d)
 	export SUITES_WORK
 	trap 'rm -rf "$SUITES_WORK"' EXIT
 	$go build -o "$SUITES_WORK/ringbin" ./cmd/ringbin
-	$go build -o "$SUITES_WORK/minio-go" "$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go"
-	# The nodes end with the shell.
-	unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc sh "$0" "$dir" "${2:-}"
+	[ -z "$minio" ] || $go test -c -o "$SUITES_WORK/differential" ./testcluster/suites
+	[ -z "$dir" ] || $go build -o "$SUITES_WORK/minio-go" "$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go"
+	# The servers exit with the shell.
+	unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc sh "$0" "$minio" "$dir" "$subject"
 	exit
 fi
 
-dir=$1 subject=$2
 cd "$SUITES_WORK"
 ip link set lo up
 echo '127.0.0.1 localhost s3.test' >hosts
 mount --bind hosts /etc/hosts
 
-# Each node has four ports, as in "ringbin dev".
+# Each node has the four ports of "ringbin dev", and an S3 port.
 export RINGBIN_CLUSTER_SECRET RINGBIN_URL=http://127.0.0.1:8080
 RINGBIN_CLUSTER_SECRET=$(./ringbin secret)
 for port in 8080 8090 8100; do
 	./ringbin serve --data-dir "$port" --name "n$port" --http "127.0.0.1:$port" --rpc "127.0.0.1:$((port + 1))" \
-		--gossip "127.0.0.1:$((port + 2))" --admin "127.0.0.1:$((port + 3))" --free-floor-bytes=-1 --ballast-bytes 0 \
+		--gossip "127.0.0.1:$((port + 2))" --admin "127.0.0.1:$((port + 3))" --s3 "127.0.0.1:$((port + 4))" \
+		--free-floor-bytes=-1 --ballast-bytes 0 \
 		--bootstrap-expect 3 --join 127.0.0.1:8081,127.0.0.1:8091,127.0.0.1:8101 --s3-domain s3.test 2>"$port.log" &
 done
+
+# create_user NAME creates an account with an S3 key, and sets email, account and key.
+create_user() {
+	email=$(echo "$1" | tr ' ' -)@example.com
+	account=$(./ringbin account create --email "$email" --name "$1" --output json | grep -o 'user_[0-9A-Za-z]*' | head -n 1)
+	key=$(./ringbin key create --account "$account" --api s3 --name suite --scopes read,write,bypass)
+}
+
+# The differential test runs first, because it needs the default settings.
+status=0
+if [ -n "$minio" ] && [ -z "$subject" ]; then
+	"$minio" --version | head -n 1
+	secret=$(./ringbin secret)
+	MINIO_ROOT_USER=suite MINIO_ROOT_PASSWORD=$secret MINIO_UPDATE=off MINIO_CALLHOME_ENABLE=off MINIO_BROWSER=off \
+		"$minio" server --address 127.0.0.1:9000 --certs-dir minio-certs minio-data >minio.log 2>&1 &
+	create_user differential
+	(cd "$here" && SUITES_MINIO="suite $secret 127.0.0.1:9000" SUITES_RINGBIN="$key 127.0.0.1:8084 127.0.0.1:8094 127.0.0.1:8104" \
+		"$SUITES_WORK/differential" -test.v -test.run TestSameResponsesAsMinIO) || status=1
+fi
+[ -n "$dir" ] || exit "$status"
+
 ./ringbin settings set s3.encrypted_volumes=true free_quota_bytes=0 >settings
 
 # Each user of s3-tests is an account with a key.
@@ -46,9 +78,7 @@ is_secure = False
 bucket prefix = suite-{random}-
 END
 for user in iam 'iam root' 'iam alt root' 's3 alt' 's3 tenant' 's3 main'; do
-	email=$(echo "$user" | tr ' ' -)@example.com
-	account=$(./ringbin account create --email "$email" --name "$user" --output json | grep -o 'user_[0-9A-Za-z]*' | head -n 1)
-	key=$(./ringbin key create --account "$account" --api s3 --name suite --scopes read,write,bypass)
+	create_user "$user"
 	cat >>accounts <<END
 [$user]
 email = $email
@@ -65,7 +95,7 @@ END
 done
 
 # A third of s3-tests runs through each node.
-export AWS_EC2_METADATA_DISABLED=true PYTHONDONTWRITEBYTECODE=1 COLUMNS=400 S3TEST_CONF="$PWD/8080.conf"
+export AWS_EC2_METADATA_DISABLED=true PYTHONPYCACHEPREFIX="$PWD/pycache" COLUMNS=400 S3TEST_CONF="$PWD/8080.conf"
 for port in 8080 8090 8100; do
 	sed "s/^host = .*/&\nport = $port/" accounts >"$port.conf"
 done
@@ -118,3 +148,4 @@ if [ -s lost ]; then
 fi
 sort -u passed "$here/passed.txt" >all
 cat all >"$here/passed.txt"
+exit "$status"
