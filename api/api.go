@@ -4,6 +4,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"net/http/pprof"
 	"slices"
@@ -59,13 +60,25 @@ type dialect struct {
 	// with a known key from the rate limit per client address. The API itself must rate-limit those
 	// requests: by key if it accepts the key, and otherwise by address, with [web.CountAnonymous].
 	keys bool
+	// preflights is like anonymous, but only for OPTIONS, which a router answers before any handler can apply a limit.
+	preflights string
 }
 
-func publicRoutes(s *node.Service) *root {
+// countsByAddress reports whether root.ServeHTTP must count a request against the rate limit of its client's address.
+// No API checks the key of a CORS preflight, so a key exempts none.
+func (d dialect) countsByAddress(r *http.Request) bool {
+	if r.Method == http.MethodOptions {
+		return d.anonymous != "" || d.preflights != ""
+	}
+	return d.anonymous != "" && (!d.keys || !web.RecordOf(r).Known)
+}
+
+// mainRouter returns the routes that HashBin, the admin API and the node itself have on the public port.
+func mainRouter(s *node.Service) *web.Router {
 	rt := hashbin.New(s)
 	admin.AddPublicRoutes(rt, s)
 	for path, h := range healthRoutes(s, codesOnly) {
-		rt.Handle(http.MethodGet, path, func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+		rt.Handle(http.MethodGet, path, web.NoBody, func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 			return h(w, r)
 		})
 	}
@@ -73,7 +86,7 @@ func publicRoutes(s *node.Service) *root {
 		accounts.APIHashBin: hashbin.OpenAPI, accounts.APIPaste69: paste69.OpenAPI, accounts.APIJSONBin: jsonbin.OpenAPI,
 		accounts.APIPasteWizard: pastewizard.OpenAPI,
 	} {
-		rt.Handle(http.MethodGet, "/openapi/"+name+".yaml", func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
+		rt.Handle(http.MethodGet, "/openapi/"+name+".yaml", web.NoBody, func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
 			h := w.Header()
 			h.Set("Content-Type", "application/yaml")
 			h.Set("Access-Control-Allow-Origin", "*")
@@ -81,6 +94,11 @@ func publicRoutes(s *node.Service) *root {
 			return err
 		})
 	}
+	return rt
+}
+
+func publicRoutes(s *node.Service) *root {
+	rt := mainRouter(s)
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
 	s.Moving.SetReserved(ownPaths(pastes))
@@ -106,8 +124,8 @@ func publicRoutes(s *node.Service) *root {
 		{has: byPath(pastewizard.IsAPI), serve: wizard.ServeHTTP, fail: wizard.WriteError, anonymous: accounts.APIPasteWizard, keys: true},
 		{has: byPath(pastewizard.IsPage), claims: wizard.ClaimsPaste, serve: wizard.ServePage, fail: wizard.WritePageError, anonymous: accounts.APIPasteWizard},
 		{has: func(r *http.Request) bool { return s3.IsForm(r) && !pastes.TakesPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError},
-		{has: byPath(isPaste69), serve: pastes.ServeHTTP, fail: pastes.WriteError},
-		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError},
+		{has: byPath(isPaste69), serve: pastes.ServeHTTP, fail: pastes.WriteError, preflights: accounts.APIPaste69},
+		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, preflights: accounts.APIHashBin},
 	}}
 }
 
@@ -121,9 +139,9 @@ func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if !d.has(r) && (d.claims == nil || !d.claims(r)) {
 			continue
 		}
-		if rec := web.RecordOf(r); d.anonymous != "" && (!d.keys || !rec.Known) {
+		if rec := web.RecordOf(r); d.countsByAddress(r) {
 			if err := rt.count(r); err != nil {
-				rec.Dialect, rec.Err = d.anonymous, err
+				rec.Dialect, rec.Err = cmp.Or(d.anonymous, d.preflights), err
 				d.fail(w, r, err)
 				return
 			}

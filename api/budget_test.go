@@ -1,3 +1,5 @@
+//go:build unix
+
 package api
 
 import (
@@ -11,10 +13,13 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 
@@ -42,73 +47,59 @@ const (
 	readAhead = 128 << 10
 	// contentMax replaces the defaults of the settings that limit content, to keep the test short.
 	contentMax = 1 << 20
+	// cpuMax is the CPU time that a request may take. The test fails only at cpuMargin times that, because the node's
+	// background work counts too, and a busy or slow machine needs more CPU time for the same work.
+	cpuMax    = time.Second
+	cpuMargin = 10
 )
-
-// bodyLimits declares the routes outside S3 that take more than web.JSONMax. Any other route that reads more
-// fails the test. S3's operations declare their limits themselves.
-var bodyLimits = map[string]int64{
-	"hashbin POST /api/content": contentMax,
-
-	"paste69 POST /":          2 * contentMax, // with the form's framing
-	"paste69 POST /p":         2 * contentMax,
-	"paste69 POST /upload":    2 * contentMax,
-	"paste69 POST /documents": 2 * contentMax,
-	"paste69 PUT /:id":        2 * contentMax,
-
-	"jsonbin POST /v3/b":    contentMax,
-	"jsonbin PUT /v3/b/:id": contentMax,
-	"jsonbin POST /v3/xl/b": 2 * contentMax,
-	"jsonbin POST /v3/s":    256 << 10,
-	"jsonbin PUT /v3/s/:id": 256 << 10,
-
-	"pages POST /submit":                  2 * contentMax,
-	"pages POST /dashboard/upload":        contentMax,
-	"pages POST /dashboard/bins":          3*contentMax + 64<<10,
-	"pages POST /dashboard/bins/:id":      3*contentMax + 64<<10,
-	"pages POST /dashboard/buckets/:name": 564 << 10,
-
-	"pages PUT /dashboard/buckets/:name":    contentMax,
-	"pages DELETE /dashboard/buckets/:name": contentMax,
-}
-
-// manyFiles is the route whose form uploads several files. The limit applies to each, and the rest of an oversized
-// file is discarded to reach the next.
-const manyFiles = "/dashboard/buckets/:name"
-
-// costlyRoutes are the exceptions to allocatedMax: compiling the largest JSON schema allocates about 180 MiB.
-var costlyRoutes = map[string]int64{"jsonbin POST /v3/s": 384 << 20, "jsonbin PUT /v3/s/:id": 384 << 20}
 
 // budgetRoute is a route together with what a request to it needs.
 type budgetRoute struct {
 	web.Route
 
 	api    string
-	limit  int64
+	limit  web.BodyLimit
 	copies bool // an S3 operation with x-amz-copy-source
 }
 
 func (r budgetRoute) String() string { return r.api + " " + r.Method + " " + r.Pattern }
 
-// allRoutes returns the routes of all APIs and pages. Those that revoke the test's credentials come last.
+// sizes returns the sizes of the bodies to send: the largest content, and that with the largest framing. The last
+// size is also sent tenfold.
+func (r budgetRoute) sizes() []int64 {
+	switch limit := r.limit.Bytes(); {
+	case limit == 0:
+		return []int64{web.JSONMax}
+	case limit > 100*contentMax: // a form with many files
+		return []int64{contentMax / 2, contentMax}
+	}
+	return slices.Compact([]int64{r.limit.Content(), r.limit.Bytes()})
+}
+
+// allRoutes returns the routes of all APIs and pages, with the limits that they declare. Those that revoke the test's credentials come last.
 func allRoutes(s *node.Service) (all []budgetRoute) {
-	public, private := hashbin.New(s), hashbin.NewRouter(s)
+	private, wizard := hashbin.NewRouter(s), pastewizard.New(s)
 	admin.AddRoutes(private, s)
-	for api, routes := range map[string][]web.Route{
-		"hashbin": public.Routes(), "admin": private.Routes(), "paste69": paste69.Routes(), "jsonbin": jsonbin.Routes(),
-		"pastewizard": pastewizard.Routes(), "operator": operator.New(s).Routes(),
-		"pages": slices.Concat(dashboard.New(s, dashboard.APIs{}).Routes(), logins.New(s, nil, nil).Routes(), pastewizard.PageRoutes(),
-			[]web.Route{{Method: http.MethodPost, Pattern: "/submit"}, {Method: http.MethodPost, Pattern: "/p/:hash"}}),
+	public := mainRouter(s).BodyLimits()
+	for route := range private.BodyLimits() {
+		delete(public, route)
+	}
+	pages := map[web.Route]web.BodyLimit{{Method: http.MethodPost, Pattern: "/submit"}: paste69.PasteLimit(s)}
+	maps.Copy(pages, dashboard.New(s, dashboard.APIs{}).BodyLimits())
+	maps.Copy(pages, logins.New(s, nil, nil).BodyLimits())
+	maps.Copy(pages, wizard.PageBodyLimits())
+	for api, limits := range map[string]map[web.Route]web.BodyLimit{
+		"hashbin": public, "admin": private.BodyLimits(), "paste69": paste69.New(s, nil).BodyLimits(), "jsonbin": jsonbin.New(s).BodyLimits(),
+		"pastewizard": wizard.BodyLimits(), "operator": operator.New(s).BodyLimits(), "pages": pages,
 	} {
-		for _, route := range routes {
-			r := budgetRoute{Route: route, api: api}
-			if r.limit = cmp.Or(bodyLimits[r.String()], web.JSONMax); api == "pastewizard" {
-				r.limit = s.Notes.NoteBodyLimit()
-			}
-			all = append(all, r)
+		for route, limit := range limits {
+			all = append(all, budgetRoute{Route: route, api: api, limit: limit})
 		}
 	}
 	for _, op := range append(s3.Routes(), s3.Route{Method: http.MethodPost, Pattern: "/:bucket"}, s3.Route{Method: http.MethodOptions, Pattern: "/:bucket/*key"}) {
-		all = append(all, budgetRoute{Route: web.Route{Method: op.Method, Pattern: op.Pattern}, api: "s3", limit: cmp.Or(op.BodyMax, contentMax), copies: op.Copies})
+		all = append(all, budgetRoute{
+			Route: web.Route{Method: op.Method, Pattern: op.Pattern}, api: "s3", limit: web.FixedLimit(cmp.Or(op.BodyMax, contentMax)), copies: op.Copies,
+		})
 	}
 	order := func(r budgetRoute) string {
 		return fmt.Sprint(strings.HasSuffix(r.Pattern, "logout") || strings.HasSuffix(r.Pattern, "master-key"), r)
@@ -137,6 +128,9 @@ var shapes = []shape{
 	{"too deep JSON", budgetJSON, `{"a":`, "[", "", ""},
 	{"wide JSON", budgetJSON, `{`, `"#":0,`, `"a":0}`, ""},
 	{"long JSON", budgetJSON, `{"content":"`, `\u0041`, `"}`, ""},
+	{"many subschemas", budgetJSON, `{"allOf":[`, `{},`, `{}]}`, "/v3/s"},
+	{"many ids", budgetJSON, `{"allOf":[`, `{"$id":"#"},`, `{}]}`, "/v3/s"},
+	{"many patterns", budgetJSON, `{"patternProperties":{`, `"a#":{},`, `"b":{}}}`, "/v3/s/:id"},
 	{"wide form", budgetForm, "do=create", "&#=1", "", ""},
 	{"long form", budgetForm, "do=create&content=", "%3C", "", ""},
 	{"many parts", budgetParts, "", partStart + "\"#\"\r\n\r\n1\r\n", "--b--\r\n", ""},
@@ -189,12 +183,14 @@ func (b *countedBody) Read(p []byte) (int, error) {
 type budgetDesk struct {
 	*desk
 
-	handlers node.Handlers
-	headers  map[string][2]string // the credentials for each API
-	ids      map[string]string    // an existing item for each path prefix
-	s3Key    map[string]string
-	units    map[string]string // by shape and size
-	sent     int
+	handlers   node.Handlers
+	headers    map[string][2]string // the credentials for each API
+	ids        map[string]string    // an existing item for each path prefix
+	s3Key      map[string]string
+	units      map[string]string // by shape and size
+	sent       int
+	costs      []cost // of all requests
+	collection string // if set, the JSONBin collection of new bins
 }
 
 // open starts a node, and keeps its handlers.
@@ -233,9 +229,10 @@ func newBudgetDesk(t *testing.T) *budgetDesk {
 		t.Fatal(a.body)
 	}
 	cookie := b.login("hashbin")
+	token := b.operator("/api/admin/accounts/"+b.account+"/apikeys", `{"name":"all","api":"pastewizard","scopes":["read","write","admin"],"rate_limit_per_minute":0}`)
 	b.headers = map[string][2]string{
 		"hashbin": {"X-Api-Key", b.keys["hashbin"]}, "admin": {"X-Admin-Token", n.AdminToken()}, "paste69": {"X-Api-Key", b.keys["paste69"]},
-		"jsonbin": {"X-Master-Key", b.keys["master"]}, "pastewizard": {"Authorization", "Bearer " + b.keys["writer"]},
+		"jsonbin": {"X-Master-Key", b.keys["master"]}, "pastewizard": {"Authorization", "Bearer " + token["key"]},
 		"pages": {"Cookie", cookie}, "operator": {"Cookie", b.asOperator()}, "s3": {"X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD"},
 	}
 	b.s3Key = b.operator("/api/admin/accounts/"+b.account+"/apikeys", `{"name":"s3","api":"s3"}`)
@@ -277,17 +274,35 @@ func (b *budgetDesk) target(route budgetRoute) string {
 
 // cost is what one request took.
 type cost struct {
-	what            string
+	route, what     string
 	status          int
 	read, allocated int64
+	cpu             time.Duration
 }
 
-// measure sends a body of `times` the route's limit. A body above the limit has no Content-Length, so that the
+func (c cost) String() string {
+	return fmt.Sprintf("%s: status %d, read %d KiB, allocated %d MiB, %d ms of CPU", c.what, c.status, c.read>>10, c.allocated>>20, c.cpu.Milliseconds())
+}
+
+// processCPUTime returns the CPU time that this process has used, in user and kernel mode.
+func processCPUTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for invalid arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// hasRaceDetector reports whether the test was built with -race, which multiplies CPU time.
+func hasRaceDetector() bool {
+	info, ok := debug.ReadBuildInfo()
+	return !ok || slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+}
+
+// measure sends a body of `times` the size. A multiple has no Content-Length, so that the
 // limit must be enforced while it is read.
-func (b *budgetDesk) measure(route budgetRoute, s shape, times int) cost {
-	key := fmt.Sprint(s.name, s.only, route.limit)
+func (b *budgetDesk) measure(route budgetRoute, s shape, size int64, times int) cost {
+	key := fmt.Sprint(s.name, s.only, size)
 	if b.units[key] == "" {
-		b.units[key] = s.units(route.limit)
+		b.units[key] = s.units(size)
 	}
 	body := s.body(b.units[key], times)
 	r := httptest.NewRequestWithContext(b.t.Context(), route.Method, b.target(route), body)
@@ -298,6 +313,9 @@ func (b *budgetDesk) measure(route budgetRoute, s shape, times int) cost {
 	r.RemoteAddr = fmt.Sprintf("10.0.%d.%d:1", b.sent>>8&255, b.sent&255) // avoids the rate limits of addresses
 	r.Header.Set("Content-Type", s.contentType)
 	r.Header.Set("X-Schema-Doc-Name", "a")
+	if b.collection != "" {
+		r.Header.Set("X-Collection-Id", b.collection)
+	}
 	r.Header.Set("Sec-Fetch-Site", "same-origin")
 	r.Header.Set(b.headers[route.api][0], b.headers[route.api][1])
 	if route.copies {
@@ -313,62 +331,118 @@ func (b *budgetDesk) measure(route budgetRoute, s shape, times int) cost {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
+	start := processCPUTime()
 	handler.ServeHTTP(w, r)
+	c := cost{what: fmt.Sprintf("%s, %s of %d KiB", route, s.name, body.size>>10), status: w.Code, read: body.read, cpu: processCPUTime() - start}
 	runtime.ReadMemStats(&after)
-	allocated := int64(after.TotalAlloc - before.TotalAlloc)
-	return cost{what: fmt.Sprintf("%s, %s, %d times the limit", route, s.name, times), status: w.Code, read: body.read, allocated: allocated}
+	c.allocated = int64(after.TotalAlloc - before.TotalAlloc)
+	c.route = route.String()
+	b.costs = append(b.costs, c)
+	return c
 }
 
-// check sends every shape to a route, at its limit and at ten times that, and returns the highest cost.
-func (b *budgetDesk) check(route budgetRoute) (highest cost, reads bool) {
+// wantWithinBudget checks the cost of a request against the limits that apply to all routes.
+func (b *budgetDesk) wantWithinBudget(route budgetRoute, c cost) {
+	switch limit := route.limit.Bytes(); {
+	case c.status == http.StatusInternalServerError:
+		b.t.Errorf("%s: an internal error", c)
+	case c.read > limit+readAhead:
+		b.t.Errorf("%s: its declared limit is %d bytes", c, limit)
+	case c.read > limit && c.status/100 != 4:
+		b.t.Errorf("%s: want 4xx above the limit", c)
+	case c.allocated > allocatedMax+payloadCopies*c.read:
+		b.t.Errorf("%s: too much memory", c)
+	case c.cpu > cpuMargin*cpuMax && !hasRaceDetector():
+		b.t.Errorf("%s: too much CPU time", c)
+	}
+}
+
+// check sends every shape to a route, at its limit and at ten times that, and reports whether the route read a body.
+func (b *budgetDesk) check(route budgetRoute) (reads bool) {
 	for _, s := range shapes {
 		if !strings.HasSuffix(route.Pattern, s.only) {
 			continue
 		}
-		for _, times := range []int{1, 10} {
-			c := b.measure(route, s, times)
-			switch {
-			case c.status == http.StatusInternalServerError:
-				b.t.Errorf("%s: status %d", c.what, c.status)
-			case c.read > route.limit+readAhead && (route.Pattern != manyFiles || s.contentType != budgetParts):
-				b.t.Errorf("%s: read %d bytes, but its declared limit is %d", c.what, c.read, route.limit)
-			case c.read > route.limit && c.status/100 != 4:
-				b.t.Errorf("%s: status %d after reading %d bytes, want 4xx", c.what, c.status, c.read)
-			case c.allocated > cmp.Or(costlyRoutes[route.String()], allocatedMax)+payloadCopies*c.read:
-				b.t.Errorf("%s: allocated %d MiB for %d KiB", c.what, c.allocated>>20, c.read>>10)
-			}
-			if reads = reads || c.read > 0; c.allocated > highest.allocated {
-				highest = c
-			}
+		sizes := route.sizes()
+		for _, size := range sizes {
+			c := b.measure(route, s, size, 1)
+			b.wantWithinBudget(route, c)
+			reads = reads || c.read > 0
 		}
-		if route.Method == http.MethodGet {
+		b.wantWithinBudget(route, b.measure(route, s, sizes[len(sizes)-1], 10))
+		if route.Method == http.MethodGet || route.limit.Bytes() == 0 {
 			break // its input is the query
 		}
 	}
-	return highest, reads
+	return reads
 }
 
-// TestRouteBudgets sends the largest and most deeply nested input to every route of every API and page.
+// checkCostliestSchema creates a bin in a collection whose schema applies 80,000 subschemas to each of its values.
+func (b *budgetDesk) checkCostliestSchema() {
+	key := b.headers["jsonbin"]
+	collection, doc := b.ids["/v3/c/"], b.ids["/v3/s/"]
+	for path, body := range map[string]string{
+		"/v3/s/" + doc:                           `{"items":{"allOf":[` + strings.Repeat("{},", 80_000) + `{}]}}`,
+		"/v3/c/" + collection + "/schemadoc/add": "",
+	} {
+		if a := request(b.t, http.MethodPut, b.base+path, body, key[0], key[1], "Content-Type", budgetJSON, "X-Schema-Doc-Id", doc); a.status != http.StatusOK {
+			b.t.Fatalf("%s: %d %s", path, a.status, a.body)
+		}
+	}
+	b.collection = collection
+	defer func() { b.collection = "" }()
+	route := budgetRoute{Route: web.Route{Method: http.MethodPost, Pattern: "/v3/b"}, api: "jsonbin", limit: web.FixedLimit(contentMax)}
+	c := b.measure(route, shape{"record for the costliest schema", budgetJSON, "[", "0,", "0]", ""}, contentMax, 1)
+	if b.wantWithinBudget(route, c); c.status != http.StatusServiceUnavailable {
+		b.t.Errorf("%s: want 503", c)
+	}
+}
+
+// checkReadsOfDeepBin reads a bin that indentation would make a thousand times as large.
+func (b *budgetDesk) checkReadsOfDeepBin() {
+	put := budgetRoute{Route: web.Route{Method: http.MethodPut, Pattern: "/v3/b/:id"}, api: "jsonbin"}
+	if c := b.measure(put, shapes[0], contentMax/4, 1); c.status != http.StatusOK {
+		b.t.Fatal(c)
+	}
+	for api, pattern := range map[string]string{"jsonbin": "/v3/b/:id/latest", "pages": "/dashboard/bins/:id"} {
+		route := budgetRoute{Route: web.Route{Method: http.MethodGet, Pattern: pattern}, api: api, limit: web.NoBody}
+		c := b.measure(route, shape{name: "stored deep JSON", unit: " "}, 0, 1)
+		if b.wantWithinBudget(route, c); c.status != http.StatusOK {
+			b.t.Errorf("%s: want 200", c)
+		}
+	}
+}
+
+// logCostliest logs the five routes with the highest cost, each with its costliest request.
+func (b *budgetDesk) logCostliest(title string, of func(cost) int64) {
+	slices.SortStableFunc(b.costs, func(x, y cost) int { return cmp.Compare(of(y), of(x)) })
+	lines, seen := []string{title}, map[string]bool{}
+	for _, c := range b.costs {
+		if !seen[c.route] && len(seen) < 5 {
+			seen[c.route], lines = true, append(lines, c.String())
+		}
+	}
+	b.t.Log(strings.Join(lines, "\n"))
+}
+
+// TestRouteBudgets sends the largest and most deeply nested input to every route of every API and page. A router
+// refuses a route without a body limit, so the node does not even start with one.
 //
-//nolint:paralleltest // it measures the allocations of the whole process
+//nolint:paralleltest // it measures the allocations and the CPU time of the whole process
 func TestRouteBudgets(t *testing.T) {
 	testenv.Long(t)
 	b := newBudgetDesk(t)
-	var costs []cost
-	unused, readers := maps.Clone(bodyLimits), 0
-	for _, route := range allRoutes(b.n.Service()) {
-		highest, reads := b.check(route)
-		if costs = append(costs, highest); reads {
+	b.checkCostliestSchema()
+	b.checkReadsOfDeepBin()
+	routes, readers := allRoutes(b.n.Service()), 0
+	for _, route := range routes {
+		if b.check(route) {
 			readers++
-			delete(unused, route.String())
+		} else if route.api != "s3" && route.Method == http.MethodPost && route.limit.Bytes() > web.JSONMax {
+			t.Errorf("%s declares a large body, but read none", route)
 		}
 	}
-	for route := range unused {
-		t.Errorf("%s has a declared limit, but read no body", route)
-	}
-	t.Logf("%d routes, of which %d read the body, in %d requests; the most expensive:", len(costs), readers, b.sent)
-	slices.SortFunc(costs, func(a, b cost) int { return cmp.Compare(b.allocated, a.allocated) })
-	for _, c := range costs[:5] {
-		t.Logf("%s: status %d, read %d KiB, allocated %d MiB", c.what, c.status, c.read>>10, c.allocated>>20)
-	}
+	t.Logf("%d routes, of which %d read the body, in %d requests", len(routes), readers, b.sent)
+	b.logCostliest("most memory:", func(c cost) int64 { return c.allocated })
+	b.logCostliest("most CPU time:", func(c cost) int64 { return int64(c.cpu) })
 }

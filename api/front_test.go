@@ -99,12 +99,12 @@ func TestPanicsAreTrapped(t *testing.T) {
 			handedOn = append(handedOn, value)
 		}
 	}
-	rt.Handle(http.MethodGet, "/panics", func(http.ResponseWriter, *http.Request, httprouter.Params) error { panic("SECRET") })
-	rt.Handle(http.MethodGet, "/late", func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
+	rt.Handle(http.MethodGet, "/panics", web.NoBody, func(http.ResponseWriter, *http.Request, httprouter.Params) error { panic("SECRET") })
+	rt.Handle(http.MethodGet, "/late", web.NoBody, func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
 		_, _ = io.WriteString(w, "half")
 		panic("late")
 	})
-	rt.Handle(http.MethodGet, "/aborts", func(http.ResponseWriter, *http.Request, httprouter.Params) error { panic(http.ErrAbortHandler) })
+	rt.Handle(http.MethodGet, "/aborts", web.NoBody, func(http.ResponseWriter, *http.Request, httprouter.Params) error { panic(http.ErrAbortHandler) })
 	w := do(t, f, "/panics")
 	want := `{"error":"Internal server error","code":"internal_error","details":{}}`
 	if w.Code != http.StatusInternalServerError || w.Body.String() != want || w.Header().Get("X-Request-Id") == "" {
@@ -145,7 +145,7 @@ func TestTooManyRequests(t *testing.T) {
 	t.Parallel()
 	f, rt, _ := testFront(t)
 	started, end := make(chan struct{}), make(chan struct{})
-	rt.Handle(http.MethodGet, "/slow", func(http.ResponseWriter, *http.Request, httprouter.Params) error {
+	rt.Handle(http.MethodGet, "/slow", web.NoBody, func(http.ResponseWriter, *http.Request, httprouter.Params) error {
 		close(started)
 		<-end
 		return nil

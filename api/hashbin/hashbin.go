@@ -43,34 +43,38 @@ func NewRouter(s *node.Service) *web.Router {
 }
 
 func (d *dialect) addAccountRoutes(rt *web.Router) {
-	rt.Handle(http.MethodGet, "/api/auth/session", d.asUser(d.getSession))
-	rt.Handle(http.MethodGet, "/api/auth/apikeys", d.asCaller(d.listKeys))
-	rt.Handle(http.MethodPost, "/api/auth/apikeys", d.asCaller(d.createKey))
-	rt.Handle(http.MethodDelete, "/api/auth/apikeys/:id", d.asCaller(d.revokeKey))
-	rt.Handle(http.MethodGet, "/api/auth/credentials", d.asCaller(d.listOwnCredentials))
-	rt.Handle(http.MethodDelete, "/api/auth/credentials/:id", d.asCaller(d.revokeOwnCredential))
-	rt.Handle(http.MethodPost, "/api/auth/s3keys", d.asCaller(d.createOwnS3Key))
-	rt.Handle(http.MethodGet, "/api/quota", d.asCaller(d.getQuota))
-	rt.Handle(http.MethodGet, "/api/items/:kind", d.asCaller(d.listItems))
-	rt.Handle(http.MethodGet, "/api/items/:kind/:id", d.asCaller(d.readItem))
-	rt.Handle(http.MethodGet, "/api/buckets", d.asCaller(d.listBuckets))
-	rt.Handle(http.MethodGet, "/api/balance", d.asCaller(d.getBalance))
-	rt.Handle(http.MethodGet, "/api/balance/history", d.asCaller(d.getHistory))
-	rt.Handle(http.MethodGet, "/api/payments/calculate", d.asPublic(d.calculateQuery))
-	rt.Handle(http.MethodPost, "/api/payments/calculate", d.asPublic(d.calculateBody))
+	rt.Handle(http.MethodGet, "/api/auth/session", web.NoBody, d.asUser(d.getSession))
+	rt.Handle(http.MethodGet, "/api/auth/apikeys", web.NoBody, d.asCaller(d.listKeys))
+	rt.Handle(http.MethodPost, "/api/auth/apikeys", web.SmallBody, d.asCaller(d.createKey))
+	rt.Handle(http.MethodDelete, "/api/auth/apikeys/:id", web.NoBody, d.asCaller(d.revokeKey))
+	rt.Handle(http.MethodGet, "/api/auth/credentials", web.NoBody, d.asCaller(d.listOwnCredentials))
+	rt.Handle(http.MethodDelete, "/api/auth/credentials/:id", web.NoBody, d.asCaller(d.revokeOwnCredential))
+	rt.Handle(http.MethodPost, "/api/auth/s3keys", web.SmallBody, d.asCaller(d.createOwnS3Key))
+	rt.Handle(http.MethodGet, "/api/quota", web.NoBody, d.asCaller(d.getQuota))
+	rt.Handle(http.MethodGet, "/api/items/:kind", web.NoBody, d.asCaller(d.listItems))
+	rt.Handle(http.MethodGet, "/api/items/:kind/:id", web.NoBody, d.asCaller(d.readItem))
+	rt.Handle(http.MethodGet, "/api/buckets", web.NoBody, d.asCaller(d.listBuckets))
+	rt.Handle(http.MethodGet, "/api/balance", web.NoBody, d.asCaller(d.getBalance))
+	rt.Handle(http.MethodGet, "/api/balance/history", web.NoBody, d.asCaller(d.getHistory))
+	rt.Handle(http.MethodGet, "/api/payments/calculate", web.NoBody, d.asPublic(d.calculateQuery))
+	rt.Handle(http.MethodPost, "/api/payments/calculate", web.SmallBody, d.asPublic(d.calculateBody))
 }
 
 func (d *dialect) addContentRoutes(rt *web.Router) {
-	rt.Handle(http.MethodPost, "/api/content", d.asCaller(d.upload))
-	rt.Handle(http.MethodGet, "/api/content", d.asCaller(d.list))
-	rt.Handle(http.MethodGet, "/api/files", d.asCaller(d.listFiles))
-	rt.Handle(http.MethodGet, "/api/user/uploads", d.asCaller(d.listUploads))
-	rt.Handle(http.MethodPost, "/api/content/:cid/extend", d.asCaller(d.extend))
-	rt.Handle(http.MethodDelete, "/api/content/:cid", d.asCaller(d.remove))
-	rt.Handle(http.MethodGet, "/api/content/:cid", allowAnyOrigin(d.asPublic(d.read)))
-	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", allowAnyOrigin(d.asPublic(d.getMetadata)))
-	rt.Handle(http.MethodGet, "/api/content/:cid/exists", allowAnyOrigin(d.asPublic(d.checkExists)))
-	rt.Handle(http.MethodGet, "/:file", allowAnyOrigin(d.asPublic(d.readRoot)))
+	rt.Handle(http.MethodPost, "/api/content", d.uploadLimit(), d.asCaller(d.upload))
+	rt.Handle(http.MethodGet, "/api/content", web.NoBody, d.asCaller(d.list))
+	rt.Handle(http.MethodGet, "/api/files", web.NoBody, d.asCaller(d.listFiles))
+	rt.Handle(http.MethodGet, "/api/user/uploads", web.NoBody, d.asCaller(d.listUploads))
+	rt.Handle(http.MethodPost, "/api/content/:cid/extend", web.SmallBody, d.asCaller(d.extend))
+	rt.Handle(http.MethodDelete, "/api/content/:cid", web.NoBody, d.asCaller(d.remove))
+	rt.Handle(http.MethodGet, "/api/content/:cid", web.NoBody, allowAnyOrigin(d.asPublic(d.read)))
+	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", web.NoBody, allowAnyOrigin(d.asPublic(d.getMetadata)))
+	rt.Handle(http.MethodGet, "/api/content/:cid/exists", web.NoBody, allowAnyOrigin(d.asPublic(d.checkExists)))
+	rt.Handle(http.MethodGet, "/:file", web.NoBody, allowAnyOrigin(d.asPublic(d.readRoot)))
+}
+
+func (d *dialect) uploadLimit() web.BodyLimit {
+	return web.BodyLimit{Content: func() int64 { return d.s.Settings().MaxUploadBytes }, Framing: web.FormFraming}
 }
 
 // allowAnyOrigin lets pages of any origin read the responses of h, errors included.

@@ -29,8 +29,8 @@ func New(s *node.Service) *Dialect {
 	// The router needs no function for OPTIONS, because ServeHTTP answers these requests itself.
 	d.router = web.NewRouter(accounts.APIJSONBin, d.refuse, nil)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true
-	for _, rt := range routes() {
-		d.router.Handle(rt.method, rt.pattern, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+	for _, rt := range routes(s) {
+		d.router.Handle(rt.method, rt.pattern, rt.body, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 			c := &call{s: s, w: w, r: r, params: p, keys: rt.keys, settings: s.Settings().JSONBin}
 			return c.withKeyMessage(d.withRequestLog(c, rt))
 		})
@@ -59,6 +59,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // route maps an HTTP method and a path pattern to a handler.
 type route struct {
 	method, pattern string
+	body            web.BodyLimit
 	keys            keyMessages
 	do              func(*call) error
 }
@@ -72,42 +73,46 @@ const (
 
 // routes returns all routes. Their order does not matter: the router tries literals
 // before parameters.
-func routes() []route {
+func routes(s *node.Service) []route {
+	none, small := web.NoBody, web.SmallBody
+	record := web.BodyLimit{Content: func() int64 { return s.Settings().JSONBin.RecordMaxBytes }}
+	schemaDoc := web.BodyLimit{Content: func() int64 { return s.Settings().JSONBin.SchemaMaxBytes }}
+	xlForm := web.BodyLimit{Content: func() int64 { return s.Settings().JSONBin.XLMaxBytes }, Framing: xlFormMax}
 	return []route{
-		{get, "/v3/a", keysList, (*call).listAccessKeys},
-		{post, "/v3/a", keysMake, (*call).createAccessKey},
-		{put, "/v3/a/:id", keysMake, (*call).updateAccessKey},
-		{del, "/v3/a/:id", keysDelete, (*call).deleteAccessKey},
-		{del, "/v3/a", keysDelete, (*call).deleteAccessKey},
-		{post, "/v3/b", binCreate, (*call).createBin},
-		{get, "/v3/b/:id", binRead, (*call).readBin},
-		{get, "/v3/b/:id/:version", binRead, (*call).readBin},
-		{put, "/v3/b/:id", binUpdate, (*call).updateBin},
-		{del, "/v3/b/:id", binDelete, (*call).deleteBin},
-		{get, "/v3/b/:id/latest", binRead, (*call).readLatest},
-		{get, "/v3/qs/:id", binRead, (*call).readLatest}, // undocumented, but many clients use it
-		{get, "/v3/b/:id/versions/count", binCount, (*call).countVersions},
-		{del, "/v3/b/:id/versions", masterOnly, (*call).deleteVersions},
-		{put, "/v3/b/:id/meta/privacy", masterOnly, (*call).setPrivacy},
-		{put, "/v3/b/:id/meta/name", masterOnly, (*call).renameBin},
-		{post, "/v3/c", masterOnly, (*call).createCollection},
-		{get, "/v3/c", masterOnly, (*call).listCollections},
-		{get, "/v3/c/:id", masterOnly, (*call).readCollection},
-		{del, "/v3/c/:id", masterOnly, (*call).deleteCollection},
-		{put, "/v3/c/:id/meta/name", masterOnly, (*call).renameCollection},
-		{put, "/v3/c/:id/schemadoc/add", masterOnly, (*call).attachSchema},
-		{put, "/v3/c/:id/schemadoc/remove", masterOnly, (*call).detachSchema},
-		{get, "/v3/c/:id/bins", masterOnly, (*call).listBins},
-		{get, "/v3/c/:id/bins/:last", masterOnly, (*call).listBins},
-		{post, "/v3/s", masterOnly, (*call).createSchemaDoc},
-		{get, "/v3/s/:id", masterOnly, (*call).readSchemaDoc},
-		{put, "/v3/s/:id", masterOnly, (*call).updateSchemaDoc},
-		{put, "/v3/s/:id/meta/name", masterOnly, (*call).renameSchemaDoc},
-		{get, "/v3/l", masterOnly, (*call).listUsage},
-		{get, "/v3/l/:day", masterOnly, (*call).readUsage},
-		{post, "/v3/xl/b", masterOnly, (*call).createXLBin},
-		{get, "/v3/xl/b/:id", xlRead, (*call).readXLBin},
-		{del, "/v3/xl/b/:id", masterOnly, (*call).deleteXLBin},
-		{post, "/v3/x/master-key", masterOnly, (*call).rotateMasterKey},
+		{get, "/v3/a", none, keysList, (*call).listAccessKeys},
+		{post, "/v3/a", small, keysMake, (*call).createAccessKey},
+		{put, "/v3/a/:id", small, keysMake, (*call).updateAccessKey},
+		{del, "/v3/a/:id", none, keysDelete, (*call).deleteAccessKey},
+		{del, "/v3/a", none, keysDelete, (*call).deleteAccessKey},
+		{post, "/v3/b", record, binCreate, (*call).createBin},
+		{get, "/v3/b/:id", none, binRead, (*call).readBin},
+		{get, "/v3/b/:id/:version", none, binRead, (*call).readBin},
+		{put, "/v3/b/:id", record, binUpdate, (*call).updateBin},
+		{del, "/v3/b/:id", none, binDelete, (*call).deleteBin},
+		{get, "/v3/b/:id/latest", none, binRead, (*call).readLatest},
+		{get, "/v3/qs/:id", none, binRead, (*call).readLatest}, // undocumented, but many clients use it
+		{get, "/v3/b/:id/versions/count", none, binCount, (*call).countVersions},
+		{del, "/v3/b/:id/versions", none, masterOnly, (*call).deleteVersions},
+		{put, "/v3/b/:id/meta/privacy", none, masterOnly, (*call).setPrivacy},
+		{put, "/v3/b/:id/meta/name", none, masterOnly, (*call).renameBin},
+		{post, "/v3/c", none, masterOnly, (*call).createCollection},
+		{get, "/v3/c", none, masterOnly, (*call).listCollections},
+		{get, "/v3/c/:id", none, masterOnly, (*call).readCollection},
+		{del, "/v3/c/:id", none, masterOnly, (*call).deleteCollection},
+		{put, "/v3/c/:id/meta/name", none, masterOnly, (*call).renameCollection},
+		{put, "/v3/c/:id/schemadoc/add", none, masterOnly, (*call).attachSchema},
+		{put, "/v3/c/:id/schemadoc/remove", none, masterOnly, (*call).detachSchema},
+		{get, "/v3/c/:id/bins", none, masterOnly, (*call).listBins},
+		{get, "/v3/c/:id/bins/:last", none, masterOnly, (*call).listBins},
+		{post, "/v3/s", schemaDoc, masterOnly, (*call).createSchemaDoc},
+		{get, "/v3/s/:id", none, masterOnly, (*call).readSchemaDoc},
+		{put, "/v3/s/:id", schemaDoc, masterOnly, (*call).updateSchemaDoc},
+		{put, "/v3/s/:id/meta/name", none, masterOnly, (*call).renameSchemaDoc},
+		{get, "/v3/l", none, masterOnly, (*call).listUsage},
+		{get, "/v3/l/:day", none, masterOnly, (*call).readUsage},
+		{post, "/v3/xl/b", xlForm, masterOnly, (*call).createXLBin},
+		{get, "/v3/xl/b/:id", none, xlRead, (*call).readXLBin},
+		{del, "/v3/xl/b/:id", none, masterOnly, (*call).deleteXLBin},
+		{post, "/v3/x/master-key", none, masterOnly, (*call).rotateMasterKey},
 	}
 }

@@ -20,13 +20,13 @@ import (
 func pageRoutes() []route {
 	const get, reads = http.MethodGet, limits.RateReads
 	return []route{
-		{method: get, pattern: "/", who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
-		{method: get, pattern: "/submit", who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
-		{method: get, pattern: "/docs", who: nobody, rate: reads, do: (*call).serveDocsPage, html: true},
-		{method: get, pattern: "/docs/:name", who: nobody, rate: reads, do: (*call).serveRecipe, html: true},
-		{method: get, pattern: "/stats", who: nobody, rate: reads, do: (*call).serveStatsPage, html: true},
-		{method: get, pattern: "/keys/request", who: nobody, rate: reads, do: (*call).serveKeyForm, html: true},
-		{method: get, pattern: "/assets/:name", who: nobody, rate: reads, do: (*call).serveAsset},
+		{method: get, pattern: "/", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
+		{method: get, pattern: "/submit", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
+		{method: get, pattern: "/docs", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveDocsPage, html: true},
+		{method: get, pattern: "/docs/:name", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveRecipe, html: true},
+		{method: get, pattern: "/stats", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveStatsPage, html: true},
+		{method: get, pattern: "/keys/request", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveKeyForm, html: true},
+		{method: get, pattern: "/assets/:name", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveAsset},
 	}
 }
 

@@ -48,7 +48,7 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	d.fetcher = fetch.New(fetch.Options{Rules: d.fetchRules})
 	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.servePreflight)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true
-	for _, rt := range routes() {
+	for _, rt := range routes(s) {
 		d.handle(rt)
 	}
 	d.reserved = firstSegments(append(d.router.Routes(), others...))
@@ -127,7 +127,7 @@ func (d *Dialect) handle(rt route) {
 	if rt.html {
 		d.htmlForm[rt.pattern] = true
 	}
-	d.router.Handle(rt.method, rt.pattern, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+	d.router.Handle(rt.method, rt.pattern, rt.body, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		c := &call{d: d, w: w, r: r, params: p, alias: rt.alias}
 		if rt.page != "" && isBrowser(r) && c.apiKey() == "" {
 			return site.Redirect(w, http.StatusFound, d.site(r).Path(rt.page))

@@ -72,6 +72,15 @@ func endpoints() []endpoint {
 	}
 }
 
+// bodyLimit returns the limit of a request to any path of the API. It is the same for all paths, because the token
+// may be in the body, and is checked before the path.
+func (d *Dialect) bodyLimit(method string) web.BodyLimit {
+	if method != http.MethodPost {
+		return web.NoBody
+	}
+	return web.BodyLimit{Content: d.s.Notes.NoteBodyLimit}
+}
+
 // find returns the endpoint of a path.
 func find(path string) (e endpoint, known bool) {
 	name, ok := strings.CutPrefix(path, apiPrefix)
@@ -98,7 +107,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rec.Route = apiPrefix + c.endpoint.name
 	}
 	defer c.close()
-	err := c.run()
+	err := d.bodyLimit(r.Method).Enforce(r, c.run)
 	if err == nil {
 		return
 	}

@@ -17,3 +17,15 @@ func Routes() (all []web.Route) {
 	}
 	return all
 }
+
+// BodyLimits returns the limit of each route of the API.
+func (d *Dialect) BodyLimits() map[web.Route]web.BodyLimit {
+	limits := map[web.Route]web.BodyLimit{}
+	for _, route := range Routes() {
+		limits[route] = d.bodyLimit(route.Method)
+	}
+	return limits
+}
+
+// PageBodyLimits returns the limit of each route of the pages.
+func (d *Dialect) PageBodyLimits() map[web.Route]web.BodyLimit { return d.forms.BodyLimits() }

@@ -22,7 +22,7 @@ func (nowhere) WriteHeader(int)             {}
 func BenchmarkRouter(b *testing.B) {
 	rt := web.NewRouter("bench", func(http.ResponseWriter, *http.Request, error) { b.Error("no route") }, nil)
 	for _, pattern := range []string{"/:file", "/livez", "/b", "/b/:id", "/b/latest", "/b/:id/meta", "/b/:id/:version", "/c/:coll/:id/:part"} {
-		rt.Handle(http.MethodGet, pattern, func(http.ResponseWriter, *http.Request, httprouter.Params) error { return nil })
+		rt.Handle(http.MethodGet, pattern, web.NoBody, func(http.ResponseWriter, *http.Request, httprouter.Params) error { return nil })
 	}
 	for name, path := range map[string]string{"Literal": "/livez", "Parameter": "/b/5", "Deepest": "/c/1/2/3", "RootParameter": "/file"} {
 		b.Run(name, func(b *testing.B) {

@@ -85,7 +85,7 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 		n, err := from.Read(body[len(body):cap(body)])
 		body = body[:len(body)+n]
 		switch {
-		case int64(len(body)) > limit:
+		case int64(len(body)) > limit, storage.KindOf(err) == storage.KindTooLarge:
 			drain(r)
 			return nil, release, large
 		case errors.Is(err, io.EOF):
@@ -185,7 +185,11 @@ func badEncoding(text string) error {
 // is still sending, and the client might never see the response. drain reads nothing if the body is
 // larger than bodyDrainMax, or if the client waits for 100 Continue.
 func drain(r *http.Request) {
+	body := r.Body
+	if capped, ok := body.(*cappedBody); ok {
+		body = capped.ReadCloser
+	}
 	if r.ContentLength <= bodyDrainMax && r.Header.Get("Expect") == "" {
-		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, bodyDrainMax)) // the body is refused in any case
+		_, _ = io.Copy(io.Discard, io.LimitReader(body, bodyDrainMax)) // the body is refused in any case
 	}
 }

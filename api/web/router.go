@@ -1,6 +1,7 @@
 package web
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -41,6 +42,7 @@ type Router struct {
 	tiers   [tiers]*httprouter.Router
 	methods []string // the HTTP methods of all routes, sorted
 	routes  []Route
+	limits  map[Route]BodyLimit
 }
 
 // Route is an HTTP method together with a path pattern.
@@ -50,13 +52,16 @@ type Route struct{ Method, Pattern string }
 // OpenAPI description.
 func (rt *Router) Routes() []Route { return slices.Clone(rt.routes) }
 
+// BodyLimits returns the limit that each route has declared.
+func (rt *Router) BodyLimits() map[Route]BodyLimit { return maps.Clone(rt.limits) }
+
 // tiers is the number of httprouter trees over which a Router spreads its routes. Four trees hold the routes
 // with 0, 1, 2 and 3 path parameters. The fifth holds all routes whose first segment is a parameter.
 const tiers = 5
 
 // NewRouter returns a Router without routes.
 func NewRouter(dialect string, render ErrorFunc, options OptionsFunc) *Router {
-	rt := &Router{dialect: dialect, render: render, options: options}
+	rt := &Router{dialect: dialect, render: render, options: options, limits: map[Route]BodyLimit{}}
 	for i := range rt.tiers {
 		rt.tiers[i] = &httprouter.Router{}
 	}
@@ -67,8 +72,12 @@ func NewRouter(dialect string, render ErrorFunc, options OptionsFunc) *Router {
 // logged.
 var secretParams = []string{"key", "token", "hash", "code"}
 
-// Handle adds a route. The pattern has the syntax of httprouter.
-func (rt *Router) Handle(method, pattern string, h Handler) {
+// Handle adds a route. The pattern has the syntax of httprouter. It panics if the route has no limit for its body.
+func (rt *Router) Handle(method, pattern string, limit BodyLimit, h Handler) {
+	if limit.Content == nil {
+		panic("web: no body limit for " + method + " " + pattern)
+	}
+	rt.limits[Route{method, pattern}] = limit
 	if i, found := slices.BinarySearch(rt.methods, method); !found {
 		rt.methods = slices.Insert(rt.methods, i, method)
 	}
@@ -80,7 +89,7 @@ func (rt *Router) Handle(method, pattern string, h Handler) {
 		if !secret {
 			rec.Path = withoutFragment(r.URL.Path)
 		}
-		if err := h(w, r, p); err != nil {
+		if err := limit.Enforce(r, func() error { return h(w, r, p) }); err != nil {
 			rt.fail(w, r, err)
 		}
 	})

@@ -30,7 +30,7 @@ func testRouter() *web.Router {
 		"GET /b/:id/meta", "GET /b/:id/:version", "GET /c/:coll/:id/:part", "PUT /k/:key/x", "POST /fails",
 	} {
 		method, pattern, _ := strings.Cut(route, " ")
-		rt.Handle(method, pattern, func(w http.ResponseWriter, _ *http.Request, p httprouter.Params) error {
+		rt.Handle(method, pattern, web.NoBody, func(w http.ResponseWriter, _ *http.Request, p httprouter.Params) error {
 			if pattern == "/fails" {
 				return storage.E("x", storage.KindPayment, nil)
 			}
@@ -126,7 +126,7 @@ func TestRouterRecords(t *testing.T) {
 func TestRouterCutsWhatFailsLate(t *testing.T) {
 	t.Parallel()
 	rt := testRouter()
-	rt.Handle(http.MethodGet, "/late/x", func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
+	rt.Handle(http.MethodGet, "/late/x", web.NoBody, func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
 		_, _ = io.WriteString(w, "half")
 		return io.ErrUnexpectedEOF
 	})
@@ -157,7 +157,7 @@ func TestRouterRefusesTooManyParameters(t *testing.T) {
 			t.Error("four parameters were taken")
 		}
 	}()
-	testRouter().Handle(http.MethodGet, "/a/:b/:c/:d/:e", nil)
+	testRouter().Handle(http.MethodGet, "/a/:b/:c/:d/:e", web.NoBody, nil)
 }
 
 // A dialect can allow one more slash at the end of a path, and let a literal

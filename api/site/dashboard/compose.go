@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"ringbin/api/paste69"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
@@ -31,7 +32,7 @@ func IsCompose(r *http.Request) bool { return r.Method == http.MethodPost && r.U
 func (d *Dashboard) Compose(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Route, rec.Path, rec.Render = "dashboard", composePath, composePath, d.WriteError
-	if err := d.compose(w, r); err != nil {
+	if err := paste69.PasteLimit(d.s.Service).Enforce(r, func() error { return d.compose(w, r) }); err != nil {
 		rec.Err = err
 		if sent, ok := w.(*web.Response); ok && sent.Status() != 0 {
 			panic(http.ErrAbortHandler) // part of the response was sent already

@@ -80,6 +80,8 @@ func New(s *node.Service, apis APIs) *Dashboard {
 	// for URL encoding, which expands a byte of a file name to at most 5 bytes, and a byte of JSON to at most 3.
 	ticks := func() int64 { return filesPerPage*5<<10 + 64<<10 }
 	record := func() int64 { return 3*s.Settings().JSONBin.RecordMaxBytes + 64<<10 }
+	oneFile := func() int64 { return s.Settings().MaxUploadBytes }
+	manyFiles := func() int64 { return fields.PartsMax * oneFile() }
 	d.Handler = forms.New(forms.Options{
 		Name: "dashboard", Pages: parsed, Address: d.address, Now: s.Now, Enter: d.enter,
 		Reserve: func(r *http.Request, size int64) (func(), error) {
@@ -89,7 +91,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath, Show: d.showOverview},
 		{Pattern: site.DashboardPath + "/files", Show: d.showFiles},
 		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.showItem, Do: map[string]func(*forms.Visit) error{"keep": d.keepFile, "delete": d.deleteFile}},
-		{Pattern: site.DashboardPath + "/upload", Show: d.newUpload, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload},
+		{Pattern: site.DashboardPath + "/upload", Show: d.newUpload, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload, FilesMax: oneFile},
 		{Pattern: site.DashboardPath + "/links", Show: d.showLinks, Do: map[string]func(*forms.Visit) error{"shorten": d.shorten}},
 		{Pattern: site.DashboardPath + "/links/:id", Show: d.link, Do: map[string]func(*forms.Visit) error{"keep": d.keepLink, "lead": d.changeDestination, "delete": d.deleteLink}},
 		{Pattern: site.DashboardPath + "/bins", Show: d.showBins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},
@@ -97,7 +99,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 			"save": d.saveBin, "change": d.changeBin, "clear": d.clearVersions, "delete": d.deleteBin,
 		}},
 		{Pattern: site.DashboardPath + "/buckets", Show: d.showBuckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
-		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.upload, Max: ticks, Do: map[string]func(*forms.Visit) error{
+		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.upload, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{
 			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.openBucket, "close": d.closeBucket,
 			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.keepVersions, "replace": d.dropVersions, "locks": d.allowLocks,
 		}},

@@ -34,6 +34,8 @@ type Page struct {
 	// Files handles file uploads from forms, and PUT and DELETE requests from the page's JavaScript. It must
 	// read the request body itself, because the body may not fit into memory. Files may be nil.
 	Files func(*Visit) error
+	// FilesMax returns the size limit of the files in one request, in bytes. It is required if Files is set.
+	FilesMax func() int64
 	// Post replaces Do on a page whose forms have a released format of their own. It reads the request body and
 	// sends the response itself. Post may be nil.
 	Post func(*Visit) error
@@ -41,6 +43,17 @@ type Page struct {
 
 // formMax is the size of the largest form in bytes, unless the page has another limit.
 const formMax = 64 << 10
+
+// bodyLimit returns the limit of the requests that the page receives.
+func (p Page) bodyLimit() web.BodyLimit {
+	switch {
+	case p.Files != nil: // the framing leaves room for the page's other forms
+		return web.BodyLimit{Content: p.FilesMax, Framing: web.FormFraming}
+	case p.Max != nil:
+		return web.BodyLimit{Content: p.Max}
+	}
+	return web.FixedLimit(formMax)
+}
 
 // Options configure a Handler. They apply to all of its pages.
 type Options struct {
@@ -72,7 +85,7 @@ func New(o Options, pages []Page) *Handler {
 	h.router = web.NewRouter(o.Name, o.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
 	for _, p := range pages {
 		if p.Show != nil {
-			h.router.Handle(http.MethodGet, p.Pattern, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
+			h.router.Handle(http.MethodGet, p.Pattern, web.NoBody, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
 				return h.enter(h.NewVisit(w, r, params), p.Show)
 			})
 		}
@@ -84,7 +97,7 @@ func New(o Options, pages []Page) *Handler {
 			methods = append(methods, http.MethodPut, http.MethodDelete)
 		}
 		for _, method := range methods {
-			h.router.Handle(method, p.Pattern, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
+			h.router.Handle(method, p.Pattern, p.bodyLimit(), func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
 				return h.receive(h.NewVisit(w, r, params), p)
 			})
 		}
@@ -94,6 +107,9 @@ func New(o Options, pages []Page) *Handler {
 
 // Routes lists the routes of the pages.
 func (h *Handler) Routes() []web.Route { return h.router.Routes() }
+
+// BodyLimits returns the limit that each route has declared.
+func (h *Handler) BodyLimits() map[web.Route]web.BodyLimit { return h.router.BodyLimits() }
 
 // ServeHTTP answers a request for a page.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.router.ServeHTTP(w, r) }

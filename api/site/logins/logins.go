@@ -58,10 +58,10 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 		accounts.ToConnect: func(string) string { return site.DashboardPath + "/keys#saved" },
 	}}
 	p.Router = web.NewRouter("logins", p.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
-	p.Handle(http.MethodGet, userPath, p.login(accounts.AsUser))
-	p.Handle(http.MethodGet, operatorPath, p.login(accounts.AsOperator))
-	p.Handle(http.MethodPost, connectPath, p.connect)
-	p.Handle(http.MethodGet, callbackPath, p.finishLogin)
+	p.Handle(http.MethodGet, userPath, web.NoBody, p.login(accounts.AsUser))
+	p.Handle(http.MethodGet, operatorPath, web.NoBody, p.login(accounts.AsOperator))
+	p.Handle(http.MethodPost, connectPath, web.NoBody, p.connect)
+	p.Handle(http.MethodGet, callbackPath, web.NoBody, p.finishLogin)
 	return p
 }
 

@@ -11,7 +11,7 @@ import (
 
 // Limits of a multipart body.
 const (
-	partsMax        = 1000
+	PartsMax        = 1000
 	partHeaderMax   = 64 << 10 // bytes of one part's headers
 	boundaryLineMax = 80       // bytes of dashes and white space around the final boundary
 )
@@ -59,7 +59,7 @@ func (f *Parts) Next() (*Field, error) {
 	case err != nil:
 		return nil, err
 	}
-	if f.seen++; f.seen > partsMax {
+	if f.seen++; f.seen > PartsMax {
 		return nil, malformed("multipart", "above 1000 parts")
 	}
 	f.part = part

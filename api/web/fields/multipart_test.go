@@ -55,11 +55,11 @@ func FuzzMultipart(f *testing.F) {
 		}
 		f.Add(strings.Join(slices.Insert(lines, random.IntN(len(lines)), line), ""))
 	}
-	f.Add(strings.Repeat("--b\r\n\r\n\r\n", partsMax+1) + "--b--\r\n")
+	f.Add(strings.Repeat("--b\r\n\r\n\r\n", PartsMax+1) + "--b--\r\n")
 	f.Add("--b\r\nA: " + strings.Repeat("a", 2*partHeaderMax) + "\r\n\r\n\r\n--b--\r\n")
 	f.Fuzz(func(t *testing.T, form string) {
 		all, err := readParts(strings.NewReader(form), false)
-		if len(all) > partsMax {
+		if len(all) > PartsMax {
 			t.Errorf("%d parts", len(all))
 		}
 		if err != io.EOF { //nolint:errorlint // only a bare io.EOF is the end
