@@ -16,6 +16,7 @@ func TestDocument(t *testing.T) {
 		"Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
 		"EventTarget.paused", "EventTarget.accounts",
+		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 	}
 	for member := range dialect.Contract(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members
