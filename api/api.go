@@ -105,7 +105,8 @@ func publicRoutes(s *node.Service) *root {
 	open := newTenants(s)
 	buckets := s3.New(s3.Services{Keys: s.Accounts, Objects: s.Objects, Limits: s.Limits, Memory: s.Content, Tenants: open, Node: s})
 	desk := dashboard.New(s, dashboard.APIs{
-		CreatePaste: pastes.CreateFor, Shorten: pastes.ShortenFor, Redirect: pastes.RedirectFor, SaveBin: bins.SaveFor, ShareFolder: buckets.ShareFolder, Upload: buckets.Upload, StoreFile: buckets.StoreFile,
+		CreatePaste: pastes.CreateFor, Shorten: pastes.ShortenFor, Redirect: pastes.RedirectFor, SaveBin: bins.SaveFor,
+		ShareFolder: buckets.ShareFolder, RevokeFolders: buckets.RevokeFolders, Upload: buckets.Upload, StoreFile: buckets.StoreFile,
 		SignedURL: buckets.SignedURL,
 	})
 	operators, domain := operator.New(s), s.Config().S3Domain

@@ -160,6 +160,20 @@ func TestShareIsRevokedWithItsFolder(t *testing.T) {
 	}
 }
 
+// A shared folder stays when its last file is removed, so that its share stays visible.
+func TestEmptiedSharedFolderStays(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	for _, key := range []string{"party/a", "trip/day 1/a", "private/a"} {
+		b.put(key, "x")
+	}
+	b.fill(http.StatusSeeOther, b.page, "do", "share", "folder", "party/")
+	b.fill(http.StatusSeeOther, b.page, "do", "share", "folder", "trip/")
+	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "party/a", "pick", "private/a")
+	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "trip/day 1/", "to", "/")
+	b.lists("", "day 1/", "party/", "trip/")
+}
+
 // A private bucket's page names the objects that are public by their own ACL.
 func TestPublicObjectsOnPages(t *testing.T) {
 	t.Parallel()

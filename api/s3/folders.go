@@ -49,25 +49,12 @@ type statement struct {
 // withFolder edits the bucket policy in `text`: it grants public read access to a folder if `shared` is true,
 // and revokes it otherwise. It returns the new policy and its parsed grants, or nil if no statement is left.
 func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta.Grant, error) {
-	out := struct {
-		Version   string
-		ID        json.RawMessage `json:"Id,omitempty"`
-		Statement []json.RawMessage
-	}{Version: "2012-10-17"}
+	var id json.RawMessage
+	var all []oneStatement
 	if len(text) > 0 {
-		id, all, err := statementsOf(text, bucket)
-		if err != nil {
+		var err error
+		if id, all, err = statementsOf(text, bucket); err != nil {
 			return nil, nil, err
-		}
-		if !shared {
-			all = slices.DeleteFunc(all, func(s oneStatement) bool {
-				return s.isOnly(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActionLocate })
-			})
-			all = withoutLocation(all)
-		}
-		out.ID = id
-		for _, s := range all {
-			out.Statement = append(out.Statement, s.text)
 		}
 	}
 	if shared {
@@ -75,12 +62,35 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta
 		if err != nil {
 			return nil, nil, err
 		}
-		if !slices.ContainsFunc(out.Statement, func(s json.RawMessage) bool { return string(s) == string(more) }) {
-			out.Statement = append(out.Statement, more)
+		if !slices.ContainsFunc(all, func(s oneStatement) bool { return string(s.text) == string(more) }) {
+			all = append(all, oneStatement{text: more})
+		}
+	} else {
+		all = withoutLocation(slices.DeleteFunc(all, func(s oneStatement) bool {
+			return s.isOnly(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActionLocate })
+		}))
+	}
+	text, grants, err := encodePolicy(id, all, bucket)
+	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActionGet != 0 }) {
+		err = &storage.Error{
+			Op: "s3.withFolder", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
 		}
 	}
-	if len(out.Statement) == 0 {
+	return text, grants, err
+}
+
+// encodePolicy returns the policy that has the given statements, and its grants. It returns nil if there are none.
+func encodePolicy(id json.RawMessage, all []oneStatement, bucket string) ([]byte, []meta.Grant, error) {
+	if len(all) == 0 {
 		return nil, nil, nil
+	}
+	out := struct {
+		Version   string
+		ID        json.RawMessage `json:"Id,omitempty"`
+		Statement []json.RawMessage
+	}{Version: "2012-10-17", ID: id}
+	for _, s := range all {
+		out.Statement = append(out.Statement, s.text)
 	}
 	text, err := json.Marshal(out)
 	if err != nil {
@@ -90,11 +100,6 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta
 		return nil, nil, malformed("Policy", "must have at most 20 KiB")
 	}
 	grants, err := newGrants(text, bucket)
-	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActionGet != 0 }) {
-		err = &storage.Error{
-			Op: "s3.withFolder", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
-		}
-	}
 	return text, grants, err
 }
 

@@ -50,3 +50,26 @@ func TestSharedFolderInPolicy(t *testing.T) {
 		t.Errorf("a statement about two folders: %v", err)
 	}
 }
+
+func TestPolicyWithoutFolders(t *testing.T) {
+	t.Parallel()
+	const ann = `{"AWS":"user_ann"}`
+	policy := func(principal, actions, resources, condition string) string {
+		resources = strings.ReplaceAll(resources, `"b`, `"arn:aws:s3:::b`)
+		return `{"Statement":{"Effect":"Allow","Principal":` + principal + `,"Action":[` + actions + `],"Resource":[` + resources + `]` + condition + `}}`
+	}
+	for text, want := range map[string][]meta.Grant{
+		policy(ann, `"s3:*"`, `"b/team/*"`, ""):                                                                    nil,
+		policy(ann, `"s3:PutObject"`, `"b/team/in/*","b/team/*.jpg","b/team/a"`, ""):                               nil,
+		policy(`"*"`, `"s3:GetObject","s3:GetBucketLocation"`, `"b","b/team*"`, ""):                                nil,
+		policy(`"*"`, `"s3:GetObject"`, `"b/team/*","b/teams/*","b/team"`, ""):                                     {{Acts: meta.ActionGet, Prefix: "teams/"}, {Acts: meta.ActionGet, Prefix: "team", Exact: true}},
+		policy(ann, `"s3:GetObject"`, `"b/*"`, ""):                                                                 {{Account: "user_ann", Acts: meta.ActionGet}},
+		policy(ann, `"s3:GetObject","s3:ListBucket"`, `"b","b/team/*"`, ""):                                        {{Account: "user_ann", Acts: meta.ActionList}},
+		policy(ann, `"s3:ListBucket"`, `"b"`, `,"Condition":{"StringLike":{"s3:prefix":["team/*","team","x/*"]}}`): {{Account: "user_ann", Acts: meta.ActionList, Prefix: "x/"}},
+	} {
+		left, grants, err := withoutFolders([]byte(text), "b", []string{"team/"})
+		if err != nil || !slices.Equal(grants, want) || (left == nil) != (want == nil) {
+			t.Errorf("%s\nbecomes %s\n%+v, %v", text, left, grants, err)
+		}
+	}
+}

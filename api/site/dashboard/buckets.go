@@ -137,27 +137,14 @@ func (d *Dashboard) findExposed(v *forms.Visit, b meta.Bucket, p *folderPage) er
 	return err
 }
 
-// unshareFolders revokes public access to the folders among `names`, and to everything that the policy names below
-// them. Otherwise the next folder of such a name would be public.
+// unshareFolders revokes all that the bucket's policy grants in the folders among `names`. Otherwise the next folder
+// of such a name would be shared in the same way.
 func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
 	folders := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasSuffix(name, "/") })
 	if len(folders) == 0 {
 		return nil
 	}
-	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
-	if err != nil {
-		return err
-	}
-	for _, g := range b.Grants {
-		inside := slices.ContainsFunc(folders, func(folder string) bool { return strings.HasPrefix(g.Prefix, folder) })
-		if !inside || g.Account != "" || g.Acts&meta.ActionGet == 0 {
-			continue
-		}
-		if err := d.s.ShareFolder(v.R, v.Caller, b.Name, g.Prefix, false); err != nil {
-			return about(g.Prefix+" is public, and must be made private first", err)
-		}
-	}
-	return nil
+	return d.s.RevokeFolders(v.R, v.Caller, v.Params.ByName("name"), folders)
 }
 
 // publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public.

@@ -42,6 +42,8 @@ type APIs struct {
 	// ShareFolder lets everybody read the files of a bucket whose names begin with folder. If
 	// shared is false, it withdraws that access.
 	ShareFolder func(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error
+	// RevokeFolders removes all that a bucket's policy grants in the folders, to any principal.
+	RevokeFolders func(r *http.Request, c accounts.Caller, bucket string, folders []string) error
 	// Upload handles an S3 request that uploads an object or a part of one. On success it writes
 	// the response. On failure it returns an error and leaves the response to the caller.
 	Upload func(w http.ResponseWriter, r *http.Request, c accounts.Caller, bucket, key string) error

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -29,9 +30,35 @@ func (d *Dashboard) createFolder(v *forms.Visit) error {
 		return storage.Invalid("dashboard.createFolder", "invalid_parameter", "name", "a name without a slash at its end")
 	}
 	bucket, key := v.Params.ByName("name"), folderOf(v)+name+"/"
-	err := d.s.StoreFile(v.R, v.Caller, bucket, key, &fields.Field{ContentType: "application/x-directory", Value: strings.NewReader("")}, true)
 	v.Next = folderPath(bucketPath(bucket), key)
-	return explainNameError(err)
+	return explainNameError(d.storePlaceholder(v, bucket, key))
+}
+
+func (d *Dashboard) storePlaceholder(v *forms.Visit, bucket, folder string) error {
+	return d.s.StoreFile(v.R, v.Caller, bucket, folder, &fields.Field{ContentType: "application/x-directory", Value: strings.NewReader("")}, true)
+}
+
+// keepSharedFolders stores a placeholder for each shared folder that became empty when `removed` were deleted or moved.
+// Otherwise the folder would vanish, and its share would apply to the next folder of that name.
+func (d *Dashboard) keepSharedFolders(v *forms.Visit, removed []string) error {
+	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	if err != nil {
+		return err
+	}
+	for _, g := range b.Grants {
+		contains := func(name string) bool { return strings.HasPrefix(name, g.Prefix) }
+		if g.Pattern || !strings.HasSuffix(g.Prefix, "/") || !slices.ContainsFunc(removed, contains) {
+			continue
+		}
+		left, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: g.Prefix, Limit: 1})
+		if err == nil && len(left.Objects) == 0 && !left.More {
+			err = d.storePlaceholder(v, b.Name, g.Prefix)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // encodedName percent-encodes a file name for a form, because browsers change line breaks in form values.
@@ -70,7 +97,7 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	for deleted := 0; deleted < deletedMax; {
 		n, more, err := d.deleteBatch(v)
 		if deleted += n; err != nil || !more {
-			return partly("deleted", deleted, err)
+			return cmp.Or(partly("deleted", deleted, err), d.keepSharedFolders(v, picked(v)))
 		}
 	}
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.Count(deletedMax))}
@@ -138,7 +165,7 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		return err
 	}
 	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, found, rename)
-	return partly("moved", moved, err)
+	return cmp.Or(partly("moved", moved, err), d.keepSharedFolders(v, names))
 }
 
 // destinations maps the names that a move changes to their new names. A destination `to` that is empty or ends with
