@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -34,6 +35,20 @@ func TestProtectionIsAppliedOrRejected(t *testing.T) {
 		{"writer", "/api/v1/paste_create.php", form, "content=x&private=0", "", ""},
 		{"hashbin", "/api/content?retention_months=1&private=true", raw, "x", "", "private"},
 		{"hashbin", "/api/content?retention_months=1", parts, multipart("content", "password"), "", "password"},
+		{"paste69", "/p", object, `{"content": "x", "burnAfterRead": true}`, "", "burnAfterRead"},
+		{"paste69", "/p", form, "content=x&max_views=1", "", "max_views"},
+		{"paste69", "/p", form, "content=x&title=t&password=p", "", "password"},
+		{"paste69", "/p", object, `{"content": "x", "burn": 0, "password_hint": "none", "max_width": 80}`, "", ""},
+		{"paste69", "/u", object, `{"url": "https://example.com/", "private": true}`, "", "private"},
+		{"paste69", "/u", object, `{"url": "https://example.com/"}`, "X-Private", "private"},
+		{"paste69", "/u", object, `{"url": "https://example.com/", "private": false}`, "", ""},
+		{"writer", "/api/v1/paste_create.php", object, `{"content": "x", "burnAfterRead": 1}`, "", "burnAfterRead"},
+		{"writer", "/api/v1/paste_create.php", parts, multipart("content", "max_views"), "", "max_views"},
+		{"writer", "/api/v1/paste_create.php", object, `{"content": "x", "expire_at": "2030-01-01"}`, "", "expire_at"},
+		{"master", "/v3/b", object, `{"a": 1}`, "X-Bin-Password", "X-Bin-Password"},
+		{"master", "/v3/b", object, `{"password": "part of the record"}`, "", ""},
+		{"master", "/v3/xl/b", parts, multipart("password", "xlbin"), "", "password"},
+		{"master", "/v3/xl/b", parts, strings.Replace(multipart("xlbin", "ttl"), "yes", "[1]", 1), "", "ttl"},
 		{"master", "/v3/b?expires_in=1h", object, `{"a": 1}`, "", "expires_in"},
 	} {
 		header := []string{"Accept", object, "Authorization", "Bearer " + d.keys[tt.key]}
@@ -52,6 +67,38 @@ func TestProtectionIsAppliedOrRejected(t *testing.T) {
 	a := d.send(http.MethodPost, "/p", parts, multipart("content", "filename"), "", "Accept", object, "X-Api-Key", d.keys["paste69"], "X-Private", "true")
 	if !strings.Contains(a.body, `"private":true`) {
 		t.Errorf("X-Private with a form: %d %s", a.status, a.body)
+	}
+}
+
+// An edit rejects a protection that it can't change, unless the client only sends back what it has read.
+func TestProtectionInEdit(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	send := func(method, path, key, body string, header ...string) string {
+		a := d.send(method, path, "application/json", body, "", append(header, "Accept", "application/json", "X-Master-Key", d.keys["master"], "Authorization", "Bearer "+d.keys[key])...)
+		return a.body
+	}
+	idOf := func(body string) string {
+		return regexp.MustCompile(`"(?:id|hash)":"(\w+)"`).FindStringSubmatch(body)[1]
+	}
+	link := "/u/" + idOf(send(http.MethodPost, "/u", "paste69", `{"url": "https://example.com/"}`))
+	paste := "/p/" + idOf(send(http.MethodPost, "/p", "paste69", `{"content": "x"}`)) + "/expire"
+	note := idOf(send(http.MethodPost, "/api/v1/paste_create.php", "writer", `{"content": "x"}`))
+	public := "/v3/b/" + idOf(send(http.MethodPost, "/v3/b", "master", `[1]`, "X-Bin-Private", "false"))
+	private := "/v3/b/" + idOf(send(http.MethodPost, "/v3/b", "master", `[1]`))
+	for _, tt := range []struct{ got, want string }{
+		{send(http.MethodPut, link, "paste69", `{"title": "t", "expires_in": "1h"}`), "protection expires_in,"},
+		{send(http.MethodPut, link, "paste69", `{"title": "t", "expires_at": "2030-01-01"}`), "protection expires_at,"},
+		{send(http.MethodPut, link, "paste69", `{"title": "t", "expires_at": "2030-01-01", "created_at": "2020-01-01"}`), `"success":true`},
+		{send(http.MethodPut, paste, "paste69", `{"expires_in": "1h", "private": true}`), "protection private,"},
+		{send(http.MethodPost, "/api/v1/paste_edit.php", "writer", `{"hash": "`+note+`", "title": "t", "expire_at": "2030-01-01"}`), "protection expire_at,"},
+		{send(http.MethodPost, "/api/v1/paste_edit.php", "writer", `{"hash": "`+note+`", "title": "t", "expire_at": "2030-01-01", "created_at": "2020-01-01"}`), `"ok":true`},
+		{send(http.MethodPut, public, "master", `[2]`, "X-Bin-Private", "true"), "protection X-Bin-Private,"},
+		{send(http.MethodPut, private, "master", `[2]`, "X-Bin-Private", "true"), `"record":[2]`},
+	} {
+		if !strings.Contains(tt.got, tt.want) {
+			t.Errorf("got %s, want %s", tt.got, tt.want)
+		}
 	}
 }
 

@@ -308,6 +308,13 @@ func (c *call) updateBin() error {
 	if refused != nil {
 		return refused
 	}
+	var applied []string
+	if b.Private { // an update does not change a bin's privacy, but clients send the same headers as for a new bin
+		applied = []string{"X-Bin-Private"}
+	}
+	if err := fields.RejectProtections(c.r, applied...); err != nil {
+		return err
+	}
 	c.setETag(b)
 	u := bins.BinUpdate{Record: record, Versioning: c.parseFlag("X-Bin-Versioning"), IfMatch: c.parseIfMatch()}
 	made, err := validateAndWrite(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {

@@ -86,9 +86,16 @@ func (c *call) readForm(in *bins.IncomingXL) error {
 		case err != nil:
 			return &storage.Error{Op: "jsonbin.readForm", Kind: storage.KindInvalid, Text: invalidForm, Err: err}
 		case f.Name == xlField:
-			return c.readXLRecord(in, f)
+			if err := c.readXLRecord(in, f); err != nil {
+				return err
+			}
+			return fields.RejectFieldProtections(form)
 		case f.IsFile && !hasFile:
 			hasFile, result = true, c.readXLRecord(in, f)
+		default:
+			if err := f.RejectProtection(); err != nil {
+				return err
+			}
 		}
 	}
 }

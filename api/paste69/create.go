@@ -32,8 +32,11 @@ var createFields = []string{
 	contentField, urlField, "filename", "extension", "ext", "expires_in", "expires", "expires_at", "private",
 }
 
-// appliedOptions are the query parameters and headers that request a protection which this API supports.
-var appliedOptions = []string{"expires_in", "expires", "expires_at", "private", "X-Expires-In", "X-Expires-At", "X-Private"}
+// The headers and all options that request a protection which this API supports.
+var (
+	appliedHeaders = []string{"X-Expires-In", "X-Expires-At", "X-Private"}
+	appliedOptions = slices.Concat(expiryFields, []string{"private"}, appliedHeaders)
+)
 
 // contentAliases are alternative names of the content field, as sent by scripts written for other paste services.
 // They count only in multipart forms. A body in any other format that uses them is stored verbatim as the paste.
@@ -146,7 +149,11 @@ func (c *create) formOf(r *http.Request, body io.Reader) (fields.Reader, io.Read
 	case mediaType == "application/json":
 		return fields.JSON(body, contentType), nil, nil
 	case mediaType == "application/x-www-form-urlencoded":
-		return c.decide(body, formTest(createFields), func(r io.Reader) fields.Reader { return fields.Form(r) })
+		src, raw, err := c.decide(body, formTest(createFields), func(r io.Reader) fields.Reader { return fields.Form(r) })
+		if raw != nil {
+			raw, err = rejectProtectedForm(raw)
+		}
+		return src, raw, err
 	case mediaType == "application/xml", mediaType == "text/xml":
 		return c.decide(body, createXMLTest, func(r io.Reader) fields.Reader { return fields.XML(r) })
 	case strings.TrimSpace(contentType) == "" && !namesFile(r):
@@ -159,14 +166,39 @@ func (c *create) formOf(r *http.Request, body io.Reader) (fields.Reader, io.Read
 
 var (
 	createXMLTest = fields.Test{
-		Names: slices.Concat(createFields, fields.Protections()), Once: true,
+		Names: createFields, Once: true,
 		Enough: func(seen, _ fields.Set) bool { return seen[contentField] || seen[urlField] },
 	}
 	createJSONTest = fields.Test{
-		Names:  slices.Concat(createFields, fields.Protections()),
+		Names:  createFields,
 		Enough: func(_, filled fields.Set) bool { return filled[contentField] || filled[urlField] },
 	}
 )
+
+// rejectProtectedForm checks a URL-encoded body that is about to be stored as a file, because it has an unknown or
+// repeated field. If it has content and a protection, it is a form all the same, and storing it would publish both.
+// The returned reader yields the whole body.
+func rejectProtectedForm(body io.Reader) (io.Reader, error) {
+	buffered := bufio.NewReaderSize(body, smallMax)
+	head, err := buffered.Peek(smallMax)
+	if err != nil && err != io.EOF { //nolint:errorlint // never wrapped
+		return nil, fields.Fault(err)
+	}
+	form := "&" + string(head)
+	if strings.ContainsAny(form, "\r\n") || !strings.Contains(form, "&"+contentField+"=") {
+		return buffered, nil
+	}
+	if err := fields.RejectQueryProtections(form, appliedOptions...); err != nil {
+		return nil, err
+	}
+	if fields.RejectQueryProtections(form) != nil {
+		return nil, invalid("invalid_body", textUnknownField, nil)
+	}
+	return buffered, nil
+}
+
+const textUnknownField = "The form has an unknown or repeated field, so it would be stored as a file, without its privacy or expiry. " +
+	"Remove that field, or send a file as application/octet-stream"
 
 // namesFile reports whether the query or the headers specify a file name or extension. If they do,
 // a body without a Content-Type is stored as a file instead of being parsed for fields.

@@ -2,6 +2,7 @@ package paste69
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -56,9 +57,13 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 		return form, err
 	}
 	form.Title = naming.CleanTitle(form.Title)
-	w.takeHeaders(r.Header, expiryFields...)
-	if _, err := w.private(); err != nil {
+	w.takeHeaders(r.Header, "expires_in", "expires_at", "private")
+	private, err := w.private()
+	if err != nil {
 		return form, err
+	}
+	if private { // everybody can follow a short link
+		return form, fields.UnsupportedProtection("private")
 	}
 	if form.Ending, err = w.text("ending"); err != nil {
 		return form, err
@@ -152,7 +157,7 @@ func readSmall(r *http.Request, names []string) (*options, error) {
 	if r.ContentLength > smallMax {
 		return nil, tooLarge(smallMax)
 	}
-	if err := fields.RejectProtections(r, appliedOptions...); err != nil {
+	if err := fields.RejectProtections(r, slices.Concat(names, appliedHeaders)...); err != nil {
 		return nil, err
 	}
 	decompressed, _, err := web.Decompress(r, smallMax)
@@ -180,21 +185,26 @@ func readSmall(r *http.Request, names []string) (*options, error) {
 
 // takeAll reads all fields of a body, and adds those that are listed in `names` to w.
 func (w *options) takeAll(src fields.Reader, names []string) error {
+	// A client may edit an item by sending back its response, in which the protections only describe the item.
+	isResponse, unapplied := false, error(nil)
 	for {
 		f, err := src.Next()
-		if err == io.EOF { //nolint:errorlint // never wrapped
-			return nil
-		}
-		if err != nil {
-			return fields.Fault(err)
-		}
-		if f.Name == apiKeyField {
-			return invalid("invalid_api_key_place", textAPIKey, nil)
-		}
 		switch {
+		case err == io.EOF && isResponse: //nolint:errorlint // never wrapped
+			return nil
+		case err == io.EOF: //nolint:errorlint // never wrapped
+			return unapplied
+		case err != nil:
+			return fields.Fault(err)
+		case f.Name == apiKeyField:
+			return invalid("invalid_api_key_place", textAPIKey, nil)
 		case slices.Contains(names, f.Name):
 			err = w.take(f)
-		case !slices.Contains(appliedOptions, f.Name): // clients send back the fields of a response
+		case f.Name == "created_at":
+			isResponse = true
+		case f.Name == "private", f.Name == "expires_at":
+			unapplied = cmp.Or(unapplied, f.RejectProtection())
+		default:
 			err = f.RejectProtection()
 		}
 		if err != nil {
@@ -255,7 +265,7 @@ const apiKeyField = "api_key"
 func formTest(names []string) fields.Test {
 	own := append(slices.Clone(names), apiKeyField)
 	return fields.Test{
-		Names: slices.Concat(own, fields.Protections()), Once: true,
+		Names: own, Once: true,
 		Enough: func(seen, _ fields.Set) bool {
 			return slices.ContainsFunc(own, func(name string) bool { return seen[name] })
 		},

@@ -41,7 +41,7 @@ func TestReadShorten(t *testing.T) {
 		"form":                  {sent: sent{contentType: urlencoded, body: "url=https://e.example/a?b%3dc&title=T&expires_in=1h"}, want: form},
 		"form, no type":         {sent: sent{body: "url=https://e.example/a?b%3dc&title=T&expires=1h"}, want: form},
 		"form, text/plain":      {sent: sent{contentType: "text/plain; charset=utf-8", body: "title=T&url=https://e.example/a?b%3dc&expires=1h"}, want: form},
-		"json":                  {sent: sent{contentType: jsonType, body: `{"url":"` + target + `","title":"T","expires_in":"1h","x":{},"private":true}`}, want: form},
+		"json":                  {sent: sent{contentType: jsonType, body: `{"url":"` + target + `","title":"T","expires_in":"1h","x":{},"private":false}`}, want: form},
 		"json, no type":         {sent: sent{body: ` {"url":"` + target + `","title":"T","expires_in":"1h"}`}, want: form},
 		"json, form type":       {sent: sent{contentType: urlencoded, body: `{"url":"` + target + `","title":"T","expires_in":"1h"}`}, want: form},
 		"xml":                   {sent: sent{contentType: "text/xml", body: `<u><url>` + target + `</url><title>T</title><expires_in>1h</expires_in></u>`}, want: form},

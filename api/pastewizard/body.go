@@ -129,3 +129,19 @@ func parseParts(contentType string, body []byte) (fields, error) {
 		all.add(part.Name, func() string { return formfields.Decode(string(content), part.ContentType) })
 	}
 }
+
+// rejectBodyProtections returns an error if a body requests a protection that is not listed in `applied`. It reads the
+// body again, because parseBody does not keep unknown fields.
+func rejectBodyProtections(contentType string, body []byte, applied []string) error {
+	switch mediaType, _ := web.MediaType(contentType); mediaType {
+	case typeJSON:
+		return formfields.RejectFieldProtections(formfields.JSON(bytes.NewReader(body), ""), applied...)
+	case typeParts:
+		parts, err := formfields.Multipart(bytes.NewReader(body), contentType)
+		if err != nil {
+			return err
+		}
+		return formfields.RejectFieldProtections(parts, applied...)
+	}
+	return formfields.RejectQueryProtections(string(body), applied...)
+}

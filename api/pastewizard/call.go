@@ -25,6 +25,7 @@ type call struct {
 	fields fields // parameters: from the body of a POST, or else from the query
 
 	read    bool   // the body was read; parsed and bodyErr are the result
+	raw     []byte // the body, in UTF-8
 	parsed  fields // the fields of the body
 	bodyErr error
 	release func() // frees the memory of the body; nil if it was not read
@@ -41,9 +42,8 @@ func (c *call) body() (fields, error) {
 	}
 	c.read = true
 	reserve := func(size int64) (func(), error) { return c.service().Notes.ReserveMemory(c.r.Context(), size) }
-	var raw []byte
-	if raw, c.release, c.bodyErr = readBody(c.r, c.service().Notes.NoteBodyLimit(), reserve); c.bodyErr == nil {
-		c.parsed, c.bodyErr = parseBody(c.r.Header.Get("Content-Type"), raw)
+	if c.raw, c.release, c.bodyErr = readBody(c.r, c.service().Notes.NoteBodyLimit(), reserve); c.bodyErr == nil {
+		c.parsed, c.bodyErr = parseBody(c.r.Header.Get("Content-Type"), c.raw)
 	}
 	return c.parsed, c.bodyErr
 }

@@ -157,16 +157,17 @@ func (c *call) editPaste() error {
 
 // rejectProtections returns an error if a write requests a protection under another API's name, or outside the body.
 func (c *call) rejectProtections() error {
-	var inBody []string
-	for _, name := range formfields.Protections() {
+	applied := []string{"password", "burn_after_read", "privacy", "expiry"}
+	inBody := slices.DeleteFunc(slices.Clone(applied), func(name string) bool {
 		v := c.fields[fieldName(name)]
-		if !formfields.Protects(name, v.text+string(v.raw)) {
-			continue
-		}
-		if slices.Contains(foreignProtections, name) {
-			return formfields.UnsupportedProtection(name)
-		}
-		inBody = append(inBody, name)
+		return !formfields.Protects(name, v.text+string(v.raw))
+	})
+	// A client may edit a paste by sending back its response, in which expire_at only describes the paste.
+	if c.fields.sent("hash") && c.fields.sent("created_at") {
+		applied = append(applied, "expire_at")
+	}
+	if err := rejectBodyProtections(c.r.Header.Get("Content-Type"), c.raw, applied); err != nil {
+		return err
 	}
 	// X-Paste-Password opens an existing paste, and clients may send it with every request.
 	if c.fields.sent("hash") || c.fields.sent("password") {

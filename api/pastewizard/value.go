@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	formfields "ringbin/api/web/fields"
 )
 
 // fields holds the parameters of a request by name. All unknown names in a JSON body share the key "", so that a
@@ -18,17 +16,12 @@ type fields map[fieldName]value
 type fieldName string
 
 // fieldNames are the fields of all endpoints and of all forms on pages.
-var fieldNames = append([]string{
+var fieldNames = []string{
 	"token", "hash", "title", "content", "language", "privacy", "expiry", "password", "clear_password", "highlight", "burn_after_read",
 	"user_id", "token_id", "name", "scopes", "rate_limit_per_minute", "revoked", "limit", "cursor",
 	"from", "to", "endpoint", "status", "ip",
-	"confirm", "key", "action", "back", "scope_read", "scope_write", "scope_admin", "link", "reason", "contact",
-}, foreignProtections...)
-
-// foreignProtections are the fields that request a protection in other APIs. They are read only to be rejected.
-var foreignProtections = slices.DeleteFunc(formfields.Protections(), func(name string) bool {
-	return slices.Contains([]string{"password", "burn_after_read", "privacy", "expiry"}, name)
-})
+	"confirm", "key", "action", "back", "scope_read", "scope_write", "scope_admin", "link", "reason", "contact", "created_at",
+}
 
 // UnmarshalText sets n to the name if that is in fieldNames, and to "" otherwise.
 func (n *fieldName) UnmarshalText(name []byte) error {

@@ -36,6 +36,8 @@ type Field struct {
 	IsFile      bool   // a multipart part with a filename
 	Filename    string // that filename
 	ContentType string // of a multipart part, as sent
+
+	literal string // how a value of the kind Other begins, which tells 0 or [] from other values
 }
 
 // Kind is the type of a field's value. It is always Text, unless the body is JSON.
@@ -107,7 +109,7 @@ func skip(value io.Reader) error {
 
 // Test holds the rules that decide whether a body is a form or a raw file, when its Content-Type is ambiguous.
 type Test struct {
-	Names  []string                    // all names that a form may have
+	Names  []string                    // all names that a form may have, besides those of protections
 	Once   bool                        // if true, a body that repeats a field name counts as a file
 	Enough func(seen, filled Set) bool // reports whether the fields found are enough for a form
 }
@@ -123,7 +125,7 @@ func (t Test) Passes(body Reader) bool {
 		if err == io.EOF { //nolint:errorlint // never wrapped
 			return t.Enough(seen, nonEmpty)
 		}
-		if err != nil || !slices.Contains(t.Names, f.Name) || t.Once && seen[f.Name] {
+		if err != nil || !slices.Contains(t.Names, f.Name) && !fieldMeaning(f.Name).isProtection() || t.Once && seen[f.Name] {
 			return false
 		}
 		seen[f.Name] = true

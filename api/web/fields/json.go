@@ -74,6 +74,7 @@ func (j *jsonFields) readMember() (*Field, error) {
 		j.value = j.text()
 		return &Field{Name: name, Value: j.value}, nil
 	}
+	literal := j.peekLiteral(first)
 	if err := j.skipValue(first); err != nil {
 		return nil, err
 	}
@@ -85,7 +86,23 @@ func (j *jsonFields) readMember() (*Field, error) {
 	case 'f':
 		return &Field{Name: name, Kind: Bool, Value: strings.NewReader("false")}, nil
 	}
-	return &Field{Name: name, Kind: Other, Value: strings.NewReader("")}, nil
+	return &Field{Name: name, Kind: Other, Value: strings.NewReader(""), literal: literal}, nil
+}
+
+// literalMax is how many bytes of a number, list or object are kept in Field.literal.
+const literalMax = 8
+
+// peekLiteral returns the beginning of a value that is not a string. first is its first byte, which was read.
+func (j *jsonFields) peekLiteral(first byte) string {
+	next, _ := j.r.Peek(literalMax - 1) // a later read returns the error again
+	literal := string(first) + string(next)
+	if strings.HasPrefix(literal, "{}") {
+		return "{}"
+	}
+	if end := strings.IndexAny(literal, ",}"); end > 0 {
+		return literal[:end]
+	}
+	return literal
 }
 
 // readName reads the rest of a member's name. It returns "" for a name that is too long, because no

@@ -2,10 +2,8 @@ package fields
 
 import (
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"ringbin/storage"
 )
@@ -16,31 +14,6 @@ import (
 // ErrUnsupportedProtection is wrapped by the errors from [UnsupportedProtection].
 var ErrUnsupportedProtection = errors.New("unsupported protection")
 
-var falseWords = []string{"0", "false", "off", "no"}
-
-// protections maps the options that request a protection to the values that request none.
-var protections = map[string][]string{
-	"password": nil, "paste_password": nil,
-	"burn": falseWords, "burn_after_read": falseWords, "burn_after_reading": falseWords,
-	"encrypt": falseWords,
-	"private": falseWords, "bin_private": falseWords, "privacy": {"public", "unlisted"},
-	"expiry": {"never", "keep"}, "expires": {"never"}, "expires_in": {"never"}, "expires_at": {"never"},
-}
-
-// Protections returns the names of the options that request a protection in any API.
-func Protections() []string { return slices.Sorted(maps.Keys(protections)) }
-
-// optionName converts the name of a field or header to its form in protections: X-Expires-In becomes expires_in.
-func optionName(name string) string {
-	return strings.TrimPrefix(strings.ReplaceAll(strings.ToLower(name), "-", "_"), "x_")
-}
-
-// Protects reports whether an option with the given value requests a protection.
-func Protects(name, value string) bool {
-	none, known := protections[optionName(name)]
-	return known && value != "" && !slices.Contains(none, strings.ToLower(value))
-}
-
 // UnsupportedProtection returns the error for a protection that the request can't apply.
 func UnsupportedProtection(name string) error {
 	return &storage.Error{
@@ -49,29 +22,61 @@ func UnsupportedProtection(name string) error {
 	}
 }
 
+// Protects reports whether a field or query parameter with the given value requests a protection.
+func Protects(name, value string) bool { return fieldMeaning(name).protects(value) }
+
 // RejectProtection returns an error if a field that the caller is about to ignore requests a protection.
 func (f *Field) RejectProtection() error {
-	if _, known := protections[optionName(f.Name)]; !known {
+	m := fieldMeaning(f.Name)
+	if !m.isProtection() || f.IsFile {
 		return nil
 	}
 	text, err := f.Text()
-	if err == nil && (f.Kind == Other || Protects(f.Name, text)) {
+	if f.Kind == Other {
+		text = f.literal
+	}
+	if err == nil && m.protects(text) {
 		return UnsupportedProtection(f.Name)
 	}
 	return err
 }
 
-// RejectProtections returns an error if the query or an X- header requests a protection. `applied` lists the query
-// parameters and canonical header names that the caller handles.
-func RejectProtections(r *http.Request, applied ...string) error {
-	for name, value := range Query(r.URL.RawQuery) {
-		if _, known := protections[optionName(name)]; known && !slices.Contains(applied, name) && Protects(name, value()) {
+// RejectFieldProtections reads the remaining fields of a body, and returns an error if one that is not listed in
+// `applied` requests a protection. It stops at malformed input, which is for the caller's own parser to report.
+func RejectFieldProtections(body Reader, applied ...string) error {
+	for {
+		f, err := body.Next()
+		if err != nil {
+			return nil //nolint:nilerr // the end of the body, or malformed input
+		}
+		if slices.Contains(applied, f.Name) {
+			continue
+		}
+		if err := f.RejectProtection(); errors.Is(err, ErrUnsupportedProtection) {
+			return err
+		}
+	}
+}
+
+// RejectQueryProtections returns an error if a query or a URL-encoded form requests a protection that is not listed in
+// `applied`.
+func RejectQueryProtections(query string, applied ...string) error {
+	for name, value := range Query(query) {
+		if m := fieldMeaning(name); m.isProtection() && !slices.Contains(applied, name) && m.protects(value()) {
 			return UnsupportedProtection(name)
 		}
 	}
+	return nil
+}
+
+// RejectProtections returns an error if the query or a header requests a protection. `applied` lists the query
+// parameters and canonical header names that the caller handles.
+func RejectProtections(r *http.Request, applied ...string) error {
+	if err := RejectQueryProtections(r.URL.RawQuery, applied...); err != nil {
+		return err
+	}
 	for name, values := range r.Header {
-		protects := func(value string) bool { return Protects(name, value) }
-		if strings.HasPrefix(name, "X-") && !slices.Contains(applied, name) && slices.ContainsFunc(values, protects) {
+		if m := headerMeaning(name); m.isProtection() && !slices.Contains(applied, name) && slices.ContainsFunc(values, m.protects) {
 			return UnsupportedProtection(name)
 		}
 	}
