@@ -96,8 +96,8 @@ func (l *leaderLoop) observe(ctx context.Context) error {
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
-	// After a restore, the leader is not a member at first. The event log could not name it.
-	if !slices.ContainsFunc(l.fsm.Nodes(), func(m meta.Node) bool { return m.ID == l.self() }) {
+	// After a restore, the leader's record has no name until the node has updated it, and the event log needs one.
+	if !slices.ContainsFunc(l.fsm.Nodes(), func(m meta.Node) bool { return m.ID == l.self() && m.Name != "" }) {
 		return nil
 	}
 	was, _, err := l.fsm.Observed()

@@ -27,7 +27,7 @@ var problemWords = map[string][2]string{
 // TellEvent describes an entry of the cluster's event log. The web pages and the command line both use it.
 func TellEvent(e node.Event) EventWords {
 	about := func(format string) string { return fmt.Sprintf(format, e.Subject) }
-	if e.Subject == "" && e.Kind == "leader" { // older versions record a leader that is not yet a member without its name
+	if e.Subject == "" && e.Kind == "leader" { // older versions record the first leader after a restore without a name
 		e.Subject = "A new node"
 	}
 	problem, known := problemWords[e.Subject]
