@@ -191,8 +191,13 @@ func (c *call) isPlainRange() bool {
 }
 
 // quoteETags puts quotes around a single unquoted ETag in If-Match, If-None-Match or If-Range. S3 accepts
-// unquoted ETags and some clients send them, but http.ServeContent needs the quotes.
+// unquoted ETags and some clients send them, but http.ServeContent needs the quotes. It also removes
+// the prefix W/, which compressing proxies add, from If-Match.
 func (c *call) quoteETags() {
+	if tag, weak := strings.CutPrefix(c.r.Header.Get("If-Match"), "W/"); weak {
+		c.r = c.r.Clone(c.r.Context())
+		c.r.Header.Set("If-Match", tag)
+	}
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Range"} {
 		if tag := c.r.Header.Get(name); tag != "" && tag != "*" && !strings.ContainsAny(tag, `" `) { // dates have spaces
 			c.r = c.r.Clone(c.r.Context())
