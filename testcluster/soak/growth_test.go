@@ -28,9 +28,9 @@ type resource struct {
 }
 
 var resources = []resource{
-	// The leader has more goroutines and connections than a follower, and a short run compares single samples.
-	{name: "goroutines", metric: "go_goroutines", unit: 1, slack: 40},
-	{name: "open files", metric: "process_open_fds", unit: 1, slack: 40},
+	// The leader has more goroutines and connections than a follower.
+	{name: "goroutines", metric: "go_goroutines", unit: 1, slack: 25},
+	{name: "open files", metric: "process_open_fds", unit: 1, slack: 25},
 	{name: "Go heap in use, MiB", metric: "go_memstats_heap_alloc_bytes", unit: mib, slack: 16},
 	// Pebble's block caches and memtables are outside the Go heap and fill slowly. A leader also opens a copy of the
 	// metadata for each backup.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
@@ -360,7 +362,7 @@ func (s *soak) lowestMetrics(i int) (metrics, error) {
 	for range readings {
 		time.Sleep(pause)
 		_, gcErr := s.p.AdminGet(i, "/debug/pprof/heap?gc=1")
-		m, err := metricsOf(s.p, i)
+		m, err := s.metricsBetweenBackups(i)
 		if err := errors.Join(gcErr, err); err != nil {
 			return nil, err
 		}
@@ -371,6 +373,24 @@ func (s *soak) lowestMetrics(i int) (metrics, error) {
 		}
 	}
 	return lowest, nil
+}
+
+// metricsBetweenBackups reads a node's metrics while it writes no backup. A backup opens up to three temporary Pebble
+// databases, which hold more files than the allowance for growth. Files that it fails to close are still counted.
+func (s *soak) metricsBetweenBackups(i int) (m metrics, err error) {
+	backupRuns := func() bool {
+		work, _ := fs.Glob(os.DirFS(filepath.Join(s.p.Dir(i), datadir.Spool)), "ringbin-backup-*") // the pattern is valid
+		return len(work) > 0
+	}
+	s.waitFor("pause between two backups", func() string {
+		if !backupRuns() {
+			if m, err = metricsOf(s.p, i); !backupRuns() {
+				return ""
+			}
+		}
+		return fmt.Sprintf("node %d is writing a backup", i)
+	})
+	return m, err
 }
 
 func (s *soak) census() (c census) {
