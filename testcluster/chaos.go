@@ -88,12 +88,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	w.More(20)
 	rep := Report{Seed: o.Seed, Nodes: c.Len(), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
-	var deck []int
-	for i, f := range Faults {
-		if len(o.Only) == 0 || slices.Contains(o.Only, f.Name) {
-			deck = append(deck, i)
-		}
-	}
+	deck := c.possibleFaults(o.Only)
 	kinds := o.Kinds
 	if kinds == 0 {
 		kinds = len(deck)
@@ -103,7 +98,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 		if k > 0 && k%len(deck) == 0 {
 			r.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
-		run.injectFault(Faults[deck[k%len(deck)]], target(r))
+		run.injectFault(deck[k%len(deck)], target(r))
 		if c.tb.Failed() {
 			break
 		}
@@ -112,6 +107,13 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	c.Finish(w, o, &rep)
 	run.reportGaps()
 	return rep
+}
+
+// possibleFaults returns the faults that can happen to this cluster. If `only` is not empty, it lists the permitted names.
+func (c *Cluster) possibleFaults(only []string) []Fault {
+	return slices.DeleteFunc(slices.Clone(Faults), func(f Fault) bool {
+		return f.Drive && !c.hasDrives() || len(only) > 0 && !slices.Contains(only, f.Name)
+	})
 }
 
 func target(r *rand.Rand) Target { return []Target{Leader, Follower, Owner}[r.IntN(3)] }
@@ -148,8 +150,8 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 		run.waitWhole()
 	}
 	sites := make([]*faultSite, len(faults))
-	for i := range faults {
-		sites[i] = c.site(w, targets[i], r) // pick all targets first: after a fault, the leader may be unknown
+	for i, f := range faults {
+		sites[i] = c.site(w, f, targets[i], r) // pick all targets first: after a fault, the leader may be unknown
 	}
 	var mends []func()
 	for i, f := range faults {
@@ -174,7 +176,7 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 	if f.Whole {
 		run.waitWhole()
 	}
-	site := run.c.site(run.w, t, run.r)
+	site := run.c.site(run.w, f, t, run.r)
 	at := run.w.Elapsed()
 	if f.Losing && (t == Leader || f.Single) {
 		run.losses = append(run.losses, loss{at, f.Name})
@@ -247,6 +249,7 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 		if disk := c.nodes[i].disk; disk != nil {
 			disk.Set(Trouble{})
 		}
+		c.HealDrives(i)
 		c.Restart(i)
 	}
 	c.WaitReady()
@@ -334,6 +337,9 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 		}
 	}
 	c.WipeBlobs(i)
+	for d := range c.Drives(i) {
+		c.ReplaceDrive(i, d)
+	}
 	start := time.Now()
 	c.Restart(i)
 	wait.Until(c.tb, convergeWait, "copies back", func() string {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/node"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -62,9 +63,25 @@ func TestChaos(t *testing.T) {
 	if err != nil {
 		t.Fatalf("RINGBIN_CHAOS_NODES: %v", err)
 	}
-	c := testcluster.Start(t, nodes, chaosOptions)
+	c := testcluster.Start(t, nodes, allFaultsOptions)
 	c.RunChaos(o).Print(t.Output())
 }
 
 // chaosOptions are the options of clusters that are tested with faults.
 var chaosOptions = testcluster.Options{Disks: true, Journal: true}
+
+// allFaultsOptions are the options of clusters to which each of [testcluster.Faults] can happen.
+var allFaultsOptions = testcluster.Options{
+	Disks: true, Journal: true, Drives: drivesOfMost,
+	Configure: func(_ int, cfg *node.Config) { // faults last for seconds
+		cfg.DriveTimeout, cfg.DriveCheckEvery = 3*time.Second, 200*time.Millisecond
+	},
+}
+
+// drivesOfMost gives two of every three nodes two drives. No test fills them by uploads.
+func drivesOfMost(i int) []int64 {
+	if i%3 == 2 {
+		return nil
+	}
+	return []int64{16 << 30, 24 << 30}
+}

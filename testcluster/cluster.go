@@ -48,6 +48,9 @@ type Options struct {
 	Later int
 	// Disks gives each node a disk in memory that can fail; see [Cluster.Disk].
 	Disks bool
+	// Drives, when not nil, returns the sizes in bytes of the simulated drives of node i; see [Cluster.PullDrive].
+	// Outside a simulation it implies Disks. Nodes that [Cluster.Grow] or [Cluster.JoinThrough] adds have no drives.
+	Drives func(i int) []int64
 	// Journal makes clients record acknowledged operations in an fsynced file outside the cluster.
 	// The audits at the end of the test read that file.
 	Journal bool
@@ -73,11 +76,12 @@ type Cluster struct {
 
 // member is one node: its configuration, and the running node, which is nil while it is down.
 type member struct {
-	cfg  node.Config
-	node *node.Node
-	id   storage.NodeID // set when the node is first opened
-	gone bool           // removed from the cluster, or not in it yet; Restart skips it
-	disk *simdisk.Disk  // nil: the machine's own disk
+	cfg    node.Config
+	node   *node.Node
+	id     storage.NodeID // set when the node is first opened
+	gone   bool           // removed from the cluster, or not in it yet; Restart skips it
+	disk   *simdisk.Disk  // nil: the machine's own disk
+	mounts *simdisk.Mounts
 
 	ahead atomic.Int64 // how far the node's clock is ahead, in nanoseconds
 }
@@ -86,6 +90,7 @@ type member struct {
 // all of them are ready. When the test ends, [Cluster.Check] checks the cluster's invariants.
 func Start(tb testing.TB, n int, opts Options) *Cluster {
 	tb.Helper()
+	opts.Disks = opts.Disks || opts.Drives != nil && SimOf(tb) == nil
 	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: []byte(cluster.NewSecret()), log: opts.Log}
 	c.clients = client.New(tb, c, c.secret)
 	c.environment = &loopback{tb: tb, dir: c.dir, links: links.New()}
@@ -115,6 +120,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	for i := range n + opts.Joining + opts.Later {
 		c.nodes = append(c.nodes, c.member(i, n))
 		c.nodes[i].gone = i >= n+opts.Joining
+		c.addDrives(i)
 		if i < n {
 			join = append(join, joinAddr(&c.nodes[i].cfg))
 		}
@@ -128,6 +134,9 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	c.WaitReady()
 	c.openAll(n, n+opts.Joining)
 	c.WaitReady()
+	for i := range n + opts.Joining {
+		wait.Until(tb, startWait, "drives in service", func() string { return c.unsettledDrive(i) })
+	}
 	return c
 }
 
@@ -159,7 +168,7 @@ func logFile(tb testing.TB) io.Writer {
 
 // member creates the configuration and, if needed, the simulated disk for node i. It does not start the node.
 func (c *Cluster) member(i, founders int) *member {
-	m := &member{cfg: c.config(i, founders)}
+	m := &member{cfg: c.config(i, founders), mounts: c.newMounts(i)}
 	m.cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
 	if c.opts.Disks {
 		m.disk = simdisk.New(m.cfg.DataDir)
@@ -201,13 +210,19 @@ func (c *Cluster) open(i int) {
 	}
 }
 
-func (c *Cluster) tryOpen(i int) error {
+// boot prepares the machine of node i for a start, and returns the configuration with its network and file system.
+func (c *Cluster) boot(i int) node.Config {
 	c.environment.beforeOpen(i, &c.nodes[i].cfg)
 	cfg := c.nodes[i].cfg
 	if disk := c.nodes[i].disk; disk != nil {
 		cfg.FS = disk.FS()
 	}
-	n, err := node.Open(context.Background(), cfg, api.New)
+	cfg.FS = c.withDrives(i, cfg.FS)
+	return cfg
+}
+
+func (c *Cluster) tryOpen(i int) error {
+	n, err := node.Open(context.Background(), c.boot(i), api.New)
 	if err != nil {
 		return fmt.Errorf("node %d: %w", i, err)
 	}
@@ -250,7 +265,7 @@ func (c *Cluster) crash(i int, how stopMode) {
 	if c.Running(i) == nil {
 		return
 	}
-	c.environment.takeDown(i, how)
+	c.takeDown(i, how)
 	c.stop(cancelledContext(), i)
 }
 
@@ -273,9 +288,9 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	}
 	c.faulted.Store(true)
 	if disk := c.nodes[i].disk; disk != nil && disk.Stalled() {
-		c.environment.takeDown(i, powerLost)
-		disk.Release()
+		c.releaseDisk(i)
 	}
+	defer c.nodes[i].mounts.EndProcess()
 	if c.Sim() != nil && ctx.Err() == nil && !gone {
 		select {
 		case err := <-n.Failed(): // a node must survive every fault of a simulation
@@ -307,7 +322,7 @@ func (c *Cluster) latestClock() time.Time {
 }
 
 // LosePower cuts the power of the given nodes at the same moment. The given percentage of a node's
-// unsynced data reaches its disk, and the rest is lost. Raft logs lose nothing, because they are
+// unsynced data reaches its disk and drives, and the rest is lost. Raft logs lose nothing, because they are
 // not on the simulated disks. The cluster needs Options.Disks.
 func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 	c.tb.Helper()
@@ -318,7 +333,8 @@ func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 	}
 	began := time.Now()
 	together(nodes, func(i int) {
-		c.nodes[i].disk.LosePower(percent, rand.New(rand.NewPCG(seeds[i], 0)))
+		m, r := c.nodes[i], rand.New(rand.NewPCG(seeds[i], 0))
+		m.mounts.LosePower(percent, r, func() { m.disk.LosePower(percent, r) })
 	})
 	c.copying.Add(int64(time.Since(began)))
 	together(nodes, func(i int) { c.stop(cancelledContext(), i) })
@@ -333,7 +349,7 @@ func together(nodes []int, do func(i int)) {
 	all.Wait()
 }
 
-// WipeBlobs kills a node and deletes its blobs.
+// WipeBlobs kills a node and deletes the blobs in its data directory. Its drives keep their files.
 func (c *Cluster) WipeBlobs(i int) {
 	c.tb.Helper()
 	c.Kill(i)
@@ -430,6 +446,7 @@ func (c *Cluster) WaitLeader() int {
 
 // WaitConverged waits until three conditions hold. All running nodes have the same state at the same Raft log index.
 // The hash ring contains exactly the current members. Each node stores all content that the ring assigns to it.
+// A node with drives must also use each one that works, and have exactly the files there that its index lists.
 func (c *Cluster) WaitConverged() {
 	c.tb.Helper()
 	wait.Until(c.tb, convergeWait, "convergence", c.unconverged)
@@ -453,6 +470,9 @@ func (c *Cluster) unconverged() string {
 			return fmt.Sprintf("node %d is not settled: %+v", i, n.Replication())
 		case !n.Placed():
 			return fmt.Sprintf("node %d is not placed", i)
+		}
+		if why := c.unsettledDrive(i); why != "" {
+			return why
 		}
 		if first {
 			index, hash, first = at, h, false

@@ -1,7 +1,7 @@
 // Package testcluster runs whole clusters in tests. It calls the same node.Open
 // as main, N times in one process on loopback. The network between the nodes can
 // be cut in one direction or both. Tests use the verbs Kill, PowerLoss, Restart,
-// Partition and Heal. Checks at the end of a test judge the result.
+// Partition, PullDrive and Heal. Checks at the end of a test judge the result.
 //
 // [Simulate] runs the same tests in virtual time, with network and disks in
 // memory, where power can be lost. [StartProcesses] starts real processes.
@@ -12,6 +12,7 @@
 //   - Every acknowledged blob is readable, byte for byte, from every node (invariants I1, I2, I17).
 //   - Nodes at the same log index have the same state hash (invariant I10).
 //   - The ledger adds up and agrees with the clients' journal (invariants I5-I8).
+//   - Each drive has exactly the files that its node counts on (invariants I13, I17).
 //   - No goroutine is left.
 //
 // The parts of this package, such as the simulated network and the clients, are packages below

@@ -37,6 +37,8 @@ type Fault struct {
 	// Whole is set for faults that destroy a node's blobs. Such a fault may start only when all
 	// content is fully replicated. Afterwards the node has to fetch its copies again.
 	Whole bool
+	// Drive is set for faults that need Options.Drives. If the [Target] has no drives, they hit the next node that has.
+	Drive bool
 	do    func(f *faultSite) (mend func())
 }
 
@@ -64,8 +66,8 @@ func (f *faultSite) pause() {
 }
 
 // Faults are the faults that work with all nodes in one process. Faults that need a signal, a small
-// file system or a damaged file are tested with real processes.
-var Faults = []Fault{
+// file system or a damaged database are tested with real processes.
+var Faults = append([]Fault{
 	{Name: "kill", Losing: true, do: func(f *faultSite) func() {
 		f.c.Kill(f.i)
 		return f.restart
@@ -179,7 +181,7 @@ var Faults = []Fault{
 		return func() {}
 	}},
 	{Name: "slow clients", do: func(f *faultSite) func() { return f.slowClients() }},
-}
+}, driveFaults...)
 
 func (f *faultSite) restart()  { f.c.Restart(f.i) }
 func (f *faultSite) healDisk() { f.c.Disk(f.i).Set(Trouble{}) }
@@ -256,7 +258,7 @@ func (f *faultSite) slowClients() (mend func()) {
 }
 
 // site chooses the node that a fault hits.
-func (c *Cluster) site(w *Workload, target Target, r *rand.Rand) *faultSite {
+func (c *Cluster) site(w *Workload, fault Fault, target Target, r *rand.Rand) *faultSite {
 	c.tb.Helper()
 	f := &faultSite{c: c, w: w, r: r}
 	leader := c.leaderNow(r)
@@ -269,6 +271,9 @@ func (c *Cluster) site(w *Workload, target Target, r *rand.Rand) *faultSite {
 		f.i = c.ownerOfLast(w, leader)
 	case Everyone:
 		f.i = r.IntN(c.Len())
+	}
+	if fault.Drive {
+		f.i = c.nextWithDrives(f.i)
 	}
 	return f
 }

@@ -36,13 +36,19 @@ func (c *Cluster) restartAndFsck(blobs bool) {
 	c.faulted.Store(false)
 }
 
-// fsck checks the data directory of a stopped node. fsck reads real files, so it gets a copy of a disk in memory.
+// fsck checks the data directory of a stopped node. fsck reads real files, so it gets a copy of simulated volumes.
 func (c *Cluster) fsck(i int, blobs bool) (offline.FsckReport, error) {
 	o := offline.FsckOptions{DataDir: c.DataDir(i), Blobs: blobs}
 	if mem := c.memoryOf(i); mem != nil {
 		o.DataDir = c.tb.TempDir()
 		defer func() { _ = os.RemoveAll(o.DataDir) }() // the test's cleanup tries again
 		if err := copyDataDir(mem, c.DataDir(i), o.DataDir); err != nil {
+			return offline.FsckReport{}, err
+		}
+	}
+	if mounts := c.nodes[i].mounts; blobs && len(mounts.Drives()) > 0 { // the store remembers the paths of its drives
+		defer func() { _ = os.RemoveAll(mounts.Root()) }() // the test's cleanup tries again
+		if _, err := vfs.Clone(mounts.FS(vfs.Default), vfs.Default, mounts.Root(), mounts.Root()); err != nil {
 			return offline.FsckReport{}, err
 		}
 	}

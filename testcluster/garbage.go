@@ -74,7 +74,7 @@ func (c *Cluster) Grow() int {
 	i := len(c.nodes)
 	cfg := c.config(i, 0)
 	cfg.Join = []string{c.nodes[c.anyRunning()].cfg.RPC}
-	c.nodes = append(c.nodes, &member{cfg: cfg})
+	c.nodes = append(c.nodes, &member{cfg: cfg, mounts: c.newMounts(i)})
 	c.open(i)
 	c.WaitReady()
 	return i

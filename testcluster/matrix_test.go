@@ -43,7 +43,7 @@ func TestFaultMatrix(t *testing.T) {
 			}
 			t.Run(f.Name+"/"+string(target), func(t *testing.T) {
 				t.Parallel()
-				c := testcluster.Start(t, 3, chaosOptions)
+				c := testcluster.Start(t, 3, allFaultsOptions)
 				c.RunFaults(matrixLoad(seed+uint64(i)), []testcluster.Fault{f}, []testcluster.Target{target})
 			})
 		}
@@ -57,11 +57,11 @@ func TestFaultMatrix(t *testing.T) {
 		a, b := testcluster.Faults[r.IntN(len(testcluster.Faults))], testcluster.Faults[r.IntN(len(testcluster.Faults))]
 		at := []testcluster.Target{targets[r.IntN(3)], targets[r.IntN(3)]}
 		if a.Whole || b.Whole {
-			continue // a wiped disk together with another loss may lose content, which is not a bug
+			continue // a wiped disk or a destroyed drive together with another loss may lose content, which is not a bug
 		}
 		t.Run(fmt.Sprintf("%s of the %s and %s of the %s", a.Name, at[0], b.Name, at[1]), func(t *testing.T) {
 			t.Parallel()
-			c := testcluster.Start(t, 3, chaosOptions)
+			c := testcluster.Start(t, 3, allFaultsOptions)
 			c.RunFaults(matrixLoad(seed+uint64(1000+i)), []testcluster.Fault{a, b}, at)
 		})
 	}

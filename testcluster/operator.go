@@ -26,8 +26,7 @@ func (c *Cluster) Lose(i int) {
 // Resurrect starts a node that [Cluster.Lose] killed, on its old disk. The caller must close the node.
 func (c *Cluster) Resurrect(i int) *node.Node {
 	c.tb.Helper()
-	c.environment.beforeOpen(i, &c.nodes[i].cfg)
-	n, err := node.Open(context.Background(), c.nodes[i].cfg, api.New)
+	n, err := node.Open(context.Background(), c.boot(i), api.New)
 	if err != nil {
 		c.tb.Fatalf("node %d: %v", i, err)
 	}
@@ -39,7 +38,7 @@ func (c *Cluster) Resurrect(i int) *node.Node {
 func (c *Cluster) JoinThrough(through int, dir string) int {
 	c.tb.Helper()
 	i := len(c.nodes)
-	m := &member{cfg: c.config(i, 0)}
+	m := &member{cfg: c.config(i, 0), mounts: c.newMounts(i)}
 	m.cfg.Join = []string{c.nodes[through].cfg.RPC}
 	if dir != "" {
 		m.cfg.DataDir = dir

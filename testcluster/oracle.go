@@ -6,7 +6,7 @@ import "context"
 // change the account in ways that the journal does not record.
 func (c *Cluster) ForgetAccount(key string) { c.clients.Journal.ForgetAccount(key) }
 
-// Check runs the checks that also run at the end of the test. It heals the network and slow disks, restarts the
+// Check runs the checks that also run at the end of the test. It heals the network, drives and slow disks, restarts the
 // nodes that are down, and checks the cluster's invariants. If the test has stopped a node, cut a
 // link or used simulated disks, Check first stops all nodes, runs fsck on each, and starts them again.
 func (c *Cluster) Check() {
@@ -16,6 +16,7 @@ func (c *Cluster) Check() {
 		if sim := c.Sim(); sim != nil {
 			sim.SlowDisk(i, 0) // if every sync outlasts the election timeout, restarted nodes may never elect a leader
 		}
+		c.HealDrives(i)
 		c.Restart(i)
 	}
 	c.WaitReady()
@@ -24,6 +25,7 @@ func (c *Cluster) Check() {
 		c.restartAndFsck(false) // tests damage blobs on purpose; checkContent reads those that must have survived
 		c.WaitConverged()
 	}
+	c.checkMountPoints()
 	c.checkContent()
 	c.checkLedger()
 }

@@ -69,6 +69,9 @@ type Disk = simdisk.Disk
 // Trouble is the set of faults that a simulated disk has.
 type Trouble = simdisk.Trouble
 
+// Drive is a simulated drive of a node, for clusters with Options.Drives.
+type Drive = simdisk.Drive
+
 // History records client operations with their answers and their start and end times.
 type History = history.History
 

@@ -2,9 +2,14 @@ package testcluster
 
 import (
 	"bytes"
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/testcluster/simdisk"
 )
 
 // rotProbe is the length of the prefix by which RotBlobs finds a blob in a node's files.
@@ -44,22 +49,16 @@ func (c *Cluster) RotBlobs(i int, contents ...[]byte) (places int) {
 // database, which then never opens again. The node must be down.
 func (c *Cluster) RotManifest(i int) {
 	c.tb.Helper()
-	dir := filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db")
-	entries, err := os.ReadDir(dir)
+	fs, dir := cmp.Or(c.memoryOf(i), vfs.Default), filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db")
+	names, err := fs.List(dir)
 	if err != nil {
 		c.tb.Fatal(err)
 	}
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), "MANIFEST-") {
+	for _, name := range names {
+		if !strings.HasPrefix(name, "MANIFEST-") {
 			continue
 		}
-		path := filepath.Join(dir, e.Name())
-		b, err := os.ReadFile(path)
-		if err != nil {
-			c.tb.Fatal(err)
-		}
-		b[len(b)/2] ^= 1
-		if err := os.WriteFile(path, b, 0o600); err != nil {
+		if err := simdisk.ChangeMiddleByte(fs, filepath.Join(dir, name), func(b byte) byte { return b ^ 1 }); err != nil {
 			c.tb.Fatal(err)
 		}
 	}

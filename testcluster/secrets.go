@@ -28,6 +28,11 @@ func (c *Cluster) checkSecrets() {
 			}
 			found(fmt.Sprintf("a metric of node %d", i), b)
 		}
+		for _, d := range c.Drives(i) {
+			if err := walk(d.Contents(), "/", found); err != nil {
+				c.tb.Errorf("drives of node %d: %v", i, err)
+			}
+		}
 		if disk := c.nodes[i].disk; disk != nil {
 			if err := walk(disk.FS(), c.nodes[i].cfg.DataDir, found); err != nil {
 				c.tb.Errorf("files of node %d: %v", i, err)

@@ -167,7 +167,7 @@ func simRun(t *testing.T, seed uint64, more func(done int) bool) int64 {
 	rng := rand.New(rand.NewPCG(seed, 10))
 	testcluster.SimOf(t).Tune(simTuning)
 	testcluster.SimOf(t).UseLog(logKinds[seed%2])
-	c := testcluster.Start(t, n, testcluster.Options{})
+	c := testcluster.Start(t, n, testcluster.Options{Drives: drivesOfMost})
 	_, key := c.Account(10_000_000)
 	l := startSimLoad(t, c, key, seed)
 	var deck []int // each kind of fault comes once before any repeats
@@ -297,6 +297,32 @@ var simFaults = []simFault{
 		c.Sim().Clock(i, time.Duration(r.IntN(7200)-3600)*time.Second)
 		return func() { c.Sim().Clock(i, 0) }
 	}},
+	simDriveFault("a drive is pulled", (*testcluster.Cluster).PullDrive, 8*time.Second),
+	simDriveFault("a drive fails", (*testcluster.Cluster).BreakDrive, 8*time.Second),
+	simDriveFault("a drive hangs", (*testcluster.Cluster).HangDrive, 40*time.Second),
+	simDriveFault("all drives of a node are full", func(c *testcluster.Cluster, i, _ int) { c.FillDrive(i, 0); c.FillDrive(i, 1) }, time.Second),
+	simDriveFault("drives swap paths", func(c *testcluster.Cluster, i, _ int) { c.SwapDrives(i, 0, 1) }, time.Second),
+	// Faults follow each other before repair has finished, so only node 0 ever loses copies. Every acknowledged blob
+	// has a copy on another node.
+	{"a drive is corrupt", 0, func(c *testcluster.Cluster, r *rand.Rand) func() {
+		c.CorruptDrive(0, r.IntN(2), c.Acked()...)
+		return func() {}
+	}},
+	{"a drive is replaced", 0, func(c *testcluster.Cluster, r *rand.Rand) func() {
+		c.ReplaceDrive(0, r.IntN(2))
+		return func() {}
+	}},
+}
+
+// simDriveFault returns a fault of a drive of node 0 or 1 that lasts up to `extra` longer than other faults. So it
+// sometimes outlasts the node's timeout for a drive, or its next look at the drive.
+func simDriveFault(name string, inject func(c *testcluster.Cluster, i, d int), extra time.Duration) simFault {
+	return simFault{name, 0, func(c *testcluster.Cluster, r *rand.Rand) func() {
+		i := r.IntN(2)
+		inject(c, i, r.IntN(2))
+		time.Sleep(time.Duration(r.Int64N(int64(extra))))
+		return func() { c.HealDrives(i) }
+	}}
 }
 
 func restartAll(c *testcluster.Cluster) {
@@ -358,7 +384,7 @@ func (l *simLoad) step(ctx context.Context, r *rand.Rand) error {
 func (l *simLoad) upload(ctx context.Context, r *rand.Rand) error {
 	size := 65 + r.IntN(4000)
 	if r.IntN(15) == 0 {
-		size = 300 << 10 // several chunks, stored in a file of its own
+		size = (300 + r.IntN(2)*300) << 10 // several chunks; the larger size is stored on a drive
 	}
 	b := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}).Read(b)

@@ -195,16 +195,24 @@ func (cl *worker) spend() error {
 	}
 	switch n := cl.r.IntN(10); {
 	case n < 7:
-		size := 65 + cl.r.IntN(2000)
-		if cl.r.IntN(largeEvery) == 0 && cl.w.uploadedBytes.Load() < cl.w.uploadedBytesMax {
-			size = largeBytes + cl.r.IntN(1000)
-		}
+		size := cl.uploadSize()
 		cl.w.uploadedBytes.Add(int64(size))
 		return cl.upload(cl.bytes(size), retentionDays)
 	case n < 9:
 		return cl.extend()
 	}
 	return cl.deposit()
+}
+
+// uploadSize returns the size of the next upload. Most uploads are small.
+func (cl *worker) uploadSize() int {
+	switch {
+	case cl.w.largeWanted.Add(-1) >= 0:
+		return driveBytes + cl.r.IntN(1000)
+	case cl.r.IntN(largeEvery) == 0 && cl.w.uploadedBytes.Load() < cl.w.uploadedBytesMax:
+		return largeBytes + cl.r.IntN(largeBytes)
+	}
+	return 65 + cl.r.IntN(2000)
 }
 
 // upload uploads content and records what it cost.

@@ -34,7 +34,8 @@ const (
 	opsPerAccount       = 600                   // after so many operations a client opens a new account, which keeps histories short
 	registersPerAccount = 4                     // contents that a client uploads and deletes
 	largeEvery          = 40                    // one upload in so many is large
-	largeBytes          = 300 << 10             // enough for several chunks and a file of its own
+	largeBytes          = 300 << 10             // enough for several chunks; a large upload has up to twice as many bytes
+	driveBytes          = 512 << 10             // a blob of this size has a file of its own, which can be on a drive
 	uploadedBytesMax    = 128 << 20             // total uploaded bytes after which all uploads are small
 	openingCents        = 100_000
 	retentionDays       = 30
@@ -64,6 +65,7 @@ type Clients struct {
 
 	started       atomic.Int64 // number of clients
 	uploadedBytes atomic.Int64 // bytes uploaded
+	largeWanted   atomic.Int64 // if above 0, the number of next uploads that must have driveBytes
 	Unknown       atomic.Int64 // tries whose outcome the client does not know
 	Retried       atomic.Int64 // operations whose outcome was unknown until another node answered
 	Burned        atomic.Int64 // burn-after-read pastes that several readers requested at once
@@ -234,6 +236,9 @@ func (w *Clients) More(n int) {
 		return fmt.Sprintf("%d of %d acknowledged; the last tries without an answer:\n%s", now, until, w.refusalText())
 	})
 }
+
+// UploadLarge makes the next n uploads large enough to be stored on drives. It does not wait for them.
+func (w *Clients) UploadLarge(n int) { w.largeWanted.Store(int64(n)) }
 
 // logFailure logs a request that failed and must be retried. Only the newest few are kept for each
 // client, for error messages.
