@@ -144,7 +144,7 @@ func (f *fixture) check(t *testing.T, dir string, scripts ...string) {
 
 // open starts a node on a directory with the fixture's data, with a clock that starts at the given time. It also
 // returns the receiver of the node's events.
-func (f *fixture) open(t *testing.T, dir string, at time.Time) (*dialogue.Fixture, *receiver) {
+func (f *fixture) open(t *testing.T, dir string, at time.Time, changes ...func(*node.Config)) (*dialogue.Fixture, *receiver) {
 	t.Helper()
 	issuer, events := f.Vars["ISSUER"], startReceiver(t)
 	network := routedNetwork{routes: map[string]string{f.Vars["RECEIVER"]: events.Listener.Addr().String()}}
@@ -158,6 +158,9 @@ func (f *fixture) open(t *testing.T, dir string, at time.Time) (*dialogue.Fixtur
 	return data.NewFixture(t, func(c *node.Config) {
 		c.DataDir, c.Secret, c.S3Domain, c.Network, c.OIDC = dir, []byte(f.Secret), s3Domain, network, provider
 		c.Clock = func() time.Time { return at.Add(time.Since(began)) }
+		for _, change := range changes {
+			change(c)
+		}
 	}), events
 }
 

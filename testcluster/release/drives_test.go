@@ -1,0 +1,90 @@
+package release_test
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/node"
+	"ringbin/storage"
+	"ringbin/storage/drive"
+	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
+)
+
+// driveBlobBytes is the size from which a blob is stored on a drive.
+const driveBlobBytes = 512 << 10
+
+// newDrive returns the path of an empty drive. It is on the volume of the data directories, so blobs move by hard link.
+func newDrive(t *testing.T) string {
+	t.Helper()
+	path := t.TempDir()
+	if _, err := drive.Add(vfs.Default, path, drive.AddOptions{MinFree: 1}); err != nil { // the machine's disk may be nearly full
+		t.Fatal(err)
+	}
+	return path
+}
+
+// TestUpgradeMovesFixturesToDrives opens the data of each release with two drives. All large blobs must move there,
+// and a restarted node must read them from there.
+func TestUpgradeMovesFixturesToDrives(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	for name, f := range fixtures(t) {
+		if !strings.HasPrefix(name, releasedName) { // make upgrade runs this test once for each release
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, drives := extractArchive(t, f.archive("data")), []string{newDrive(t), newDrive(t)}
+			withDrives := func(c *node.Config) { c.Drives, c.DriveCheckEvery = drives, 100*time.Millisecond }
+			t.Run("move", func(t *testing.T) {
+				r, _ := f.open(t, dir, f.Time, withDrives)
+				// The cluster level can rise only after the absent members are removed.
+				data.RunFile(t, r, f.script("members"), maps.Clone(f.Vars))
+				wait.Until(t, time.Minute, "move to the drives", func() string { return unmoved(t, r.Node) })
+			})
+			fsck(t, dir)
+			t.Run("read", func(t *testing.T) {
+				r, _ := f.open(t, dir, f.Time, withDrives)
+				vars := maps.Clone(f.Vars)
+				data.RunFile(t, r, f.script("read"), vars)
+				data.RunFile(t, r, f.script("write"), vars)
+			})
+			fsck(t, dir)
+		})
+	}
+}
+
+// unmoved describes the large blobs of a node that are not on its drives, or returns "".
+func unmoved(t *testing.T, n *node.Node) string {
+	t.Helper()
+	held, err := n.Held(nil, 10_000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var large int64
+	for _, b := range held {
+		if b.CID.Size() >= driveBlobBytes {
+			large++
+		}
+	}
+	if moved := blobsOn(n.Drives()); large == 0 || moved != large {
+		return fmt.Sprintf("%d of %d large blobs are on %+v", moved, large, n.Drives())
+	}
+	return ""
+}
+
+// blobsOn returns the number of blobs on the drives that are in service.
+func blobsOn(drives []storage.DriveStatus) (blobs int64) {
+	for _, d := range drives {
+		if d.State == storage.DriveOK {
+			blobs += d.Blobs
+		}
+	}
+	return blobs
+}
