@@ -26,7 +26,6 @@ func restartWithNoContent(c *testcluster.Cluster, i int, noContent bool) {
 // deletions work and uploads do not.
 func TestTwoMachinesAndASmallThird(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(i int, cfg *node.Config) { cfg.NoContent = i == 2 }})
@@ -64,7 +63,6 @@ func mustRefuseLeave(t *testing.T, c *testcluster.Cluster, i int, request, why s
 // restarted or replaced.
 func TestNoContentKeepsTheCopies(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		const why = "the setting copies is 3, and the number of nodes that store content would fall to 2"
@@ -95,7 +93,6 @@ func TestNoContentKeepsTheCopies(t *testing.T) {
 // TestNoContentWaitsForTheUpgrade: a member keeps its content until the metadata can check the change.
 func TestNoContentWaitsForTheUpgrade(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(i int, cfg *node.Config) {

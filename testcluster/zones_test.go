@@ -133,10 +133,8 @@ func changeSettings(t *testing.T, c *testcluster.Cluster, patch string) {
 // TestThreeZonesSurviveAnyOne joins three zones of three nodes in several orders.
 func TestThreeZonesSurviveAnyOne(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	for _, order := range []string{"aaabbbccc", "aabacbbcc"} {
 		t.Run(order, func(t *testing.T) {
-			t.Parallel()
 			inVirtualTime(t, func(t *testing.T) {
 				t.Helper()
 				z := startZoned(t, order, len(order), nil)
@@ -151,7 +149,6 @@ func TestThreeZonesSurviveAnyOne(t *testing.T) {
 // TestLeaderDiesWhileAVoteMoves kills the leader between the promotion and the demotion.
 func TestLeaderDiesWhileAVoteMoves(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		z := startZoned(t, "aaabbc", 5, nil)
@@ -181,7 +178,6 @@ func TestLeaderDiesWhileAVoteMoves(t *testing.T) {
 // majority, because all five members vote, until the operator follows the advice of health.
 func TestVotesMoveAfterAnUpgrade(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		z := startZoned(t, "aaabc", 4, func(i int, cfg *node.Config) {
