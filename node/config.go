@@ -178,6 +178,9 @@ func (c Config) validate() error {
 	if field, want := c.numberFault(); field != "" {
 		return bad(field, want)
 	}
+	if field, want := c.storeFault(); field != "" {
+		return bad(field, want)
+	}
 	if c.Replace != "" && len(c.Join) == 0 {
 		return bad("replace", "needs join with the RPC address of a member")
 	}
@@ -231,6 +234,17 @@ func (c Config) numberFault() (field, want string) {
 		return "cache-bytes", "a positive size, or 0 for the default"
 	case c.RaftMultiplier < 0:
 		return "raft-multiplier", "1 or more"
+	}
+	return "", ""
+}
+
+// storeFault returns the first option of the drives and the scrub that can't work and the reason, or two empty strings.
+func (c Config) storeFault() (field, want string) {
+	if fault := datadir.DrivePathsFault(c.DataDir, c.Drives); fault != "" {
+		return "drive", fault
+	}
+	if _, err := replica.ParseHours(c.ScrubHours); err != nil {
+		return "scrub-hours", err.Error()
 	}
 	return "", ""
 }

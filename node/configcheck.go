@@ -22,6 +22,11 @@ func (c Config) Check() error {
 	if err := cmp.Or(c.checkPortConflicts(), checkDirectory("data-dir", c.DataDir), c.checkBackup()); err != nil {
 		return err
 	}
+	for _, path := range c.Drives { // a drive may be absent, because the node starts without it
+		if err := checkDirectory("drive", path); err != nil {
+			return err
+		}
+	}
 	secret := c.Secret
 	if len(secret) == 0 && c.SecretFile != "" {
 		var err error

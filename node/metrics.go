@@ -31,6 +31,7 @@ func (n *Node) registerMetrics() {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		healthReasons{n.monitor.now},
 		buildInfo(n.cfg.Version),
+		newDriveMetrics(n.Drives),
 		&totals{fsm: n.fsm, logger: n.logger},
 	)
 	gauge := func(name, help string, read func() float64) {
@@ -115,14 +116,15 @@ func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
 func (n *Node) registerStoreMetrics(gauge gaugeFunc) {
 	gauge("store_blobs", "Blobs that this node holds.", func() float64 { return float64(n.store.Stats().Blobs) })
 	gauge("store_bytes", "Bytes of blobs that this node holds.", func() float64 { return float64(n.store.Stats().Bytes) })
-	gauge("store_free_bytes", "Free bytes on the volume that holds the blobs.", func() float64 {
+	gauge("store_large_blobs", "Large blobs in the data directory. On a node with drives, they are still to be moved.", func() float64 { return float64(n.store.IndexStatus().LargeBlobs) })
+	gauge("store_free_bytes", "Free bytes on the volume of the data directory's blob store. Drives have their own metrics.", func() float64 {
 		free, _, err := n.store.FreeBytes()
 		if err != nil {
 			return -1
 		}
 		return float64(free)
 	})
-	gauge("store_floor_bytes", "Minimum free space on the volume that holds the blobs. Below it, the node rejects uploads.", func() float64 { return float64(n.store.FloorBytes()) })
+	gauge("store_floor_bytes", "Minimum free space on the volume of the data directory's blob store. Below it, the node rejects uploads.", func() float64 { return float64(n.store.FloorBytes()) })
 	for _, f := range []storage.Fate{storage.FateCondemned, storage.FateOrphan, storage.FateMoved} {
 		counter := func(name, help string, read func(replica.Erased) int64) {
 			n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{

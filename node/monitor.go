@@ -179,6 +179,7 @@ func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DownText(down, size), Members: down})
 	}
 	add(health.CodeNoTolerance, mon.noTolerance(statuses), "one more voter lost and nothing can be written")
+	reasons = append(reasons, health.DriveReasons(statuses)...)
 	reasons = append(reasons, mon.reportedReasons(statuses, size)...)
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.seats())...)
 	reasons = append(reasons, health.JumpReasons(mon.clock.times(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)

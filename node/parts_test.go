@@ -154,7 +154,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 	})
 	reporter := &statusReporter{
 		localView: v, membership: p.membership, clock: p.clock, store: store, replicas: replicas,
-		ballast: &disk.Ballast{}, slow: &disk.Slow{}, logWrites: &disk.Writes{}, requestLogFails: func() bool { return false },
+		ballast: &disk.Ballast{}, slow: &disk.Slow{}, logWrites: &disk.Writes{}, requestLogFails: func() bool { return false }, drives: store.Drives,
 	}
 	p.monitor = newMonitor(monitorOptions{
 		localView: v, cfg: ab.cfg, reporter: reporter, addresses: ab, membership: p.membership, keys: keys, clock: p.clock, reads: p.reads,

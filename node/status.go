@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -58,7 +59,7 @@ type MemberStatus struct {
 	Blobs       int64  `json:"blobs"`
 	Bytes       int64  `json:"bytes"`
 	FreeBytes   int64  `json:"free_bytes"`
-	TotalBytes  int64  `json:"total_bytes"` // of the volume with its content; 0: not known
+	TotalBytes  int64  `json:"total_bytes"` // of the volume with its content, or the sum over its drives; 0: not known
 	Missing     int64  `json:"missing_copies"`
 	Leaving     bool   `json:"leaving"`
 	Next        int    `json:"next_partitions"` // partitions in the next ring, which is being filled
@@ -80,6 +81,10 @@ type MemberStatus struct {
 	// BackupRead is when a backup last read all metadata from this member; nil if none has since the member started.
 	CertificateEnds *time.Time `json:"certificate_ends,omitempty"`
 	BackupRead      *time.Time `json:"backup_read,omitempty"`
+	// These are set only for a member with drives. DataFreeBytes and DataTotalBytes describe its data directory's volume.
+	Drives         []storage.DriveStatus `json:"drives,omitempty"`
+	DataFreeBytes  int64                 `json:"data_dir_free_bytes,omitempty"`
+	DataTotalBytes int64                 `json:"data_dir_total_bytes,omitempty"`
 }
 
 // MoveStatus is the progress of a ring change.
@@ -139,11 +144,12 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 			Next: next.CountPartitions(m.ID), Leaving: n.leaves(m.ID),
 		}
 		if st, ok := statuses[m.ID]; ok {
-			row.Alive, row.Applied, row.Blobs, row.Bytes, row.FreeBytes = true, st.Applied, st.Blobs, st.BlobBytes, st.FreeBytes
+			row.Alive, row.Applied, row.Blobs, row.Bytes = true, st.Applied, st.Blobs, st.BlobBytes
+			row.setSpace(st)
 			row.MoveBlobs, row.MoveBytes, row.PulledBlobs, row.PulledBytes = st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes
 			row.Corrupt, row.Lost, row.Rebuilding, row.Level = st.Corrupt, st.Lost, st.Rebuilding, st.Level
 			row.Missing, row.StateIndex, row.StateHash = st.Missing, st.StateIndex, hex.EncodeToString(st.StateHash[:])
-			row.TotalBytes, row.CertificateEnds, row.BackupRead = st.TotalBytes, timeOrNil(st.CertificateEnds), timeOrNil(st.BackupRead)
+			row.CertificateEnds, row.BackupRead = timeOrNil(st.CertificateEnds), timeOrNil(st.BackupRead)
 		}
 		if m, silent := down[row.ID]; silent {
 			row.SilentSince, row.Replace = &m.Since, m.Replace
@@ -153,6 +159,15 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
 	out.Zones, out.Capacity = summarizeZones(out.Nodes), usableCapacity(out.Nodes, statuses, n.store.FloorBytes())
 	return out, nil
+}
+
+// setSpace fills in a member's drives and its free and total bytes.
+func (m *MemberStatus) setSpace(st peer.Status) {
+	space := st.ContentSpace(0)
+	m.FreeBytes, m.TotalBytes, m.Drives = space.Free, space.Total, st.Drives
+	if len(st.Drives) > 0 {
+		m.DataFreeBytes, m.DataTotalBytes = st.FreeBytes, st.TotalBytes
+	}
 }
 
 // timeOrNil converts Unix milliseconds to a time. It returns nil for 0.

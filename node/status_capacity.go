@@ -37,7 +37,8 @@ func usableCapacity(members []MemberStatus, statuses map[storage.NodeID]peer.Sta
 			return nil
 		}
 		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / float64(m.Partitions)) }
-		room := st.FreeBytes - st.FloorOr(assumedFloor)
+		space := st.ContentSpace(st.FloorOr(assumedFloor))
+		room := space.Free - space.Floor
 		if usable := scale(max(st.BlobBytes+room, 0)); least == nil || usable < least.UsableBytes {
 			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name}
 		}

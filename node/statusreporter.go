@@ -7,6 +7,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/disk"
+	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/replica"
 )
@@ -26,6 +27,7 @@ type statusReporter struct {
 	logWrites       *disk.Writes
 	certs           *httpserver.Certificate // nil without TLS on the public port
 	requestLogFails func() bool
+	drives          func() []storage.DriveStatus
 
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 }
@@ -45,6 +47,7 @@ func (sr *statusReporter) status() peer.Status {
 	if free, total, err := sr.store.FreeBytes(); err == nil {
 		st.FreeBytes, st.TotalBytes = free, total
 	}
+	st.Drives, st.LargeBlobs = sr.drives(), sr.store.IndexStatus().LargeBlobs
 	if index, hash, err := sr.fsm.StateHash(); err == nil {
 		st.StateIndex, st.StateHash = index, hash
 	}

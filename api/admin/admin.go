@@ -55,6 +55,8 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", web.NoBody, d.asOperator(d.removeNode))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", web.SmallBody, d.asOperator(d.leave))
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", web.NoBody, d.asOperator(d.abortLeave))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/remove-drive", web.SmallBody, d.asOperator(d.removeDrive))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/probe-drives", web.SmallBody, d.asOperator(d.probeDrives))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", web.SmallBody, d.asOperator(d.holdRebalance))
 	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", web.NoBody, d.asBackup(d.getSnapshot))
 	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", web.NoBody, d.asBackup(d.getStoredBlob))

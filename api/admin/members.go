@@ -77,6 +77,53 @@ func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httproute
 	return rest.Respond(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
 }
 
+func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadObject(r)
+	if err != nil {
+		return err
+	}
+	member := in.String("node")
+	if err := in.Err(); err != nil {
+		return err
+	}
+	var id storage.NodeID
+	if member != nil {
+		if id, err = d.s.MemberID(r.Context(), c, *member); err != nil {
+			return err
+		}
+	}
+	unfinished, err := d.s.ProbeDrives(r.Context(), c, id)
+	if err != nil {
+		return err
+	}
+	return rest.Respond(w, http.StatusOK, struct {
+		Unfinished []string `json:"unfinished"`
+	}{unfinished})
+}
+
+func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadObject(r)
+	if err != nil {
+		return err
+	}
+	path, force := rest.Or(in.String("path"), ""), rest.Or(in.Bool("force"), false)
+	if err := in.Err(); err != nil {
+		return err
+	}
+	if path == "" {
+		return storage.Invalid("admin.removeDrive", "invalid_parameter", "path", "required: the path of one of the member's drives")
+	}
+	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
+	if err != nil {
+		return err
+	}
+	status, err := d.s.RemoveDrive(r.Context(), c, id, path, force)
+	if err != nil {
+		return err
+	}
+	return rest.Respond(w, http.StatusOK, status)
+}
+
 func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadObject(r)
 	if err != nil {

@@ -1528,6 +1528,74 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/nodes/{id}/remove-drive:
+    post:
+      operationId: removeDrive
+      tags: [operator]
+      summary: Start to move the blobs off one of a member's drives, or forget a drive that is out of service
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/member'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/DriveRemovalWish'}
+      responses:
+        "200":
+          description: The removal has started, or is complete
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Drive'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/probe-drives:
+    post:
+      operationId: probeDrives
+      tags: [operator]
+      summary: Make members test their drives, which wakes idle ones. The cluster's status then has the result
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/DriveProbeWish'}
+      responses:
+        "200":
+          description: The test is over
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DriveProbeResult'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/cluster/moves:
     post:
       operationId: holdMoves
@@ -2574,6 +2642,39 @@ components:
       properties:
         per_second: {type: integer, format: int64, minimum: 0}
         burst: {type: integer, format: int64, minimum: 0}
+    DriveProbeWish:
+      type: object
+      properties:
+        node: {type: string, description: "Name or id of a member; by default all members"}
+    DriveProbeResult:
+      type: object
+      required: [unfinished]
+      additionalProperties: false
+      properties:
+        unfinished: {type: array, items: {type: string}, description: "Names of the members that did not finish the test"}
+    DriveRemovalWish:
+      type: object
+      required: [path]
+      properties:
+        path: {type: string, minLength: 1}
+        force: {type: boolean, description: "Proceed even if the blobs do not fit elsewhere, or if the drive is out of service and may hold their only replicas"}
+    Drive:
+      type: object
+      required: [path, state, since, blobs, bytes, free_bytes, total_bytes, floor_bytes]
+      additionalProperties: false
+      properties:
+        path: {type: string}
+        id: {type: string}
+        state: {type: string, enum: [ok, waiting, missing, failed, foreign, removing, removed]}
+        reason: {type: string, description: "Why the drive is out of service, or why its removal is stuck"}
+        since: {type: string, format: date-time}
+        unlisted: {type: boolean, description: "The path is not among the node's options"}
+        blobs: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0}
+        free_bytes: {type: integer, format: int64, minimum: 0}
+        total_bytes: {type: integer, format: int64, minimum: 0}
+        floor_bytes: {type: integer, format: int64, minimum: 0, description: "The minimum free space"}
+        scrubbed: {type: string, format: date-time, description: "When its last complete scrub finished"}
     Member:
       type: object
       required: [id, name, http, rpc, zone, version, alive, voter, leader, partitions, applied_index, blobs, bytes, free_bytes, total_bytes, missing_copies, corrupt_copies, lost_blobs, store_rebuild, leaving, next_partitions, move_blobs_left, move_bytes_left, pulled_blobs, pulled_bytes, state_hash, state_index, level]
@@ -2594,7 +2695,10 @@ components:
         blobs: {type: integer, format: int64, minimum: 0}
         bytes: {type: integer, format: int64, minimum: 0}
         free_bytes: {type: integer, format: int64, minimum: 0}
-        total_bytes: {type: integer, format: int64, minimum: 0, description: "Size of the volume with its content; 0 if it is not known"}
+        total_bytes: {type: integer, format: int64, minimum: 0, description: "Size of the volume with its content, or the sum over its drives; 0 if it is not known"}
+        drives: {type: array, items: {$ref: '#/components/schemas/Drive'}}
+        data_dir_free_bytes: {type: integer, format: int64, minimum: 0, description: "Only of a member with drives: free bytes on its data directory's volume"}
+        data_dir_total_bytes: {type: integer, format: int64, minimum: 0, description: "Only of a member with drives: size of its data directory's volume"}
         missing_copies: {type: integer, format: int64, minimum: 0}
         corrupt_copies: {type: integer, format: int64, minimum: 0}
         lost_blobs: {type: integer, format: int64, minimum: 0, description: "Of which no good copy is anywhere, by their first owner"}

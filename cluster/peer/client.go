@@ -221,6 +221,16 @@ func (c *Client) Remove(ctx context.Context, to, id storage.NodeID) error {
 	return err
 }
 
+// RemoveDrive asks a node to start removing one of its drives, and returns the drive's status.
+func (c *Client) RemoveDrive(ctx context.Context, to storage.NodeID, q RemoveDriveRequest) (storage.DriveStatus, error) {
+	return exchange[storage.DriveStatus](ctx, c.byID, string(to), pathRemoveDrive, driveTimeout, q)
+}
+
+// ProbeDrives asks a node to test its drives, and returns true when it has done so.
+func (c *Client) ProbeDrives(ctx context.Context, to storage.NodeID) (bool, error) {
+	return exchange[bool](ctx, c.byID, string(to), pathProbeDrives, driveTimeout, nil)
+}
+
 // PutBlob sends a blob to an owner, and returns the receipt with which the owner confirms that it
 // is stored. The body is a framed stream, which contains checksums. If reading it fails, the
 // transfer is aborted, so that it never looks complete.

@@ -115,6 +115,12 @@ func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
 	return id == "client", s.err
 }
 
+func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
+
+func (s *stub) RemoveDrive(_ context.Context, q RemoveDriveRequest) (storage.DriveStatus, error) {
+	return storage.DriveStatus{Path: q.Path, State: storage.DriveRemoving}, s.err
+}
+
 func (s *stub) CountRequests(_ context.Context, q WindowRequest) (WindowReply, error) {
 	s.record(q)
 	return WindowReply{Granted: q.Want, Window: 1 << 40, EndsMillis: 59_999}, s.err

@@ -64,6 +64,8 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathRemove, s.call(s.controls, control(controlBytesMax, joinTimeout, func(ctx context.Context, id storage.NodeID) (bool, error) {
 		return true, b.Remove(ctx, id)
 	})))
+	mux.HandleFunc("POST "+pathRemoveDrive, s.call(s.controls, control(controlBytesMax, driveTimeout, b.RemoveDrive)))
+	mux.HandleFunc("POST "+pathProbeDrives, s.call(s.controls, ask(driveTimeout, b.ProbeDrives)))
 	mux.HandleFunc("POST "+pathStatus, s.call(s.controls, ask(controlTimeout, b.Status)))
 	mux.HandleFunc("POST "+pathGone, s.call(s.controls, ask(controlTimeout, b.WasRemoved)))
 	mux.HandleFunc("POST "+pathLogs, s.call(s.controls, control(controlBytesMax, controlTimeout, b.RequestLogs)))

@@ -76,6 +76,10 @@ type Backend interface {
 	Hello(ctx context.Context, body []byte) ([]byte, error)
 	Join(ctx context.Context, q JoinRequest) (JoinReply, error)
 	Remove(ctx context.Context, id storage.NodeID) error
+	// RemoveDrive starts to remove one of the node's drives, and returns the drive's status.
+	RemoveDrive(ctx context.Context, q RemoveDriveRequest) (storage.DriveStatus, error)
+	// ProbeDrives tests the node's drives, and returns true when it has done so.
+	ProbeDrives(ctx context.Context) (bool, error)
 	Status(ctx context.Context) (Status, error)
 	// WasRemoved reports whether the calling node was permanently removed from the cluster.
 	WasRemoved(ctx context.Context) (bool, error)
@@ -217,6 +221,10 @@ type Status struct {
 
 	CertificateFile  string `cbor:"80,keyasint,omitempty"` // path of the public port's certificate
 	CertificateFault string `cbor:"81,keyasint,omitempty"` // why reloading the certificate failed; "": no failure
+
+	// FreeBytes and TotalBytes describe the data directory's volume, also on a node with drives; see ContentSpace.
+	Drives     []storage.DriveStatus `cbor:"90,keyasint,omitempty"`
+	LargeBlobs int64                 `cbor:"91,keyasint,omitempty"` // large blobs in the data directory; 0 before the store has an index
 
 	Removed bool `cbor:"56,keyasint,omitempty"` // the node that asks for the status was removed from the cluster
 

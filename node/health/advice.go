@@ -22,7 +22,7 @@ type Advice struct {
 }
 
 // adviceFreeSpace is the advice for all reasons that mean too little disk space.
-const adviceFreeSpace = "Free space on the volume, enlarge it, or add nodes. Deleted content keeps its space for deletion_grace_seconds (24 hours by default). " +
+const adviceFreeSpace = "Free space on the volume, enlarge it, or add drives or nodes. Deleted content keeps its space for deletion_grace_seconds (24 hours by default). " +
 	"To get it back sooner, run \"ringbin settings set deletion_grace_seconds=60\", and restore the old value afterwards."
 
 // advice has an entry for every reason; a test checks that.
@@ -195,6 +195,31 @@ var advice = map[string]Advice{
 	CodeDiskSoon: {
 		"A disk is nearly full. Below its minimum free space, the node rejects content.",
 		adviceFreeSpace,
+	},
+	CodeDriveOut: {
+		"A drive is missing or has failed. Its node keeps running, and fetches the blobs that have other replicas onto its remaining drives.",
+		"Check that the drive is mounted, that the node may write to it (owner, ReadWritePaths), and the kernel log; the node resumes using it automatically. " +
+			"To replace it, mount the new drive at the same path and run \"ringbin drive add PATH\" and \"ringbin drive list\". To do without it, run \"ringbin drive remove PATH\" and delete it from --drive.",
+	},
+	CodeDriveForeign: {
+		"A drive belongs to another node or cluster. The node does not read, write or erase it.",
+		"Check that the right drive is mounted. If its former node is permanently gone, remove that member, or run \"ringbin drive add --take-over PATH\", after which this node erases the blobs that it does not need.",
+	},
+	CodeDriveFull: {
+		"A drive has reached its minimum free space. New blobs go to the node's other drives.",
+		"Add a drive or delete content before the other drives are full too; \"ringbin drive list\" shows their free space.",
+	},
+	CodeDriveUnlisted: {
+		"A node uses a drive that is no longer among its options, because it has blobs there.",
+		"Add the path to --drive again. To stop using the drive, run \"ringbin drive remove PATH\" before you unmount it.",
+	},
+	CodeDriveStuck: {
+		"A drive is being removed, but its remaining blobs cannot be moved.",
+		"Correct the cause that \"ringbin drive list\" shows, usually by adding a drive. The removal continues automatically.",
+	},
+	CodeDriveAdvised: {
+		"A node without drives is approaching 100,000 large blobs. Beyond that, it needs much more memory and starts slowly.",
+		"Run \"ringbin drive add PATH\" and restart the node with --drive PATH. A directory on the same disk is enough (--same-volume). See docs/operate/hardware.md.",
 	},
 	CodeScrub: {
 		"A node has not finished scrubbing in time, so corrupt replicas may be undetected.",

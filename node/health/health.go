@@ -35,54 +35,60 @@ type Reason struct {
 
 // Codes of reasons. Codes are only added, never changed.
 const (
-	CodeNoLeader     = "no_leader"    // this node reaches no majority of the voters
-	CodeNotMember    = "not_a_member" // waits for the other founders, or for the cluster that it joins
-	CodeClosing      = "shutting_down"
-	CodeSingleCopy   = "single_copy"  // one copy of all content: a lost disk is lost content
-	CodeNodeDown     = "node_down"    // members that do not answer
-	CodeNoTolerance  = "no_tolerance" // if one more voter fails, nothing can be written
-	CodeCopies       = "copies_missing"
-	CodeCorrupt      = "copies_corrupt"
-	CodeDisk         = "disk_low"
-	CodeSkew         = "clock_skew"
-	CodeClockJump    = "clock_jump"
-	CodeWrongCluster = "wrong_cluster" // --join names another cluster; the node is not ready
-	CodeForeignJoin  = "join_foreign"  // some --join addresses belong to another cluster
-	CodeRingChange   = "ring_change"   // copies are being moved to new owners
-	CodeDiverged     = "state_diverged"
-	CodeVoters       = "few_voters" // fewer voters than there should be
-	CodeDiskSlow     = "disk_slow"
-	CodeBallast      = "ballast_out"     // a disk was full and still has too little free space
-	CodeLogFull      = "log_full"        // this node's disk has no room for Raft log entries
-	CodeLogLong      = "log_long"        // snapshots do not shorten a Raft log
-	CodeLost         = "lost"            // no node has a good copy of some blob
-	CodeRebuild      = "store_rebuild"   // a damaged database of blobs is being replaced
-	CodeRebuildFull  = "rebuild_no_room" // the damaged database takes the space that its replacement needs
-	CodeZoneMajority = "zone_majority"   // the loss of one zone would leave no quorum
-	CodeScrub        = "scrub_late"
-	CodeRequestLog   = "api_log_failing" // logs of API requests are incomplete
-	CodeUpgrade      = "upgrade_unfinished"
-	CodeBehind       = "catching_up" // this node lacks committed entries
-	CodeNoRoom       = "no_room"     // too few nodes have room to take a write of content
-	CodeSecretOpen   = "secret_open" // other users of the machine can read a secret of this node
-	CodeProxy        = "proxy_untrusted"
-	CodeLinks        = "links_wrong" // links in answers don't lead back to the proxy
-	CodeUnlimited    = "unlimited"   // limits are not set
-	CodeOtherSecret  = "secret_differs"
-	CodeUnreadable   = "secrets_unreadable"   // this node's cluster secret does not decrypt stored secrets
-	CodeCertificate  = "certificate_ends"     // a public port's certificate has expired or soon will
-	CodeCertFiles    = "certificate_not_read" // a public port still uses its old certificate, because the new files are unusable
-	CodeReports      = "reports_open"         // things that were reported as abuse
-	CodeBackup       = "backup_old"           // no backup for a week
-	CodeBackupMissed = "backup_missed"        // a backup of the schedule is late, or fails
-	CodeNotPruned    = "backup_not_pruned"    // the leader could not remove expired backups
-	CodeEventsPaused = "events_paused"        // S3 events are not delivered since a restore
-	CodeDiskSoon     = "disk_filling"         // a disk will soon reach its minimum of free space
+	CodeNoLeader      = "no_leader"    // this node reaches no majority of the voters
+	CodeNotMember     = "not_a_member" // waits for the other founders, or for the cluster that it joins
+	CodeClosing       = "shutting_down"
+	CodeSingleCopy    = "single_copy"  // one copy of all content: a lost disk is lost content
+	CodeNodeDown      = "node_down"    // members that do not answer
+	CodeNoTolerance   = "no_tolerance" // if one more voter fails, nothing can be written
+	CodeCopies        = "copies_missing"
+	CodeCorrupt       = "copies_corrupt"
+	CodeDisk          = "disk_low"
+	CodeSkew          = "clock_skew"
+	CodeClockJump     = "clock_jump"
+	CodeWrongCluster  = "wrong_cluster" // --join names another cluster; the node is not ready
+	CodeForeignJoin   = "join_foreign"  // some --join addresses belong to another cluster
+	CodeRingChange    = "ring_change"   // copies are being moved to new owners
+	CodeDiverged      = "state_diverged"
+	CodeVoters        = "few_voters" // fewer voters than there should be
+	CodeDiskSlow      = "disk_slow"
+	CodeBallast       = "ballast_out"     // a disk was full and still has too little free space
+	CodeLogFull       = "log_full"        // this node's disk has no room for Raft log entries
+	CodeLogLong       = "log_long"        // snapshots do not shorten a Raft log
+	CodeLost          = "lost"            // no node has a good copy of some blob
+	CodeRebuild       = "store_rebuild"   // a damaged database of blobs is being replaced
+	CodeRebuildFull   = "rebuild_no_room" // the damaged database takes the space that its replacement needs
+	CodeZoneMajority  = "zone_majority"   // the loss of one zone would leave no quorum
+	CodeScrub         = "scrub_late"
+	CodeRequestLog    = "api_log_failing" // logs of API requests are incomplete
+	CodeUpgrade       = "upgrade_unfinished"
+	CodeBehind        = "catching_up" // this node lacks committed entries
+	CodeNoRoom        = "no_room"     // too few nodes have room to take a write of content
+	CodeSecretOpen    = "secret_open" // other users of the machine can read a secret of this node
+	CodeProxy         = "proxy_untrusted"
+	CodeLinks         = "links_wrong" // links in answers don't lead back to the proxy
+	CodeUnlimited     = "unlimited"   // limits are not set
+	CodeOtherSecret   = "secret_differs"
+	CodeUnreadable    = "secrets_unreadable"   // this node's cluster secret does not decrypt stored secrets
+	CodeCertificate   = "certificate_ends"     // a public port's certificate has expired or soon will
+	CodeCertFiles     = "certificate_not_read" // a public port still uses its old certificate, because the new files are unusable
+	CodeReports       = "reports_open"         // things that were reported as abuse
+	CodeBackup        = "backup_old"           // no backup for a week
+	CodeBackupMissed  = "backup_missed"        // a backup of the schedule is late, or fails
+	CodeNotPruned     = "backup_not_pruned"    // the leader could not remove expired backups
+	CodeEventsPaused  = "events_paused"        // S3 events are not delivered since a restore
+	CodeDriveOut      = "drive_out"            // a drive is missing or has failed
+	CodeDriveForeign  = "drive_foreign"        // a listed drive belongs to another node or cluster
+	CodeDriveFull     = "drive_full"
+	CodeDriveUnlisted = "drive_unlisted" // a node uses a drive that is not among its options
+	CodeDriveStuck    = "drive_removal_stuck"
+	CodeDriveAdvised  = "drive_recommended" // a node without drives stores many large blobs
+	CodeDiskSoon      = "disk_filling"      // a disk will soon reach its minimum of free space
 )
 
 // Advisory lists the reason codes that do not degrade the health status. CodeClockJump is among
 // them, because a cluster that is switched off every night always reports it.
-var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeNotPruned, CodeDiskSoon, CodeLinks, CodeZoneMajority}
+var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeNotPruned, CodeDiskSoon, CodeDriveFull, CodeDriveUnlisted, CodeDriveAdvised, CodeLinks, CodeZoneMajority}
 
 // byItself lists the reason codes that need no action of the operator. They clear by themselves, or are only a
 // consequence of a member being down.

@@ -119,19 +119,20 @@ func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at
 }
 
 // TakesContent reports whether a node has room for content. It needs at least `floor` bytes of free
-// space, and must not have deleted its ballast (the file that reserves disk space).
+// space, and must not have deleted its ballast (the file that reserves disk space). If it has drives, one must have room.
 func TakesContent(st peer.Status, floor int64) bool {
-	return !st.BallastOut && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
+	return !st.BallastOut && !drivesReject(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }
 
-// DiskLow reports whether a node has less than `floor` bytes of free space.
+// DiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full drives.
 func DiskLow(st peer.Status, floor int64) bool {
-	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
+	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor || drivesFull(st)
 }
 
 // DiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.
+// The same rule applies to the sum over its drives.
 func DiskFilling(st peer.Status, floor int64) bool {
-	return DiskLow(st, 2*floor) && !DiskLow(st, floor)
+	return (DiskLow(st, 2*floor) || drivesFilling(st)) && !DiskLow(st, floor)
 }
 
 // Where appends the names of the affected members to the text of a health reason. It names at

@@ -84,12 +84,12 @@ func BackupReasons(since, last, now int64) []Reason {
 }
 
 // SmallestVolume returns the size of the smallest volume among the nodes that store content, or 0 if none is
-// known. The default quotas depend on it.
+// known. A node's drives count as one volume. The default quotas depend on it.
 func SmallestVolume(statuses map[storage.NodeID]peer.Status) int64 {
 	volume := int64(0)
 	for _, st := range statuses {
-		if !st.NoContent && st.TotalBytes > 0 && (volume == 0 || st.TotalBytes < volume) {
-			volume = st.TotalBytes
+		if total := st.ContentSpace(0).Total; !st.NoContent && total > 0 && (volume == 0 || total < volume) {
+			volume = total
 		}
 	}
 	return volume

@@ -39,6 +39,7 @@ type clusterPage struct {
 	Bytes   int64
 
 	Certificate certificate
+	Drives      []driveRow
 }
 
 // waiting is a task for the operator, shown on the cluster page.
@@ -68,7 +69,7 @@ func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
 // clusterOf builds the cluster page from the members' status reports and this node's health.
 func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
-	page := clusterPage{ClusterStatus: s}
+	page := clusterPage{ClusterStatus: s, Drives: driveRows(s.Nodes)}
 	voters, there := 0, 0
 	for _, m := range s.Nodes {
 		if m.Voter {

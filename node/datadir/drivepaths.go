@@ -1,0 +1,47 @@
+package datadir
+
+import (
+	"fmt"
+	"path/filepath"
+	"unicode/utf8"
+)
+
+// DrivePathsFault explains why a node with the given data directory cannot have drives at these paths, or returns "".
+// It compares only the paths and does not follow symbolic links, because reading a failed drive may block.
+func DrivePathsFault(dataDir string, drives []string) string {
+	for i, path := range drives {
+		if path == "" || !utf8.ValidString(path) {
+			return fmt.Sprintf("%q is not a path in UTF-8", path)
+		}
+		if dataDir != "" && isOwnFolder(absolute(dataDir), absolute(path)) {
+			return fmt.Sprintf("%s is the data directory or one of its own folders: give a separate directory", path)
+		}
+		for _, earlier := range drives[:i] {
+			switch a, b := absolute(earlier), absolute(path); {
+			case a == b:
+				return path + " is listed twice"
+			case isUnder(a, b) || isUnder(b, a):
+				return fmt.Sprintf("%s and %s are nested: give each drive its own directory", earlier, path)
+			}
+		}
+	}
+	return ""
+}
+
+// isOwnFolder reports whether path is the data directory, or lies in a part of it that the node manages.
+func isOwnFolder(dataDir, path string) bool {
+	for _, name := range []string{IdentityFile, LockFile, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast} {
+		if isUnder(path, filepath.Join(dataDir, name)) {
+			return true
+		}
+	}
+	return path == dataDir
+}
+
+// absolute returns the absolute form of a path, or its clean form if the working directory is unknown.
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return filepath.Clean(path)
+}

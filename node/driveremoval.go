@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/dustin/go-humanize"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+// RemoveDrive starts to remove the drive at a path of a member, and returns the drive's status. The member
+// moves the blobs to its other drives in the background. Without force, RemoveDrive returns KindConflict if they
+// do not fit there, or if the drive is out of service and has blobs that repair has not replaced.
+func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage.NodeID, path string, force bool) (storage.DriveStatus, error) {
+	if err := s.operatorAtMember(ctx, "node.RemoveDrive", c, id); err != nil {
+		return storage.DriveStatus{}, err
+	}
+	q := peer.RemoveDriveRequest{Path: path, Force: force}
+	if id == s.n.self() {
+		return s.n.startDriveRemoval(q)
+	}
+	return s.n.peers.RemoveDrive(ctx, id, q)
+}
+
+// RemoveDrive starts to remove one of this node's drives for the member that received the operator's request.
+func (s rpcServer) RemoveDrive(ctx context.Context, q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
+	if err := s.n.knownPeer(ctx); err != nil {
+		return storage.DriveStatus{}, err
+	}
+	return s.n.startDriveRemoval(q)
+}
+
+// startDriveRemoval checks that one of this node's drives can be removed, and starts its removal.
+func (n *Node) startDriveRemoval(q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
+	const op = "node.startDriveRemoval"
+	drives := n.Drives()
+	d, found := DriveAt(drives, q.Path)
+	if !found {
+		return d, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf(`the node has no drive at %s: see "ringbin drive list"`, q.Path)}
+	}
+	if d.State == storage.DriveRemoved {
+		return d, nil
+	}
+	free, _, err := n.store.FreeBytes()
+	if err != nil {
+		return d, err
+	}
+	if risk := driveRemovalRisk(d, drives, free-n.store.FloorBytes()); risk != "" && !q.Force {
+		return d, &storage.Error{Op: op, Kind: storage.KindConflict, Text: risk}
+	}
+	if err := n.RemoveDrive(q.Path); err != nil {
+		if now, _ := DriveAt(n.Drives(), q.Path); now.Out() { // the loss of an idle drive shows only when it is used
+			text := fmt.Sprintf("drive %s has just gone out of service (%s), so nothing was removed", now.Path, now.StateText())
+			return now, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text, Err: err}
+		}
+		return d, err
+	}
+	n.logger.Info("the operator removes a drive", "path", d.Path, "state", d.State, "blobs", d.Blobs, "force", q.Force)
+	d, _ = DriveAt(n.Drives(), q.Path)
+	return d, nil
+}
+
+// DriveAt returns the status of the drive at a path, and whether there is one.
+func DriveAt(drives []storage.DriveStatus, path string) (storage.DriveStatus, bool) {
+	if i := slices.IndexFunc(drives, func(d storage.DriveStatus) bool { return d.Path == path }); i >= 0 {
+		return drives[i], true
+	}
+	return storage.DriveStatus{}, false
+}
+
+// driveRemovalRisk explains why removing d, one of a node's drives, needs the operator's confirmation. It
+// returns "" if the removal is safe. dataRoom is the room in the data directory, which receives the blobs of the last drive.
+func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataRoom int64) string {
+	if d.Blobs == 0 || d.State == storage.DriveRemoving {
+		return ""
+	}
+	size := humanize.IBytes(uint64(d.Bytes))
+	if !d.State.InService() {
+		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only replicas: "+
+			`bring it back, or wait until "ringbin drive list" shows 0 blobs. To give them up, use --force`, d.Path, d.State, d.Blobs, size)
+	}
+	room, last := int64(0), true
+	for _, other := range drives {
+		switch {
+		case other.Path == d.Path:
+		case other.State == storage.DriveRemoving:
+			room -= other.Bytes
+		case other.State == storage.DriveOK || other.Out():
+			room, last = room+other.Room(), false
+		}
+	}
+	target := "the node's other drives have"
+	if last {
+		room, target = room+dataRoom, "the data directory has"
+	}
+	if d.Bytes <= room {
+		return ""
+	}
+	return fmt.Sprintf("drive %s holds %s, but %s room for only %s: add a drive first. To move what fits now and the rest later, use --force",
+		d.Path, size, target, humanize.IBytes(uint64(max(room, 0))))
+}

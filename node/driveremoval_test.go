@@ -1,0 +1,38 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"ringbin/storage"
+)
+
+func TestDriveRemovalRisk(t *testing.T) {
+	t.Parallel()
+	type drives = []storage.DriveStatus
+	holding := func(id string, state storage.DriveState, bytes int64) storage.DriveStatus {
+		return storage.DriveStatus{ID: id, Path: "/" + id, State: state, Blobs: bytes / 10, Bytes: bytes}
+	}
+	withRoom := func(room int64) storage.DriveStatus {
+		return storage.DriveStatus{ID: "other", State: storage.DriveOK, FreeBytes: room + 50, FloorBytes: 50}
+	}
+	full := holding("a", storage.DriveOK, 100)
+	for name, c := range map[string]struct {
+		drives   drives // the first one is removed
+		dataRoom int64
+		want     string
+	}{
+		"fits on another drive":       {drives{full, withRoom(100)}, 0, ""},
+		"does not fit":                {drives{full, withRoom(99)}, 1000, "other drives have room for only 99 B"},
+		"another removal needs room":  {drives{full, withRoom(100), holding("b", storage.DriveRemoving, 30)}, 0, "room for only 70 B"},
+		"the other has failed":        {drives{full, holding("b", storage.DriveFailed, 0)}, 1000, "room for only 0 B"},
+		"the last drive fits":         {drives{full}, 100, ""},
+		"the last drive does not fit": {drives{full}, 99, "the data directory has room for only 99 B"},
+		"out of service":              {drives{holding("a", storage.DriveMissing, 100), withRoom(1000)}, 0, "10 of its blobs (100 B), so it may hold their only replicas"},
+		"out of service and replaced": {drives{holding("a", storage.DriveFailed, 0)}, 0, ""},
+	} {
+		if got := driveRemovalRisk(c.drives[0], c.drives, c.dataRoom); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
