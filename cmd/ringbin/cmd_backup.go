@@ -315,6 +315,7 @@ they were.` + aboutLocations,
 	var o backup.RestoreOptions
 	addAccessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
+	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
 	selectFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore the rest even if some content is missing or damaged")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -327,6 +328,9 @@ they were.` + aboutLocations,
 			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
 			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
+			if len(o.Drives) > 0 {
+				_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(o.Drives, ","))
+			}
 			printSkipped(w, r.Skipped)
 			for _, cid := range r.Lost {
 				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)

@@ -47,6 +47,10 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 	printMembers(w, s)
 	printCapacity(w, s)
+	if drives := drivesOf(s.Nodes); len(drives) > 0 {
+		_, _ = fmt.Fprintln(w)
+		printDrives(w, drives)
+	}
 	if s.LastBackup != nil {
 		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), s.LastBackup.Node)
 	}

@@ -83,6 +83,10 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	if r.BlobsBlank {
 		line("            this node has no blob store")
 	}
+	for _, d := range r.AbsentDrives {
+		line("drive       %s is %s", printable(d.Path), printable(d.StateText()))
+		line("            its %d blobs (%d bytes) are not counted as lost, but cannot be read until it is mounted again", d.Blobs, d.Bytes)
+	}
 	if !r.Voter {
 		line("            this node did not vote: it may be behind by more than another survivor")
 	}
@@ -106,7 +110,8 @@ func clusterRejoin() *cobra.Command {
 		Long: `Make a node forget that it was a member: it loses its id, its log and its
 metadata, and keeps its blobs. Started with --join it becomes a new member that
 need not fetch what it has. For what is left beside the survivor that a cluster
-was recovered from, and for removed nodes whose disks are still good.`,
+was recovered from, and for removed nodes whose disks are still good.
+The new node also keeps the drives.`,
 	}
 	var dir string
 	var yes bool

@@ -15,8 +15,8 @@ func fsckCommand() *cobra.Command {
 		Use: "fsck", Short: "Check the data directory of a stopped node", Args: cobra.NoArgs,
 		Long: `Check a node's data directory while no node runs on it, and change nothing:
 the Raft log entry by entry, the metadata table by table with the ledger, and
-every copy of content against its name. Each problem is one line; the exit code
-is 0 when there is none.`,
+every copy of content against its name, also on the node's drives. Each problem
+is one line; the exit code is 0 when there is none.`,
 	}
 	var o offline.FsckOptions
 	bindOffline(cmd, &o.DataDir)
@@ -48,5 +48,8 @@ func printFsck(w io.Writer, r offline.FsckReport, blobs bool) {
 	line("metadata  index %d: %d accounts, %d keys, %d references, %d ledger entries", r.Applied, r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 	if blobs {
 		line("content   %d copies, %d hashed (%d bytes), %d orphans, %d owned and not held", r.Blobs, r.Hashed, r.HashedBytes, r.Orphans, r.Unheld)
+	}
+	for _, d := range r.Drives {
+		line("drive     %s: %s, %d copies (%d bytes)", printable(d.Path), d.State, d.Blobs, d.Bytes)
 	}
 }

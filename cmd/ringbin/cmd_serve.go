@@ -217,12 +217,14 @@ func setDefaultPeerPorts(c *node.Config) {
 
 // storeFlags adds the options of the blob store and its disk.
 func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
-	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space, below which uploads are rejected; 0: 5 % or 2 GiB, -1: no minimum")
+	option.AbsolutePathsVar(f, &c.Drives, "drive", "directory for blobs of 512 KiB and more, prepared with \"ringbin drive add\"; repeat for several; default: all blobs stay in data-dir")
+	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which uploads are rejected; 0: 5 % or 2 GiB, -1: no minimum")
 	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "size of the ballast file, which reserves space for a full disk; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
 	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "cache size of the blob store; 0: 64 MiB")
 	option.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes per second that this node fetches for rebalancing and repair; 0: no limit")
 	option.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "interval within which every replica is read and hashed; 0: 14 days (14d), -1s: never")
+	f.StringVar(&c.ScrubHours, "scrub-hours", "", "daily window in local time to which scrubbing is confined, such as 01:00-06:00; default: any time")
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "Raft log store for a new data directory, bolt or pebble; an existing directory keeps its store")
 }
 
@@ -366,6 +368,9 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 		if row[1] != "" {
 			_, _ = fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-11s %-24s %s", row[0], row[1], row[2]), " "))
 		}
+	}
+	for _, d := range n.Drives() {
+		_, _ = fmt.Fprintf(w, "  %-11s %-24s %s\n", "drive", d.Path, d.StateText())
 	}
 	if full := n.Full(); full != "" {
 		_, _ = fmt.Fprintf(w, "  %-11s %s\n", "disk", full)

@@ -21,6 +21,9 @@ import (
 
 	"ringbin/api/hashbin"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+	"ringbin/node/offline"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 )
@@ -189,7 +192,18 @@ var metricHelp = regexp.MustCompile(`(?m)^# HELP (ringbin_\w+) (.*)\n# TYPE \w+ 
 // metricsPage lists the metrics of a node that has served requests.
 func metricsPage(t *testing.T) string {
 	t.Helper()
-	c := testcluster.Start(t, 1, testcluster.Options{})
+	drive := t.TempDir()
+	if _, err := offline.AddDrive(offline.AddDriveOptions{Path: drive, SameVolume: true}); err != nil {
+		t.Fatal(err)
+	}
+	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) {
+		c.Drives, c.DriveCheckEvery = []string{drive}, 50*time.Millisecond
+	}})
+	for deadline := time.Now().Add(scriptWait); c.Node(0).Drives()[0].State != storage.DriveOK; time.Sleep(scriptPollEvery) {
+		if time.Now().After(deadline) {
+			t.Fatalf("the drive is not in service: %+v", c.Node(0).Drives())
+		}
+	}
 	_, key := c.Account(1000)
 	if _, _, err := c.Client(0, key).Put(bytes.Repeat([]byte("metrics "), 20), 30); err != nil {
 		t.Fatal(err)

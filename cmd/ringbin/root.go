@@ -45,7 +45,7 @@ func newRoot(s streams) *cobra.Command {
 	}
 	addGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), rmCommand(), cidCommand(), pasteCommand())
 	addGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand())
-	addGroup(root, "Nodes", serveCommand(), configCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
+	addGroup(root, "Nodes", serveCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
 	addGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand())
 	finish(root)

@@ -68,6 +68,7 @@ func TestScripts(t *testing.T) {
 			"served":     served,
 			"admitted":   admitted,
 			"waitlog":    waitLog,
+			"until":      until,
 			"random":     random,
 			"onlyfiles":  onlyFiles,
 			"sendform":   sendForm,
@@ -351,6 +352,20 @@ func waitLog(ts *testscript.TestScript, neg bool, args []string) {
 	poll(ts, args[1], func() bool {
 		b, err := os.ReadFile(ts.MkAbs(args[0]))
 		return err == nil && re.Match(b)
+	})
+}
+
+// until repeats a command until its standard output matches a pattern, whatever its exit code.
+func until(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args) > 1, "until PATTERN COMMAND...")
+	pattern := regexp.MustCompile("(?m)" + args[0])
+	poll(ts, "output that matches "+args[0], func() bool {
+		_ = ts.Exec(args[1], args[2:]...) // only the output counts
+		if pattern.MatchString(ts.ReadFile("stdout")) {
+			return true
+		}
+		time.Sleep(slowPart) // each attempt starts a process
+		return false
 	})
 }
 

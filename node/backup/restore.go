@@ -29,6 +29,8 @@ type RestoreOptions struct {
 	Name    string // of the backup to restore; without Name and Index, the newest complete one is restored
 	Index   uint64 // selects the backup by its Raft index
 	DataDir string // of the new node; it must be empty or not exist
+	// Drives receive the large blobs. Each must have a marker that no node has claimed.
+	Drives []string
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
 	AllowLost bool
@@ -66,11 +68,14 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 	if entries, err := os.ReadDir(o.DataDir); err == nil && len(entries) > 0 {
 		return RestoreReport{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("%s is not empty: a backup is restored into a new directory", o.DataDir)}
 	}
+	if err := checkDrives(o); err != nil {
+		return RestoreReport{}, err
+	}
 	r := &restore{o: o, dir: filepath.Clean(o.DataDir) + restoring}
 	err := readArchive(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
 		r.archive = a
 		if err := r.run(ctx); err != nil {
-			return errors.Join(err, os.RemoveAll(r.dir))
+			return errors.Join(err, os.RemoveAll(r.dir), r.releaseDrives())
 		}
 		return nil
 	})
@@ -155,9 +160,12 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 }
 
 func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
-	store, err := stores.OpenBlobs(filepath.Join(r.dir, datadir.Blobs), r.logger) // a store outlives the call that opens it
+	store, err := stores.OpenBlobs(filepath.Join(r.dir, datadir.Blobs), r.report.Node, r.o.Drives, r.logger) // a store outlives the call that opens it
 	if err != nil {
 		return err
+	}
+	if err := r.claimDrives(ctx, store); err != nil {
+		return errors.Join(err, store.Close())
 	}
 	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
 	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.fillBlob(ctx, store, cid, mark) })

@@ -46,8 +46,11 @@ type FsckReport struct {
 	Orphans int64 `json:"orphans"`
 	// Unheld are blobs that the ring assigns to this node and that it does not have. They do not
 	// count as damage, and the node's repair fetches them.
-	Unheld   int64    `json:"owned_and_not_held"`
-	Problems []string `json:"problems"`
+	Unheld int64 `json:"owned_and_not_held"`
+	// Drives are the node's drives. Each one that is out of service is a problem. Its blobs
+	// could not be checked, and do not count as Unheld.
+	Drives   []storage.DriveStatus `json:"drives,omitempty"`
+	Problems []string              `json:"problems"`
 }
 
 // Fsck checks a node's data directory while no node runs on it, and changes nothing. Damage is
@@ -165,7 +168,7 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 		return nil
 	}
 	store, err := blob.Open(f.d.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
-		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1,
+		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1, Node: f.report.Node,
 		OnFatal: func(err error) { f.addProblem("blob store: %v", err) },
 	})
 	if err != nil {
@@ -175,6 +178,10 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	err = f.checkListed(ctx, store, fsm)
 	if fsm != nil {
 		err = errors.Join(err, f.checkOwned(ctx, store, fsm))
+	}
+	f.report.Drives = store.Drives()
+	for _, d := range absentDrives(store) {
+		f.addProblem("drive %s is %s. Its %d blobs (%d bytes) were not checked: mount it and run fsck again", d.Path, d.StateText(), d.Blobs, d.Bytes)
 	}
 	return errors.Join(err, store.Close())
 }
@@ -260,6 +267,7 @@ func (f *fsck) checkOwned(ctx context.Context, store *blob.Store, fsm *meta.FSM)
 		switch {
 		case err != nil:
 			f.addProblem("blob %s: %v", b.CID, err)
+		case !held && isOnAbsentDrive(store, b.CID): // the drive is reported as a whole
 		case !held:
 			f.report.Unheld++
 		case f.cutShort:

@@ -15,7 +15,7 @@ import (
 // read but has the bytes of other content.
 func TestFsckReportsOtherBytes(t *testing.T) {
 	t.Parallel()
-	store, err := stores.OpenBlobs(t.TempDir(), slog.New(slog.DiscardHandler))
+	store, err := stores.OpenBlobs(t.TempDir(), "", nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,6 +69,9 @@ type RecoverReport struct {
 	Epoch      uint64          `json:"epoch"`                 // number of the new epoch
 	Index      uint64          `json:"epoch_index,omitempty"` // first entry of the new epoch; 0: nothing was changed
 	Done       bool            `json:"done"`
+	// AbsentDrives are the node's drives that are out of service. Their blobs do not count as
+	// lost, because the node serves them again when the drive returns.
+	AbsentDrives []storage.DriveStatus `json:"absent_drives,omitempty"`
 }
 
 // RemovedMember is a member that a recovery removes.
@@ -292,10 +295,11 @@ func (r *recovery) countLost(ctx context.Context) error {
 	rep.BlobsBlank = !has // don't create an empty store: it would hide the loss from the node
 	var store *blob.Store
 	if has {
-		if store, err = stores.OpenBlobs(r.d.Path(datadir.Blobs), r.o.Logger); err != nil { // a store outlives the call that opens it
+		if store, err = stores.OpenBlobs(r.d.Path(datadir.Blobs), rep.Node, nil, r.o.Logger); err != nil { // a store outlives the call that opens it
 			return err
 		}
 		defer func() { _ = store.Close() }() // it was only read, so an error does no harm
+		rep.AbsentDrives = absentDrives(store)
 	}
 	f, err := os.OpenFile(rep.LostFile, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -310,7 +314,7 @@ func (r *recovery) checkBlob(store *blob.Store, cid storage.CID, lost io.Writer)
 	r.report.Blobs++
 	r.report.BlobBytes += cid.Size()
 	if store != nil {
-		if status, err := store.CopyStatus(cid); err == nil && status == storage.CopyGood {
+		if status, err := store.CopyStatus(cid); err == nil && status == storage.CopyGood || isOnAbsentDrive(store, cid) {
 			return nil
 		}
 	}

@@ -24,3 +24,9 @@ func OwnerOf(st fs.FileInfo) (uid int, known bool) {
 	}
 	return 0, false
 }
+
+// SameVolume reports whether two paths exist and are on one file system.
+func SameVolume(a, b string) bool {
+	var x, y syscall.Stat_t
+	return syscall.Stat(a, &x) == nil && syscall.Stat(b, &y) == nil && x.Dev == y.Dev
+}

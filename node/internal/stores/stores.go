@@ -21,9 +21,10 @@ func OpenMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
 	}})
 }
 
-// OpenBlobs opens the blob store in a directory.
-func OpenBlobs(dir string, logger *slog.Logger) (*blob.Store, error) {
-	return blob.Open(dir, blob.Options{FS: vfs.Default, Logger: logger, FreeFloorBytes: -1})
+// OpenBlobs opens a node's blob store in a directory. The store also uses the drives that it
+// remembers, so `drives` is needed only for new ones.
+func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Logger) (*blob.Store, error) {
+	return blob.Open(dir, blob.Options{FS: vfs.Default, Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives})
 }
 
 // blobsPage is the number of blob records that EachAlive reads at a time.

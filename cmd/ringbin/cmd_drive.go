@@ -1,0 +1,216 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node"
+	"ringbin/node/offline"
+	"ringbin/storage"
+)
+
+// packagedUser is the user of the service that the OS packages install.
+const packagedUser = "ringbin"
+
+func driveCommand() *cobra.Command {
+	return group("drive", "Manage the drives that store a node's large blobs", driveAdd(), driveList(), driveRemove())
+}
+
+func driveAdd() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add PATH", Short: "Prepare an empty directory as a drive, on the node's machine", Args: cobra.ExactArgs(1),
+		Long: `Write the marker file that makes a directory a drive. A node never writes to a
+path without a marker, so a drive that is not mounted cannot fill the system disk.
+The command runs on the node's machine, and the node may be running.
+
+If the node has PATH in --drive, run "ringbin drive list" afterwards, which makes
+it notice the drive even if an idle one was there before. For a new path, add it
+to the node's options and restart the node.
+
+Run as root, the command gives the directory to the user of the node: that of
+--owner, or else the owner of --data-dir, or else the user "ringbin" if it exists.`,
+	}
+	var o offline.AddDriveOptions
+	var listed []string
+	f := cmd.Flags()
+	option.SizeVar(f, &o.MinFree, "min-free", 0, "minimum free space on this drive; 0: 2 % of its volume")
+	f.BoolVar(&o.TakeOver, "take-over", false, "accept a drive of another node; the new node erases the blobs that its cluster does not need")
+	f.BoolVar(&o.SameVolume, "same-volume", false, "accept a directory on the system volume or on that of the data directory")
+	f.StringVar(&o.Owner, "owner", "", "name or id of the user that runs the node")
+	f.StringVar(&o.DataDir, "data-dir", "", "the node's data directory")
+	option.AbsolutePathsVar(f, &listed, "drive", "the node's drives")
+	f.Lookup("drive").Hidden = true // it comes from the node's configuration file, and only selects the advice
+	for _, name := range []string{"min-free", "take-over", "same-volume", "owner"} {
+		ignoreEnvironment(f, name)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if err := option.CheckPath(args[0]); err != nil {
+			return exitcode.Usagef("%q %w", args[0], err)
+		}
+		if o.Path, err = filepath.Abs(args[0]); err != nil {
+			return err
+		}
+		if args[0] == "" || strings.Contains(o.Path, ",") {
+			return exitcode.Usagef("%q: the path of a drive must not be empty or contain a comma", args[0])
+		}
+		if o.Owner == "" && needsPackagedUser(o.DataDir) {
+			o.Owner = packagedUser
+		}
+		added, err := offline.AddDrive(o)
+		if err != nil {
+			return err
+		}
+		return show(cmd, added, func(w io.Writer) { printAddedDrive(w, added, slices.Contains(listed, o.Path)) })
+	}
+	return cmd
+}
+
+// needsPackagedUser reports whether root adds a drive for the packaged service: its
+// user exists, and no data directory shows that the node runs as another one.
+func needsPackagedUser(dataDir string) bool {
+	_, noDataDir := os.Stat(dataDir)
+	_, noUser := user.Lookup(packagedUser)
+	return os.Geteuid() == 0 && noDataDir != nil && noUser == nil
+}
+
+// printAddedDrive prints a new drive and the next step. `listed` is whether the node's options are known to have its path.
+func printAddedDrive(w io.Writer, d offline.AddedDrive, listed bool) {
+	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	line("drive  %s (id %s)", printable(d.Path), d.ID)
+	line("space  %s free of %s", humanize.IBytes(uint64(d.FreeBytes)), humanize.IBytes(uint64(d.TotalBytes)))
+	if d.Owner != "" {
+		line("owner  %s (if the node runs as another user, repeat the command with --owner)", d.Owner)
+	}
+	if listed {
+		line(`next   restart the node, unless it already runs with this path; then run "ringbin drive list"`)
+		return
+	}
+	line(`next   unless the node already runs with this path, add it to --drive (in a file: drive = [%q]) and restart the node`, d.Path)
+	line(`       then run "ringbin drive list"`)
+}
+
+// memberDrive is a drive and the member that has it.
+type memberDrive struct {
+	Node   string `json:"node"`
+	NodeID string `json:"node_id"`
+
+	storage.DriveStatus
+}
+
+// drivesOf returns the drives of some members. Members that are unreachable report none.
+func drivesOf(members []node.MemberStatus) []memberDrive {
+	all := []memberDrive{}
+	for _, m := range members {
+		for _, d := range m.Drives {
+			all = append(all, memberDrive{m.Name, m.ID, d})
+		}
+	}
+	return all
+}
+
+// addMemberFlag adds the option that selects a member.
+func addMemberFlag(cmd *cobra.Command, o *clientOptions, member *string, usage string) {
+	cmd.Flags().StringVar(member, "node", "", usage)
+	ignoreEnvironment(cmd.Flags(), "node")
+	_ = cmd.RegisterFlagCompletionFunc("node", o.complete(o.operator, true, memberNames)) // it fails only for an unknown flag
+}
+
+// fetchMembers returns the member with the given id or name, or all members if ref is empty.
+func fetchMembers(cmd *cobra.Command, c *client.Client, ref string) ([]node.MemberStatus, error) {
+	var s node.ClusterStatus
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil || ref == "" {
+		return s.Nodes, err
+	}
+	m, err := findMember(s, ref)
+	return []node.MemberStatus{m}, err
+}
+
+func driveList() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list", Short: "Show the drives of all members (operator)", Args: cobra.NoArgs,
+		Long: `Test each drive, and show its state and usage. The test wakes idle drives, and makes
+the nodes notice drives that were removed, exchanged or added. With --cached, and in
+"ringbin cluster status", the figures are those of each node's last access.`,
+	}
+	var member string
+	o := bindOperator(cmd)
+	addMemberFlag(cmd, o, &member, "show only the member with this name or id")
+	cached := cmd.Flags().Bool("cached", false, "do not test the drives, so that idle ones stay spun down")
+	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		members, err := fetchMembers(cmd, c, member)
+		if err == nil && !*cached && len(drivesOf(members)) > 0 {
+			if err = probeDrives(cmd, c, member); err == nil {
+				members, err = fetchMembers(cmd, c, member)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		for _, m := range members {
+			if !m.Alive {
+				warn(cmd, "%s is unreachable, so its drives are not listed", printable(m.Name))
+			}
+		}
+		drives := drivesOf(members)
+		return show(cmd, drives, func(w io.Writer) {
+			if len(drives) == 0 {
+				_, _ = fmt.Fprintln(w, `no drives: all content is in the data directories; see "ringbin drive add --help"`)
+				return
+			}
+			printDrives(w, drives)
+		})
+	})
+	return cmd
+}
+
+// probeDrives makes the member with the given id or name, or all members if ref is empty, test their drives.
+func probeDrives(cmd *cobra.Command, c *client.Client, ref string) error {
+	request := struct {
+		Node string `json:"node,omitempty"`
+	}{ref}
+	var response struct {
+		Unfinished []string `json:"unfinished"`
+	}
+	err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/probe-drives", request, &response)
+	for _, name := range response.Unfinished {
+		warn(cmd, "%s has not finished testing its drives, so their state may be outdated", printable(name))
+	}
+	return err
+}
+
+// printDrives prints a table of drives, and below it the reasons for their states.
+func printDrives(w io.Writer, drives []memberDrive) {
+	printTable(w, "NODE\tDRIVE\tSTATE\tBLOBS\tSTORED\tFREE\tSIZE\tSCRUBBED", drives, func(d memberDrive) []any {
+		state, free, size, scrubbed := string(d.State), "-", "-", "-"
+		if d.Full() {
+			state = "full"
+		}
+		if d.Unlisted {
+			state += ", unlisted"
+		}
+		if d.TotalBytes > 0 {
+			free, size = humanize.IBytes(uint64(d.FreeBytes)), humanize.IBytes(uint64(d.TotalBytes))
+		}
+		if !d.Scrubbed.IsZero() {
+			scrubbed = d.Scrubbed.UTC().Format("2006-01-02")
+		}
+		return []any{d.Node, d.Path, state, d.Blobs, humanize.IBytes(uint64(d.Bytes)), free, size, scrubbed}
+	})
+	for _, d := range drives {
+		if d.Reason != "" {
+			_, _ = fmt.Fprintln(w, printable(fmt.Sprintf("%s on %s is %s", d.Path, d.Node, d.StateText())))
+		}
+	}
+}

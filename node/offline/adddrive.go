@@ -1,0 +1,204 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/node/datadir"
+	"ringbin/node/internal/disk"
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// AddDriveOptions are the options of [AddDrive].
+type AddDriveOptions struct {
+	Path     string
+	DataDir  string // of the node that will use the drive; it may be empty, or not exist yet
+	MinFree  int64  // 0: the default, or the drive's previous value
+	TakeOver bool   // accept a drive that belongs to a node
+	// SameVolume accepts a path on the volume of the root directory or of DataDir. Such a path is usually
+	// a mount point on which nothing is mounted.
+	SameVolume bool
+	// Owner is the name or id of the user that runs the node. By default it is the owner of
+	// DataDir or, if that does not exist, of Path.
+	Owner string
+}
+
+// AddedDrive describes a drive that is ready for a node to claim.
+type AddedDrive struct {
+	Path       string `json:"path"`
+	ID         string `json:"id"`
+	Owner      string `json:"owner,omitempty"` // empty on systems without user ids
+	FreeBytes  int64  `json:"free_bytes"`
+	TotalBytes int64  `json:"total_bytes"`
+}
+
+// AddDrive prepares an empty directory as a drive, and makes it private to the node's user. The node may be running.
+func AddDrive(o AddDriveOptions) (AddedDrive, error) {
+	const op = "offline.AddDrive"
+	added := AddedDrive{Path: o.Path}
+	if err := checkNewDrive(o); err != nil {
+		return added, err
+	}
+	owner, known, err := driveOwner(o)
+	if err != nil {
+		return added, err
+	}
+	marker, err := drive.Add(vfs.Default, o.Path, drive.AddOptions{MinFree: o.MinFree, TakeOver: o.TakeOver})
+	if errors.Is(err, fs.ErrPermission) {
+		return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "this user cannot write to " + o.Path + ": run the command as root"}
+	} else if err != nil {
+		return added, err
+	}
+	added.ID = marker.ID.String()
+	if known {
+		added.Owner = userName(owner)
+		if err := giveDriveTo(o.Path, added.ID, owner); err != nil {
+			text := fmt.Sprintf("%s is marked as a drive, but could not be made private to user %s: run the command again as root", o.Path, added.Owner)
+			return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: text, Err: err}
+		}
+	}
+	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil {
+		added.FreeBytes, added.TotalBytes = int64(use.AvailBytes), int64(use.TotalBytes)
+	}
+	return added, nil
+}
+
+// checkNewDrive returns an error unless the path is a drive already, or an empty directory on a volume of its own.
+func checkNewDrive(o AddDriveOptions) error {
+	refuse := func(format string, args ...any) error {
+		return &storage.Error{Op: "offline.checkNewDrive", Kind: storage.KindInvalid, Text: fmt.Sprintf(format, args...)}
+	}
+	if o.MinFree < 0 {
+		return refuse("min-free: a positive size, or 0 for the default")
+	}
+	if fault := datadir.DrivePathsFault(o.DataDir, []string{o.Path}); fault != "" {
+		return refuse("%s", fault)
+	}
+	entries, err := os.ReadDir(o.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return refuse("%s does not exist: mount the drive there, or create the directory on a mounted drive", o.Path)
+	} else if err != nil {
+		return refuse("cannot use %s as a drive: %v", o.Path, err)
+	}
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == drive.MarkerFile }) {
+		return nil
+	}
+	if shared := sharedVolume(o.Path, o.DataDir); shared != "" && !o.SameVolume {
+		return refuse("%s is on the same file system as %s, so no drive is mounted there: mount it first. If that is intended, use --same-volume", o.Path, shared)
+	}
+	// The directory changes its owner and mode, which must not lock other programs out of their files.
+	if i := slices.IndexFunc(entries, isUserFile); i >= 0 {
+		return refuse("%s is not empty (it contains %q): create an empty directory on the drive, and add that", o.Path, entries[i].Name())
+	}
+	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil && use.TotalBytes > 0 && uint64(o.MinFree) >= use.TotalBytes {
+		return refuse("min-free: %d bytes leave no room on %s, whose volume has %d", o.MinFree, o.Path, use.TotalBytes)
+	}
+	return nil
+}
+
+// isUserFile reports whether a directory entry belongs neither to an empty file system nor to a drive that has lost its marker.
+func isUserFile(e fs.DirEntry) bool {
+	system := []string{"lost+found", ".zfs", ".snapshots", ".fseventsd", ".Spotlight-V100", ".Trashes", "System Volume Information", "$RECYCLE.BIN"}
+	var id drive.ID
+	return !slices.Contains(system, e.Name()) && !isMarkerFile(e.Name()) && id.UnmarshalText([]byte(e.Name())) != nil
+}
+
+// isMarkerFile reports whether a name is that of a drive's marker, or of its lock or temporary file.
+func isMarkerFile(name string) bool {
+	return strings.HasPrefix(name, strings.TrimSuffix(drive.MarkerFile, "json"))
+}
+
+// sharedVolume returns the root directory or dataDir if path is an ordinary directory on its volume, and otherwise "".
+func sharedVolume(path, dataDir string) string {
+	resolved, err := filepath.EvalSymlinks(path)
+	if err != nil || !disk.SameVolume(resolved, filepath.Dir(resolved)) {
+		return ""
+	}
+	for _, other := range []string{"/", dataDir} {
+		if disk.SameVolume(resolved, other) {
+			return other
+		}
+	}
+	return ""
+}
+
+// driveOwner returns the id of the user that must own the drive; known is false on systems without user ids.
+func driveOwner(o AddDriveOptions) (uid int, known bool, err error) {
+	const op = "offline.driveOwner"
+	if o.Owner != "" {
+		id := o.Owner
+		if u, err := user.Lookup(o.Owner); err == nil {
+			id = u.Uid
+		}
+		if uid, err = strconv.Atoi(id); err != nil || uid < 0 {
+			return 0, false, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: fmt.Sprintf("owner: there is no user %q", o.Owner)}
+		}
+		return uid, true, nil
+	}
+	if self := os.Geteuid(); self != 0 {
+		return self, self > 0, nil // only root can give files away
+	}
+	info, err := os.Stat(o.DataDir)
+	if err != nil {
+		if info, err = os.Stat(o.Path); err != nil {
+			return 0, false, storage.E(op, storage.KindInternal, err)
+		}
+	}
+	uid, known = disk.OwnerOf(info)
+	return uid, known, nil
+}
+
+// userName returns the name of a user, or its id if it has no name.
+func userName(uid int) string {
+	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
+		return u.Username
+	}
+	return strconv.Itoa(uid)
+}
+
+// giveDriveTo makes a user the owner of a drive's directory, marker and blobs, and closes the directory to other
+// users. It works through an os.Root, so that a symbolic link on the drive cannot redirect it.
+func giveDriveTo(path, id string, uid int) error {
+	root, err := os.OpenRoot(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // it has no buffered writes
+	ownedBy := func(name string) bool {
+		info, err := root.Lstat(name)
+		if err != nil {
+			return errors.Is(err, fs.ErrNotExist)
+		}
+		owner, _ := disk.OwnerOf(info)
+		return owner == uid
+	}
+	if !ownedBy(id) { // the drive comes from a machine with other user ids
+		err = fs.WalkDir(root.FS(), id, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil || name == id { // the top comes last, so that an interrupted walk is repeated
+				return err
+			}
+			return root.Lchown(name, uid, -1)
+		})
+	}
+	entries, listErr := fs.ReadDir(root.FS(), ".")
+	err = errors.Join(err, listErr)
+	for _, e := range entries {
+		if name := e.Name(); err == nil && (name == id || isMarkerFile(name)) && !ownedBy(name) {
+			err = root.Lchown(name, uid, -1)
+		}
+	}
+	if err != nil || os.Geteuid() != 0 && !ownedBy(".") {
+		return err // other users may have access through their group, as in a Kubernetes pod
+	}
+	return errors.Join(root.Lchown(".", uid, -1), root.Chmod(".", 0o700))
+}
