@@ -63,6 +63,18 @@ groups:
         for: 1h
         labels: {severity: critical}
         annotations: {summary: "At this pace the disk of {{ $labels.instance }} reaches its minimum free space within four days."}
+      - alert: RingbinDrivesFullInFourDays
+        # One full drive does no harm while the node's other drives have room.
+        expr: >-
+          sum by (job, instance) (predict_linear(ringbin_drive_free_bytes[12h], 4 * 86400) - ringbin_drive_floor_bytes) < 0
+        for: 1h
+        labels: {severity: critical}
+        annotations: {summary: "At this pace the drives of {{ $labels.instance }} reach their minimum free space within four days."}
+      - alert: RingbinDriveOut
+        expr: ringbin_drive_out_of_service > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "Drive {{ $labels.path }} of {{ $labels.instance }} is out of service."}
 
   # Look at it the same week.
   - name: ringbin-warning
@@ -76,6 +88,11 @@ groups:
         expr: increase(ringbin_scrub_corrupt_copies_total[1d]) > 0
         labels: {severity: warning}
         annotations: {summary: "The scrub has found corrupt replicas on {{ $labels.instance }}."}
+      - alert: RingbinDrives
+        expr: max by (job, code) (ringbin_health_reason{code=~"drive_(removal_stuck|unlisted|recommended)"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "The drives of {{ $labels.job }} need attention: {{ $labels.code }}."}
       - alert: RingbinSlow
         # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-

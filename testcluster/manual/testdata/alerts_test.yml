@@ -74,6 +74,33 @@ tests:
         exp_samples:
           - {value: 1, labels: '{alertname="RingbinDiskFullInFourDays"}'}
 
+  - name: one drive has failed, one is unlisted, and the other is three days from its minimum
+    interval: 1m
+    input_series:
+      - {values: 1x1500, series: 'ringbin_drive_out_of_service{job="ringbin", path="/a"}'}
+      - {values: 13020-1x1500, series: 'ringbin_drive_free_bytes{job="ringbin", path="/b"}'}
+      - {values: 7200x1500, series: 'ringbin_drive_floor_bytes{job="ringbin", path="/b"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="drive_unlisted"}'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+        exp_samples:
+          - {value: 1, labels: '{alertname="RingbinDriveOut"}'}
+          - {value: 1, labels: '{alertname="RingbinDrivesFullInFourDays"}'}
+          - {value: 1, labels: '{alertname="RingbinDrives"}'}
+
+  - name: one drive is full, and the other has room
+    interval: 1m
+    input_series:
+      - {values: 7200x1500, series: 'ringbin_drive_free_bytes{job="ringbin", path="/a"}'}
+      - {values: 7200x1500, series: 'ringbin_drive_floor_bytes{job="ringbin", path="/a"}'}
+      - {values: 15900-1x1500, series: 'ringbin_drive_free_bytes{job="ringbin", path="/b"}'}
+      - {values: 7200x1500, series: 'ringbin_drive_floor_bytes{job="ringbin", path="/b"}'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+        exp_samples: []
+
   - name: the same disk is five days from its minimum
     interval: 1m
     input_series:
