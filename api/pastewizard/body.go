@@ -32,6 +32,9 @@ func readBody(r *http.Request, limit int64, reserve web.Reserve) ([]byte, func()
 	case err != nil:
 		return nil, freeBody, err
 	}
+	if hasTooManyFields(r.Header.Get("Content-Type"), body) {
+		return nil, freeBody, refused(storage.KindTooLarge, tooLarge)
+	}
 	free, err := reserve(parsedCopies * int64(len(body)))
 	if err != nil {
 		return nil, freeBody, err
