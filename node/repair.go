@@ -67,6 +67,7 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 		OnDriveChange: func() {
 			if r := n.replicasNow.Load(); r != nil {
 				r.ScheduleReconcile()
+				r.OnRingChange() // a rebalance may be waiting for a drive
 			}
 		},
 		OnFatal:   func(err error) { n.faults.fail("the blob store failed", err) },
