@@ -318,12 +318,15 @@ func (t *formText) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// freeFields are the form fields that need no condition in the policy. Fields that begin with x-ignore-
-// need none either.
+// freeFields are the form fields that need no condition in the policy.
 var freeFields = []string{"awsaccesskeyid", "policy", "signature", "x-amz-signature"}
 
+// freePrefixes begin the names of other such fields. A checksum can only make an upload fail, and the server that signs
+// the policy does not know the file.
+var freePrefixes = []string{"x-amz-checksum-", "x-ignore-"}
+
 // check verifies that the fields of a form satisfy its policy. It rejects any field that the policy does not
-// mention, except freeFields and names that begin with x-ignore-.
+// mention, except those of freeFields and freePrefixes.
 func (p *formPolicy) check(values map[string]string, now time.Time) error {
 	refusal := func(text string) error {
 		return &storage.Error{Op: "s3.check", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}
@@ -343,7 +346,7 @@ func (p *formPolicy) check(values map[string]string, now time.Time) error {
 		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(values)) {
-		if !named[field] && !slices.Contains(freeFields, field) && !strings.HasPrefix(field, "x-ignore-") {
+		if !named[field] && !slices.Contains(freeFields, field) && !hasPrefix(field, freePrefixes) {
 			return refusal("The policy of the form has no condition for the field " + field)
 		}
 	}

@@ -96,6 +96,7 @@ func TestForms(t *testing.T) {
 		"ignored field":           {testForm{file: "hello", fields: values{"x-ignore-me": "x"}}, 204, "up/a"},
 		"size at the limit":       {testForm{file: "hello", conditions: `,["content-length-range",5,"5"]`}, 204, "up/a"},
 		"checksum":                {testForm{file: "hello", conditions: `,["eq","$x-amz-checksum-crc32","NhCmhg=="]`, fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 204, "up/a"},
+		"checksum, no condition":  {testForm{file: "hello", fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 204, "up/a"},
 		"wrong checksum":          {testForm{file: "hellO", conditions: `,["eq","$x-amz-checksum-crc32","NhCmhg=="]`, fields: values{"x-amz-checksum-crc32": "NhCmhg=="}}, 400, "BadDigest"},
 		"too large":               {testForm{file: "hello!", conditions: `,["content-length-range",1,5]`}, 400, "EntityTooLarge"},
 		"too small":               {testForm{file: "hell", conditions: `,["content-length-range",5,9]`}, 400, "EntityTooSmall"},

@@ -41,6 +41,9 @@ func respellHeaders(h http.Header) {
 // setErrorHeaders describes an error in a response to HEAD, which has no body. Without these headers, MinIO's clients
 // guess from the status, and report a wrong secret as denied access and a missing bucket as a missing object.
 func setErrorHeaders(h http.Header, e errorResponse) {
+	if e.status == http.StatusPreconditionFailed {
+		return // the status suffices, and callers of minio-go compare the message that it derives from it
+	}
 	h.Set("X-Minio-Error-Code", e.code)
 	h.Set("X-Minio-Error-Desc", fmt.Sprintf("%+.200q", e.text)) // the text may quote the request
 }

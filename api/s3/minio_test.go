@@ -51,6 +51,10 @@ func TestHeadNamesError(t *testing.T) {
 			t.Errorf("%.20s: %v, want %s with a short description", target, h, code)
 		}
 	}
+	serveSigned(r, request(put, "/photos/a"))
+	if w := serveSigned(r, request(head, "/photos/a", `If-Match: "0"`)); w.Code != http.StatusPreconditionFailed || w.Header().Get("X-Minio-Error-Desc") != "" {
+		t.Errorf("%d %v, want 412 without a description", w.Code, w.Header())
+	}
 }
 
 // TestMinIOExtensions checks that each missing extension gets 501 with an alternative.

@@ -95,7 +95,7 @@ END
 done
 
 # A third of s3-tests runs through each node.
-export AWS_EC2_METADATA_DISABLED=true PYTHONPYCACHEPREFIX="$PWD/pycache" COLUMNS=400 S3TEST_CONF="$PWD/8080.conf"
+export AWS_EC2_METADATA_DISABLED=true PYTHONDONTWRITEBYTECODE=1 COLUMNS=400 S3TEST_CONF="$PWD/8080.conf"
 for port in 8080 8090 8100; do
 	sed "s/^host = .*/&\nport = $port/" accounts >"$port.conf"
 done
