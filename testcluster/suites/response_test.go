@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -88,7 +89,7 @@ func (r response) addElements(body []byte) bool {
 	for d := xml.NewDecoder(bytes.NewReader(body)); ; {
 		token, err := d.Token()
 		if err != nil {
-			return err == io.EOF //nolint:errorlint // never wrapped
+			return errors.Is(err, io.EOF)
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
