@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -25,6 +27,7 @@ const (
 	pauseMax     = 20 * time.Millisecond // longest pause between two turns of a client
 	passPause    = 20 * time.Millisecond // pause after all nodes failed to take a write
 	contentMax   = 100 << 10
+	largeEvery   = 20 // one upload in so many is large enough for a drive
 	checksAtOnce = 8
 )
 
@@ -235,7 +238,11 @@ func (l *load) keep(k kept) {
 // upload uploads new content and checks the balance. Each client has a key of its
 // own, so it knows the exact balance.
 func (l *load) upload(key string) error {
-	content := fmt.Sprintf("%s %s", cryptorand.Text(), strings.Repeat("x", rand.N(contentMax)))
+	size := rand.N(contentMax)
+	if rand.N(largeEvery) == 0 {
+		size += driveBlobBytes
+	}
+	content := fmt.Sprintf("%s %s", cryptorand.Text(), strings.Repeat("x", size))
 	cid := storage.SumCID([]byte(content))
 	a, err := l.write(request{method: http.MethodPost, path: "/api/content", key: key, header: map[string]string{
 		"X-Content-Hash": cid.String(), "X-Retention-Days": "30", "Idempotency-Key": cryptorand.Text(),
@@ -361,4 +368,21 @@ func (l *load) audit() (lost, wrong int) {
 	}
 	_ = g.Wait() // the checks count their failures and return no error
 	return lost, wrong
+}
+
+// waitOnDrive waits until every large upload of a finished load has a file on a drive.
+func (l *load) waitOnDrive(t *testing.T, path string) {
+	t.Helper()
+	l.p.WaitFor("all large blobs on a drive", func() bool {
+		files, err := filepath.Glob(filepath.Join(path, "*", "??", "*"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range files {
+			files[i] = filepath.Base(files[i])
+		}
+		return !slices.ContainsFunc(l.kept, func(k kept) bool {
+			return k.s3 == (s3Key{}) && k.cid.Size() >= driveBlobBytes && !slices.Contains(files, k.cid.String())
+		})
+	})
 }

@@ -33,7 +33,7 @@ func TestUpgrade(t *testing.T) {
 
 // nodeByNode replaces three released nodes by this version, one at a time and
 // under load. Leaders of each version replicate to followers of the other.
-// The nodes alternate between the kinds of Raft log.
+// The nodes alternate between the kinds of Raft log. Two of them get a drive with the new version.
 func nodeByNode(t *testing.T, old, now string) {
 	t.Helper()
 	p := testcluster.StartProcessesWith(t, old, 3, testcluster.ProcessOptions{
@@ -47,8 +47,12 @@ func nodeByNode(t *testing.T, old, now string) {
 		t.Fatal(err)
 	}
 	releasedLevel := status.Newest
+	drives := []string{newDrive(t), newDrive(t)}
 	replace := func(i int) {
 		t.Helper()
+		if i < len(drives) {
+			p.SetFlags(i, "--drive", drives[i])
+		}
 		p.Replace(i, now)
 		p.WaitFor("the new node is ready", func() bool { return p.Ready(i) })
 	}
@@ -84,6 +88,9 @@ func nodeByNode(t *testing.T, old, now string) {
 	}
 	if err := l.replaceObjects(); err != nil {
 		t.Error(err)
+	}
+	for _, path := range drives {
+		l.waitOnDrive(t, path)
 	}
 	restartAll(t, p)
 	lost, wrong := l.audit()
