@@ -80,21 +80,26 @@ func (s *soak) garbage() (found []string) {
 	return found
 }
 
-// checkDirectories stops the cluster and checks its files: fsck, missing copies, a replay of the log, and secrets.
-func (s *soak) checkDirectories() {
-	s.logf("the directories are checked")
+func (s *soak) waitConverged() {
 	s.waitFor("convergence", func() string {
 		if s.p.Converged() {
 			return ""
 		}
 		return fmt.Sprint(s.p.Status(0))
 	})
+}
+
+// checkDirectories stops the cluster and checks its files: fsck, missing copies, a replay of the log, and secrets.
+func (s *soak) checkDirectories() {
+	s.logf("the directories are checked")
+	s.waitConverged()
 	for i, report := range s.p.StopAndFsck() {
 		if report.Unheld > 0 {
 			s.t.Errorf("I17: node %d lacks %d blobs that it owns", i, report.Unheld)
 		}
 		s.audit.Copies += int(report.Blobs)
 		s.audit.Garbage += int(report.Orphans)
+		s.checkDriveFiles(i, report.Drives)
 		s.replayLog(i)
 	}
 	secrets := s.p.Clients().Secrets

@@ -25,6 +25,8 @@ const (
 	eventBackup      = "scheduled backup"
 	eventPruning     = "pruning"
 	eventReplacement = "node replacement"
+	eventDriveFault  = "fault of a drive on node 0"
+	eventCorruption  = "damaged blob on node 0"
 	eventLifecycle   = "lifecycle rules: " + workload.KindObject
 	eventDeletion    = "deletion: " + workload.KindBin
 	expiryOf         = "expiry: "
@@ -32,7 +34,7 @@ const (
 
 // required lists the events that must happen once per minute of a run, on average.
 var required = []string{
-	eventTruncation, eventInstall, eventReplacement, eventCollection, eventScrub, eventBackup, eventPruning, eventLifecycle,
+	eventTruncation, eventInstall, eventReplacement, eventCollection, eventScrub, eventBackup, eventPruning, eventLifecycle, eventDriveFault,
 	expiryOf + workload.KindUpload, expiryOf + workload.KindPaste, expiryOf + workload.KindLink, expiryOf + workload.KindNote, eventDeletion,
 }
 

@@ -77,7 +77,8 @@ type soak struct {
 	t        *testing.T
 	r        *rand.Rand
 	bin      string
-	backups  string // directory
+	backups  string          // directory
+	drives   [nodes][]string // paths
 	calendar *calendar
 	p        *processes.Cluster
 	down     [nodes]atomic.Bool
@@ -96,13 +97,14 @@ func start(t *testing.T, length time.Duration, seed uint64) *soak {
 	s := &soak{
 		summary: summary{seed: seed, length: length}, t: t, r: rand.New(rand.NewPCG(seed, 0)),
 		bin: processes.BuildWith(t, "-tags=pebblegozstd,soak"), backups: filepath.Join(t.TempDir(), "backups"), calendar: newCalendar(t),
+		drives: addDrives(t),
 	}
-	s.p = processes.Start(t, s.bin, nodes, processes.Options{Command: s.calendar.command, Args: func(int) []string {
-		return []string{
+	s.p = processes.Start(t, s.bin, nodes, processes.Options{Command: s.calendar.command, Args: func(i int) []string {
+		return append(s.driveFlags(i),
 			"--backup-to", s.backups, "--backup-every", backupEvery.String(), "--backup-keep", (backupsKept * backupEvery).String(),
 			"--cache-bytes", "16MiB", // full after the warm-up, so that its growth hides no leak
 			"--scrub-every", scrubEvery.String(), "--log-format", "json", "--log-level", "debug", // the level of the Raft library's events
-		}
+		)
 	}})
 	s.p.Clients().Journal.CreateFile(t)
 	s.p.Clients().Configure(0, noRateLimits)
@@ -113,7 +115,7 @@ func start(t *testing.T, length time.Duration, seed uint64) *soak {
 // eventsMin returns how often each event must happen.
 func (s *soak) eventsMin() int { return int(s.length / time.Minute) }
 
-// runYear runs the load, and repeats absences and replacements under it.
+// runYear runs the load, and repeats absences, replacements and faults of drives under it.
 func (s *soak) runYear() {
 	s.load = workload.StartSteady(s.t, s, s.p.Clients(), s.calendar.now, s.seed)
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -153,6 +155,7 @@ func (s *soak) runYear() {
 		if s.restored == 0 && s.calendar.days.Load() >= daysPerYear/2 {
 			s.restoreBackup()
 		}
+		s.injectDriveFault(round) // after the measurement, which its pauses and large uploads would distort
 	}
 }
 
@@ -404,8 +407,11 @@ func (s *soak) census() (c census) {
 	return c
 }
 
+// scrubAlarm begins the log message for a damaged blob. It may appear once for each blob that the run has damaged.
+const scrubAlarm = "ERROR scrub found"
+
 // falseAlarms are the beginnings of log messages for which a run gives no cause.
-var falseAlarms = []string{"ERROR lost:", "ERROR scrub found", "ERROR node cannot continue", "WARN another member has this node's name"}
+var falseAlarms = []string{"ERROR lost:", scrubAlarm, "ERROR node cannot continue", "WARN another member has this node's name"}
 
 // judgeYear fails the test if an event was too rare, a node raised an alarm, or a resource kept growing.
 func (s *soak) judgeYear() {
@@ -415,7 +421,10 @@ func (s *soak) judgeYear() {
 	for _, text := range tooRare(s.events, s.eventsMin()) {
 		s.t.Error(text)
 	}
-	for text := range s.warnings {
+	for text, w := range s.warnings {
+		if strings.HasPrefix(text, scrubAlarm) && w.count <= s.events[eventCorruption] {
+			continue
+		}
 		if slices.ContainsFunc(falseAlarms, func(alarm string) bool { return strings.HasPrefix(text, alarm) }) {
 			s.t.Errorf("a node has logged %q", text)
 		}

@@ -106,6 +106,9 @@ func (s *Steady) Inventory() Inventory {
 	return inv
 }
 
+// Uploads returns the CIDs of the entries that were uploaded through the HashBin API.
+func (inv Inventory) Uploads() []storage.CID { return inv.uploads }
+
 // Len returns the number of entries.
 func (inv Inventory) Len() int { return len(inv.items) + len(inv.uploads) }
 
