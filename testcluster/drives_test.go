@@ -122,10 +122,10 @@ func (c *driveRig) fetched(i int) int64 {
 	return m.PulledBytes
 }
 
-// wantFetched fails the test unless node i has fetched exactly so many large blobs since it had fetched `before` bytes.
-func (c *driveRig) wantFetched(i int, before int64, blobs int) {
+// wantFetched fails the test unless node i has fetched exactly so many large blobs since its start.
+func (c *driveRig) wantFetched(i, blobs int) {
 	c.t.Helper()
-	if got := c.fetched(i) - before; got != int64(blobs)*driveBlobBytes {
+	if got := c.fetched(i); got != int64(blobs)*driveBlobBytes {
 		c.t.Errorf("node %d has fetched %d bytes, want %d blobs of %d", i, got, blobs, driveBlobBytes)
 	}
 }
@@ -207,7 +207,7 @@ func TestDriveOutageDuringReads(t *testing.T) {
 		c.readAll(0)
 		c.WaitDrive(0, 0, outOfService...)
 		c.waitOnDrives(0, 1)
-		c.wantFetched(0, 0, len(c.BlobsOnDrive(0, 0)))
+		c.wantFetched(0, len(c.BlobsOnDrive(0, 0)))
 	})
 }
 
@@ -557,7 +557,7 @@ func TestCorruptBlobsOnDrive(t *testing.T) {
 		mustRead(c.t, c.Cluster, 0, damaged[:1])
 		time.Sleep(2 * scrubEvery)
 		c.waitOnDrives(0, 0, 1)
-		c.wantFetched(0, 0, len(damaged))
+		c.wantFetched(0, len(damaged))
 		if s := c.DriveStatus(0, 0); s.State != storage.DriveOK || !s.Since.Equal(since) || s.Scrubbed.IsZero() {
 			c.t.Errorf("the drive: %+v", s)
 		}
