@@ -187,6 +187,9 @@ func (s *Store) prepareOwnDrive(slot *driveSlot, d *drive.Drive) (storage.DriveS
 	}
 	switch {
 	case err != nil:
+		if !d.Busy() { // otherwise it hangs, and so would reads
+			s.openSalvage(slot, d.ID())
+		}
 		return storage.DriveFailed, err
 	case d.Marker().Removal == drive.RemovalStarted:
 		return storage.DriveRemoving, nil
@@ -385,7 +388,7 @@ func (s *Store) forgetDrive(slot *driveSlot) error {
 // CloseDrives makes all operations on drives fail, including those in progress. A node calls it
 // before it waits for its goroutines, so that a hanging drive cannot delay the shutdown.
 func (s *Store) CloseDrives() {
-	for _, d := range s.drives.handles(anySlot) {
+	for _, d := range append(s.drives.handles(anySlot), s.drives.salvageHandles()...) {
 		d.Close()
 	}
 }

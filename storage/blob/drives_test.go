@@ -273,6 +273,40 @@ func TestPulledDriveCostsOnlyItsBlobs(t *testing.T) {
 	mustHoldAll(t, s, blobs)
 }
 
+// TestReadOnlyDriveIsSalvaged: a drive that rejects writes gives no receipts, but its blobs can be read and copied off it.
+func TestReadOnlyDriveIsSalvaged(t *testing.T) {
+	t.Parallel()
+	m, s, _, blobs := startWithDrives(t)
+	there := blobsAt(s, testDrives[0], blobs)
+	flip(t, m.mem, fileOf(s, there[0]), 200)
+	m.setFault(testDrives[0], func(op errorfs.Op) error {
+		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose {
+			return syscall.EROFS
+		}
+		return nil
+	})
+	s.ProbeDrives()
+	attach(t, s)
+	waitState(t, s, testDrives[0], storage.DriveFailed)
+	for i, b := range there {
+		cid, bad := storage.SumCID(b), i == 0
+		if _, ok, err := s.Confirm(cid, Mark{}); ok || err != nil {
+			t.Errorf("I3: a receipt for a blob on a failed drive: %t, %v", ok, err)
+		}
+		if got, err := readAll(s, cid); (err != nil) != bad || !bad && !bytes.Equal(got, b) {
+			t.Errorf("reading blob %d: %v", i, err)
+		}
+		if err := s.Adopt(t.Context(), cid); (err != nil) != bad {
+			t.Errorf("adopting blob %d: %v", i, err)
+		}
+		if status, err := s.CopyStatus(cid); err != nil || (status == storage.CopyGood) == bad {
+			t.Errorf("status of blob %d: %v, %v", i, status, err)
+		}
+	}
+	put(t, s, there[0], Mark{})
+	mustHoldAll(t, s, blobs)
+}
+
 func TestWriteMovesOnToTheNextDrive(t *testing.T) {
 	t.Parallel()
 	m, s, _, _ := startWithDrives(t)

@@ -26,12 +26,13 @@ type driveSet struct {
 
 // driveSlot is one path.
 type driveSlot struct {
-	path   string
-	listed bool         // the path is in Options.Drives
-	handle *drive.Drive // the most recent one for the path; nil before the first
-	state  storage.DriveState
-	reason string
-	since  time.Time
+	path    string
+	listed  bool         // the path is in Options.Drives
+	handle  *drive.Drive // the most recent one for the path; nil before the first
+	salvage *drive.Drive // reads a drive that has failed; may be nil
+	state   storage.DriveState
+	reason  string
+	since   time.Time
 
 	checking  bool      // an attempt to attach the drive is in progress
 	forgotten drive.ID  // the drive that was removed from this path while it was out of service

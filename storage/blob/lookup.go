@@ -28,14 +28,17 @@ func (s *Store) CheckCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 	return c.BlobInfo, ok, err
 }
 
-// CopyStatus returns the state of a copy as CheckCopy finds it. While a corrupt database is being
-// replaced, a good copy in the old database counts as CopyGood, because other nodes can fetch it.
+// CopyStatus returns the state of a copy as CheckCopy finds it. A copy in a database that is being
+// replaced, or on a failed drive that can be read, counts as CopyGood, because other nodes can fetch it.
 func (s *Store) CopyStatus(cid storage.CID) (storage.CopyStatus, error) {
 	info, ok, err := s.CheckCopy(cid)
 	if err != nil {
 		return storage.CopyMissing, err
 	}
 	if ok && !info.Corrupt {
+		return storage.CopyGood, nil
+	}
+	if d, _ := s.findSalvage(cid); d != nil {
 		return storage.CopyGood, nil
 	}
 	if old, done := s.useOld(); old != nil {

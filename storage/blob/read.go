@@ -16,10 +16,13 @@ import (
 // end. The error is KindNotFound if there is no copy, KindCorrupt if the copy failed a check now or earlier,
 // and KindRange if the range is not within the content. If ctx ends, all reads fail.
 //
-// While a corrupt database is being replaced, its copies are readable, too.
+// While a corrupt database is being replaced, its copies are readable, too. So are those on a drive that only rejects writes.
 func (s *Store) Open(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
 	r, err := s.openCopy(ctx, cid, offset, length)
 	if err == nil {
+		return r, nil
+	}
+	if r, _, salvageErr := s.openSalvaged(ctx, cid, offset, length); salvageErr == nil {
 		return r, nil
 	}
 	old, done := s.useOld()
@@ -136,16 +139,17 @@ func (r *Reader) InMemory() bool { return r.offset >= r.end }
 type Reader struct {
 	storage.Pieces // up to readChunks chunks each
 
-	s      *Store
-	ctx    context.Context // io.Reader has no context parameter
-	cid    storage.CID
-	offset int64 // of the next byte to load
-	end    int64
-	buf    []byte // memory for chunks; nil for inline and tiny blobs
-	pool   *bufferPool
-	cached *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
-	scrub  bool          // read through Pebble, which also checks the blocks around the chunks
-	done   func()        // called by Close; may be nil
+	s       *Store
+	ctx     context.Context // io.Reader has no context parameter
+	cid     storage.CID
+	offset  int64 // of the next byte to load
+	end     int64
+	buf     []byte // memory for chunks; nil for inline and tiny blobs
+	pool    *bufferPool
+	cached  *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
+	salvage *drive.Drive  // the failed drive to read from; usually nil
+	scrub   bool          // read through Pebble, which also checks the blocks around the chunks
+	done    func()        // called by Close; may be nil
 }
 
 // Close releases the reader's memory.
@@ -227,12 +231,15 @@ var errDriveOut = errors.New("its drive is out of service")
 // `end`. It follows a blob that is moved during the read. It must not use the Reader's mutable fields, because its
 // caller, Reader.readPiece, may have returned already.
 func (r *Reader) fetch(i, end int64, buf []byte) (chunks []byte, err error) {
+	if r.salvage != nil {
+		return r.fetchFromDrive(r.salvage, i, end, buf)
+	}
 	place := r.s.PlaceOf(r.cid)
 	for range readAttempts {
 		if place == inDatabase {
 			chunks, err = r.fetchFromDatabase(i, end, buf)
 		} else {
-			chunks, err = r.fetchFromDrive(place, i, end, buf)
+			chunks, err = r.fetchFromDrive(r.s.drives.inService(place), i, end, buf)
 		}
 		if err == nil || !errors.Is(err, pebble.ErrNotFound) && storage.KindOf(err) != storage.KindCorrupt {
 			return chunks, err
@@ -245,9 +252,9 @@ func (r *Reader) fetch(i, end int64, buf []byte) (chunks []byte, err error) {
 	return nil, r.lost(err)
 }
 
-func (r *Reader) fetchFromDrive(id drive.ID, i, end int64, buf []byte) ([]byte, error) {
+// fetchFromDrive is fetch for a blob on d, which is nil if the drive is out of service.
+func (r *Reader) fetchFromDrive(d *drive.Drive, i, end int64, buf []byte) ([]byte, error) {
 	const op = "blob.Open"
-	d := r.s.drives.inService(id)
 	if d == nil {
 		return nil, storage.E(op, storage.KindNotFound, errDriveOut)
 	}

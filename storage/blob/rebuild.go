@@ -85,12 +85,12 @@ func (s *Store) useOld() (old *Store, done func()) {
 // that could not be opened and was set aside.
 func (s *Store) Rebuilding() bool { return s.rebuilding.Load() }
 
-// Adopt copies a blob from the database that is being replaced. The error is KindNotFound if there
-// is no such database or it has no copy, and KindCorrupt if the copy failed a check.
+// Adopt copies a blob from the database that is being replaced, or else from a failed drive. The
+// error is KindNotFound if there is no such copy, and KindCorrupt if the copy failed a check.
 func (s *Store) Adopt(ctx context.Context, cid storage.CID) error {
 	old, done := s.useOld()
 	if old == nil {
-		return storage.E("blob.Adopt", storage.KindNotFound, nil)
+		return s.adoptSalvaged(ctx, cid)
 	}
 	defer done()
 	info, _, err := old.Stat(cid)
